@@ -26,7 +26,7 @@ def test_an_address_in_place_of_a_name_is_refused_with_the_name_to_use(console: 
         > DROP 192.0.2.55
         < … not a name. Its name is 55.2.0.192.in-addr.arpa.
         > SHOW 192.0.2.55
-        < no zone here holds 55.2.0.192.in-addr.arpa.; ZONES lists the zones
+        < no zone here holds 55.2.0.192.in-addr.arpa.; ZONE list shows the zones
         > ADD: www.example.com 192.0.2.1
         < … the record type is missing before 192.0.2.1. Write: www.example.com A 192.0.2.1
         > ADD: www.example.com 300 IN 2001:db8::1

@@ -71,7 +71,7 @@ def read_owner(text: str, context: Context) -> bytes:
     """Parse an owner name such as ``""``, ``@``, ``www`` or ``www.example.com``, preserving case.
     Raises NameParseError if it is invalid or outside the zone."""
     text, zone = trim(text) or "@", context.zone
-    _refuse_url(text)
+    refuse_url(text)
     if text.startswith("\\052."):
         raise NameParseError(f"Route 53 writes a wildcard as \\052; write *{text[4:84]}")
     address = reverse_name(text)
@@ -90,6 +90,7 @@ def read_owner(text: str, context: Context) -> bytes:
     if not text.endswith((".", "@")) and (odd := _find_odd_character(text)):
         what = f'"{text[:80]}" has the character {odd}, which is unusual in a name'
         raise NameParseError(f"{what}; if you mean it, write {name_text(owner)}")
+    warn_if_doubled(owner, context.warn)
     return owner
 
 
@@ -99,30 +100,53 @@ def read_host(text: str, context: Context) -> bytes:
     A single label is relative to the zone.  A longer name without a final dot is absolute if it
     ends with the zone's name or with a top-level domain.
     """
-    _refuse_url(text)
-    if reverse_name(text):
-        kind = "AAAA" if ":" in text else "A"
-        raise NameParseError(
-            f"a host name is needed here, and {text} is an IP address; give the host a name with"
-            f" an {kind} record, and write that name"
-        )
-    _check_host_characters(text, context)
+    refuse_url(text)
+    refuse_address_as_host(text)
+    check_host_characters(text, context)
     if (certain := _read_unambiguous(text, context)) is not None:
+        warn_if_doubled(certain, context.warn)
         return certain
     whole = spell_name(text)
     parts = labels(whole.lower())
     top = parts[-1].decode("latin-1")
     if top not in PRIVATE_DOMAINS and not public_suffix(top):
         relative = spell_name(text, context.origin)
-        context.warn(
-            f"{text} is taken as {display_name(relative)} If you mean the complete name, add a"
-            f" final dot: {text}."
-        )
+        context.warn(describe_relative(text, relative))
         return relative
     if context.is_zone_file or (len(parts) == 2 and parts[-1] not in _COMMON_DOMAINS):
         inside = f"{text}.{display_name(context.origin)}"
         context.warn(f"{text} is taken as a complete name. For a name in this zone, write {inside}")
     return whole
+
+
+def refuse_address_as_host(text: str) -> None:
+    """Raise NameParseError if *text* is an IP address."""
+    if reverse_name(text):
+        kind = "AAAA" if ":" in text else "A"
+        raise NameParseError(
+            f"a host name is needed here, and {text} is an IP address; give the host a name with"
+            f" an {kind} record, and write that name"
+        )
+
+
+def describe_relative(text: str, name: bytes) -> str:
+    """Return the warning that *text* was completed to *name*."""
+    return (
+        f"{text} is taken as {display_name(name)} If you mean the complete name, add a"
+        f" final dot: {text}."
+    )
+
+
+def warn_if_doubled(name: bytes, warn: Warn) -> None:
+    """Warn if *name* ends with the same domain twice."""
+    parts = labels(name.lower())
+    for count in range(len(parts) // 2, 0, -1):
+        if parts[-count:] != parts[-2 * count : -count]:
+            continue
+        if count > 1 or parts[-1].decode("latin-1") in PRIVATE_DOMAINS:
+            once = display_name(name[: -sum(len(part) + 1 for part in parts[-count:]) - 1] + ROOT)
+            warn(f"{display_name(name)} has the zone's name twice. You probably mean {once}")
+            return
 
 
 def _read_unambiguous(text: str, context: Context) -> bytes | None:
@@ -135,7 +159,8 @@ def _read_unambiguous(text: str, context: Context) -> bytes | None:
     return spell_name(text, context.origin) if len(labels(whole)) == 1 else None
 
 
-def _refuse_url(text: str) -> None:
+def refuse_url(text: str) -> None:
+    """Raise NameParseError if *text* is a URL."""
     if url := _URL.match(text):
         raise NameParseError(
             f'"{text[:80]}" is a web address, but DNS only knows names; write {url[1][:255]}'
@@ -147,7 +172,7 @@ def _find_odd_character(text: str) -> str:
     return found[0] if found else ""
 
 
-def _check_host_characters(text: str, context: Context) -> None:
+def check_host_characters(text: str, context: Context) -> None:
     """Reject a host name that contains a port, a path or punctuation.  If the name has a final dot,
     the characters may be intentional, so only warn."""
     name = text.removesuffix("@")

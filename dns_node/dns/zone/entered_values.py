@@ -10,7 +10,7 @@ from enum import Enum, auto
 from typing import Final
 
 from dns_node.config.new_zone_names import parse_mailbox
-from dns_node.dns.zone.entered_names import Context, read_host, read_ttl, trim
+from dns_node.dns.zone.entered_names import Context, Warn, read_host, read_ttl, trim
 from dns_node.dns.zone.logical_lines import LineParseError, LogicalLines
 from dns_node.wire.display import display_rdata
 from dns_node.wire.names import ParseError, name_text
@@ -77,6 +77,12 @@ _GENERIC: Final = re.compile(r"\\#\s+\d")
 """Matches the start of rdata in the generic form of RFC 3597."""
 _QUOTED: Final = re.compile(r'(?:\(\s*+)?"')
 _RECORD_HEAD: Final = re.compile(r'\S++\s++(?:\d++\s++)?(?:IN\s++)?TXT\s++(?=[("])')
+_LIKE_OPTION: Final = re.compile(
+    r"(?<=\s)(?:(?P<dry_run>-{0,2}dry[\s_-]?run)|(?P<ttl>-{0,2}ttl(?:\s?[=:]\s?|\s)\d\w*)"
+    r'|(?:zone|comment|note|reason|wait|if-revision)=(?:[^\s"]+|"[^"]*"))(?=(?:\s+[\w=-]+)?\s*$)',
+    re.IGNORECASE,
+)
+"""Matches an option at the end of TXT data, or before its last word."""
 _EMAIL: Final = re.compile(r"((?:[\w+-]|\\\.)++)\.([^.\\]++\.[^\\]+)\.", re.ASCII)
 
 
@@ -174,15 +180,39 @@ def _complete_hosts(rrtype: int, words: list[str], context: Context) -> list[str
     ]
 
 
+def split_comment(text: str) -> tuple[str, str]:
+    """Return master file *text* up to its first comment, and the start of that comment or ''."""
+    before = _BEFORE_COMMENT.match(text) if ";" in text else None
+    return (before[0], text[before.end() :].partition("\n")[0][:60]) if before else (text, "")
+
+
+def describe_comment(comment: str) -> str:
+    """Return the warning that *comment* is not part of the record."""
+    return f'"{comment}" is a comment, and is left out. If it is data, put it inside double quotes.'
+
+
+def check_text_end(text: str, warn: Warn) -> None:
+    """Warn if TXT data ends like an option. Raises RdataParseError if a TTL or a dry run follows
+    the closing quote."""
+    option = _LIKE_OPTION.search(text, max(0, len(text) - 200))
+    if option is None:
+        return
+    what = f'"{option[0]}" looks like an option'
+    hint = "; a TTL goes before the type" if option["ttl"] else ""
+    if option.lastgroup and text.startswith('"'):
+        raise RdataParseError(f"{what}, but would be published as text{hint}")
+    warn(f"{what}, but is published as text{hint}.")
+
+
 def _one_line(text: str, context: Context) -> str:
     """Return master file data without parentheses, line ends and comments."""
-    if before := _BEFORE_COMMENT.match(text):
-        comment = text[before.end() :].partition("\n")[0][:60]
-        if not before[0].endswith((" ", "\t", ")")):
+    data, comment = split_comment(text)
+    if comment:
+        if not data.endswith((" ", "\t", ")")):
             raise RdataParseError(
                 f'"{comment}" would be lost as a comment; remove it, or quote it too'
             )
-        context.warn(f'"{comment}" is a comment, and is left out.')
+        context.warn(describe_comment(comment))
     lines = [line for _, line in LogicalLines(text)]
     if len(lines) > 1:
         raise RdataParseError("there are several lines; enter each value separately")
@@ -218,6 +248,7 @@ def _read_text(text: str, context: Context) -> str:
         )
     if "\\" in text or text.count('"') % 2:
         context.warn("Backslashes and quotes within the text are published literally.")
+    check_text_end(text, context.warn)
     return quote(text)
 
 

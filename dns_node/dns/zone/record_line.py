@@ -16,7 +16,7 @@ from dns_node.wire.rdata import (
     type_text,
 )
 from dns_node.wire.rrset import RRset, WireName
-from dns_node.wire.rrtypes import ANY
+from dns_node.wire.rrtypes import ANY, CAA
 from dns_node.wire.spelling import fold_rdata
 
 TTL_S_MAX = 2**31 - 1
@@ -28,6 +28,7 @@ _TTL_PART = re.compile(r"(\d+)([wdhms]?)", re.IGNORECASE | re.ASCII)
 _UNIT_S = {"w": 604_800, "d": 86_400, "h": 3_600, "m": 60, "s": 1, "": 1}
 INTERNET = frozenset(("IN", "CLASS1"))
 """The names of the only class that is served: its mnemonic and its RFC 3597 section 5 form."""
+_CAA_PARAMETERS = re.compile(r'(\s*+\d++\s++\w++\s++)([^\s";(]*+;\s*+[\w-]++=[^"\\]*)')
 _OTHER_CLASS = re.compile(r"CH|CHAOS|HS|HESIOD|CS|NONE|CLASS\d+", re.ASCII)
 
 
@@ -131,7 +132,15 @@ def parse_record(text: str, origin: WireName | None = None) -> ParsedRecord:
         if is_meta_type(rrtype) and rrtype != ANY:
             check_data_type(rrtype)
         return ParsedRecord(owner, ttl_s, rrtype, None)
-    return ParsedRecord(owner, ttl_s, rrtype, spell_rdata(rrtype, data, origin))
+    rdata = spell_rdata(rrtype, quote_caa_value(rrtype, data), origin)
+    return ParsedRecord(owner, ttl_s, rrtype, rdata)
+
+
+def quote_caa_value(rrtype: int, text: str) -> str:
+    """Return the record data *text*, with quotes added around a CAA value that has parameters
+    (RFC 8659 section 4.2). They would otherwise be lost as a comment."""
+    match = _CAA_PARAMETERS.fullmatch(text) if rrtype == CAA else None
+    return f'{match[1]}"{match[2].rstrip()}"' if match else text
 
 
 def rrset_lines(

@@ -1,10 +1,11 @@
 """HISTORY and UNDO: list the changes, and reverse them."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from datetime import datetime
+from typing import Annotated, Final
 
-from msgspec import structs
-
+from dns_node.diagnostics.errors import InputError
 from dns_node.features.backups.as_of import parse_moment
 from dns_node.features.history.actions import HistoryQuery, list_history
 from dns_node.features.history.search import HistoryFilter, search_history
@@ -12,12 +13,21 @@ from dns_node.features.history.wording import history_lines
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
+from dns_node.service.actions.arguments import (
+    Name,
+    Zone,
+    owner_names,
+    read_name,
+    read_number,
+    zone_names,
+)
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import Completing, Kind, Remainder, form
 from dns_node.service.actions.options import NAMES, VIEW, bad_line
 from dns_node.service.actions.replies import VerbReply
 from dns_node.service.actions.results import submit
-from dns_node.service.actions.verb import Invocation, Verb
-from dns_node.service.actions.words import read_name, read_words
+from dns_node.service.actions.tokens import Word
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import FORCE, BringBack, Undo
 from dns_node.service.slices import Slices
@@ -25,11 +35,9 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
-HISTORY_USAGE = "HISTORY [zone|name] [count] [automatic=no]"
 HISTORY_ROWS = 20
 HISTORY_ROWS_MAX = 10_000
 HISTORY_LINES_MAX = 5000
-UNDO_USAGE = "UNDO revision | zone time"
 REVISION_DIGITS_MAX = 18
 
 
@@ -44,50 +52,109 @@ class ShowHistory:
     has_automatic: bool = True
 
 
-def read_history(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of HISTORY: ``[zone or name] [count]``, with the options ``name=`` and
-    ``automatic=`` in any position."""
-    words, options = [], {}
-    for word in read_words(text, 0, 4, HISTORY_USAGE):
-        key, is_option, value = word.partition("=")
-        if not is_option:
-            words.append(word)
-        elif key.lower() not in ("name", "automatic") or key.lower() in options or not value:
-            raise bad_line(f"usage: {HISTORY_USAGE}.")
-        else:
-            options[key.lower()] = value
-    automatic = options.get("automatic", "yes").lower()
-    if automatic not in ("yes", "no", "true", "false"):
-        raise bad_line("write automatic=no to leave automatic changes out.")
-    limit = HISTORY_ROWS
-    if words and words[-1].isascii() and words[-1].isdigit():
-        limit = int(words.pop()[:9])
-        if not 1 <= limit <= HISTORY_ROWS_MAX:
-            raise bad_line(f"the count must be a number from 1 to {HISTORY_ROWS_MAX}.")
-    if len(words) > 1:
-        raise bad_line(f"HISTORY takes a zone or a name, and a count: {HISTORY_USAGE}.")
-    name = read_name(options["name"]) if "name" in options else None
-    apex = read_name(words[0]) if words else None
-    wanted = ShowHistory(apex, limit, name, has_automatic=automatic in ("yes", "true"))
-    return Invocation(query=wanted, for_json=Invocation(list_wanted, query=wanted))
+def _read_limit(text: str) -> int:
+    if not 1 <= (limit := read_number(text)) <= HISTORY_ROWS_MAX:
+        raise bad_line(f"the limit must be a number from 1 to {HISTORY_ROWS_MAX}, not {limit}.")
+    return limit
 
 
-@action(
-    right=Need("read"),
-    verb=Verb(
-        HISTORY_USAGE,
-        "list the changes, newest first",
-        f"The last {HISTORY_ROWS} unless a count is given. automatic=no leaves out the\n"
-        "node's own changes for pools, signing and ALIAS records. name=example.com lists only\n"
-        "the records at that name, although it is also a zone.",
-        rank=270,
-        read=read_history,
-        places="zone",
-    ),
+def _read_subject(text: str) -> WireName:
+    if text.isdigit():
+        raise bad_line(f'"{text[:40]}" is neither a name nor a limit from 1 to {HISTORY_ROWS_MAX}.')
+    return read_name(text)
+
+
+def _read_switch(text: str) -> bool:
+    if text.lower() not in ("yes", "no", "true", "false"):
+        raise bad_line(
+            f'"{text[:40]}" is neither yes nor no.',
+            "Write automatic=no to leave automatic changes out.",
+        )
+    return text.lower() in ("yes", "true")
+
+
+def _read_revision(text: str) -> int:
+    if not text.isascii() or not text.isdigit() or len(text) > REVISION_DIGITS_MAX:
+        raise _not_a_revision(text)
+    return int(text)
+
+
+def _not_a_revision(text: str) -> InputError:
+    hint = "HISTORY lists them. After a zone, name the revision or time to bring it back to."
+    return bad_line(f'"{text[:40]}" is not a revision.', hint)
+
+
+def _read_zone(text: str) -> WireName:
+    if text.isdigit():
+        raise bad_line("UNDO takes one revision.")
+    return read_name(text)
+
+
+def _read_moment(words: Sequence[Word]) -> int | datetime:
+    if any(word.text.lower().startswith(f"{VIEW}=") for word in words):
+        what = "UNDO takes no view: it reverts a zone with all its views."
+        raise bad_line(what, "To reverse one change of a view, name only its revision in HISTORY.")
+    return parse_moment(" ".join(word.text for word in words), "UNDO")
+
+
+def _recent_revisions(context: Completing) -> Iterable[str]:
+    last = context.snapshot.revision()
+    return map(str, range(last, max(0, last - HISTORY_ROWS), -1))
+
+
+Limit = Annotated[int, Kind("N", _read_limit)]
+Subject = Annotated[WireName, Kind("NAME", _read_subject, owner_names)]
+Switch = Annotated[bool, Kind("yes|no", _read_switch, lambda _: ("yes", "no"))]
+Revision = Annotated[int, Kind("REVISION", _read_revision, _recent_revisions)]
+PastZone = Annotated[WireName, Kind("ZONE", _read_zone, zone_names)]
+Moment = Annotated[int | datetime, Remainder(_read_moment, usage="REVISION|TIME")]
+
+HISTORY: Final = Verb(
+    "HISTORY",
+    "list the changes, newest first",
+    f"The default limit is {HISTORY_ROWS}. automatic=no leaves out the node's own changes for "
+    "pools, signing and ALIAS records. name=example.com lists only the records at that name, "
+    "although it is also a zone.",
+    rank=270,
+    topic=Topic.HISTORY,
 )
-async def history(call: Call) -> VerbReply:
+UNDO: Final = Verb(
+    "UNDO",
+    "reverse a change, or bring a zone back to an earlier time",
+    "HISTORY lists the revisions. Undoing one is refused, with the conflicts, if its data has "
+    "changed since. Times are in UTC. dry-run shows what would be removed and added.",
+    rank=280,
+    topic=Topic.HISTORY,
+    may_lag=True,
+)
+
+
+@form(
+    HISTORY,
+    "[DOMAIN]",
+    "list all changes, or those of a zone or a name",
+    example="HISTORY example.com limit=5",
+    also=("[DOMAIN] COUNT", "list [DOMAIN] [COUNT]"),
+)
+def list_changes(
+    domain: Subject | None = None,
+    count: Limit | None = None,
+    *,
+    limit: Limit | None = None,
+    zone: Zone | None = None,
+    name: Name | None = None,
+    automatic: Switch = True,
+) -> Invocation:
+    if (count and limit) or (domain and zone):
+        raise bad_line(f"the {'limit' if count and limit else 'zone'} is given twice.")
+    wanted = ShowHistory(domain or zone, limit or count or HISTORY_ROWS, name, automatic)
+    return Invocation(history, query=wanted, for_json=Invocation(list_wanted, query=wanted))
+
+
+@action(right=Need("read"))
+async def history(call: Call[ShowHistory]) -> VerbReply:
     """List revisions, newest first."""
-    value: ShowHistory = call.query
+    value = call.query
     lines: list[str] = []
     slices = Slices()
     with call.api.store.snapshot() as snapshot:
@@ -120,48 +187,38 @@ def _find_lines(snapshot: LmdbSnapshot, wanted: ShowHistory) -> Iterator[str]:
 
 
 @action(right=Access.FILTERED)
-async def list_wanted(call: Call) -> messages.Revisions:
+async def list_wanted(call: Call[ShowHistory]) -> messages.Revisions:
     """Return the revisions that HISTORY selects, for JSON output."""
-    wanted: ShowHistory = call.query
+    wanted = call.query
     zone, name = (None if each is None else name_text(each) for each in (wanted.apex, wanted.name))
     query = HistoryQuery(zone, limit=wanted.limit, name=name, automatic=wanted.has_automatic)
-    return await list_history(structs.replace(call, query=query), may_be_name=True)
+    return await list_history(Call(call.api, call.actor, query=query), may_be_name=True)
 
 
-def read_undo(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of UNDO: either a revision, or a zone followed by a revision or time."""
-    if any(word.lower().startswith(f"{VIEW}=") for word in text.split()):
-        what = "UNDO takes no view: it reverts a zone with all its views."
-        raise bad_line(what, "To reverse one change of a view, name only its revision in HISTORY.")
-    word, *moment = read_words(text, 1, 4, UNDO_USAGE)
-    if moment and word.isdigit():
-        raise bad_line("UNDO takes one revision.", f"Usage: {UNDO_USAGE}.")
-    if moment:
-        wanted = BringBack(read_name(word), parse_moment(" ".join(moment), "UNDO"))
-        return Invocation(body=wanted, subject=f"UNDO {name_text(wanted.apex)}")
-    if not word.isascii() or not word.isdigit() or len(word) > REVISION_DIGITS_MAX:
-        hint = "HISTORY lists them. After a zone, name the revision or time to bring it back to."
-        raise bad_line(f'"{word[:40]}" is not a revision.', hint)
-    return Invocation(body=Undo(int(word)), subject=f"UNDO {int(word)}")
+@form(UNDO, "REVISION", "reverse one change", example="UNDO 42", writes=(*NAMES, FORCE))
+def undo_revision(revision: Revision) -> Invocation:
+    return Invocation(undo, body=Undo(revision), subject=f"UNDO {revision}")
 
 
-@action(
-    right=Access.BY_CHANGE,
-    verb=Verb(
-        UNDO_USAGE,
-        "reverse a change, or bring a zone back to an earlier time",
-        "Undoing a revision is refused, with the conflicts, if its data changed since. A zone\n"
-        "becomes what it was at a revision or time, such as 2026-11-21 04:30:00 (UTC); dry-run\n"
-        "shows what would be removed and added.",
-        rank=280,
-        read=read_undo,
-        is_write=True,
-        options=(*NAMES, FORCE),
-        may_lag=True,
-        places="zone",
-    ),
+@form(
+    UNDO,
+    "ZONE MOMENT",
+    "make a zone what it was at a revision or time",
+    example="UNDO example.com 2026-11-21 04:30:00",
+    writes=(*NAMES, FORCE),
 )
-async def undo(call: Call) -> Answer:
+def bring_back(zone: PastZone, moment: Moment) -> Invocation:
+    return Invocation(undo, body=BringBack(zone, moment), subject=f"UNDO {name_text(zone)}")
+
+
+@form(UNDO, "WORD", writes=(*NAMES, FORCE))
+def undo_other(word: PastZone) -> Invocation:
+    """Explain a line such as ``UNDO last``, which is rarely a zone without its time."""
+    raise _not_a_revision(name_text(word).removesuffix("."))
+
+
+@action(right=Access.BY_CHANGE)
+async def undo(call: Call[object, Undo | BringBack]) -> Answer:
     """Reverse one revision unless its data has changed since, or restore an earlier zone
     version."""
     return await submit(call, call.body)

@@ -1,28 +1,40 @@
-"""The verbs that change records: ADD, REMOVE, REPLACE, HIDE, COMMENT and DROP."""
+"""The verbs that change records: ADD, REMOVE, REPLACE, HIDE and COMMENT."""
 
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
+from typing import Annotated, Final
 
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.wording import rrset_name, rrset_text
-from dns_node.cluster.operations.zones import DropZone
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.record_line import ParsedRecord
-from dns_node.features.records.typed_record import read_record, read_whole_record
-from dns_node.features.views.actions import ClearQuery, delete_differences
+from dns_node.features.records.typed_record import (
+    NewRecord,
+    OldRecord,
+    read_record,
+    read_whole_record,
+)
 from dns_node.service.actions.action import Access, action
+from dns_node.service.actions.arguments import (
+    Name,
+    PresentType,
+    View,
+    Zone,
+    read_text,
+    read_type,
+    types_at,
+)
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import Kind, Remainder, form
 from dns_node.service.actions.options import (
     ADDING,
     NAMES,
-    VIEW,
     ZONE,
     bad_line,
-    refuse_mistyped_view,
-    split_scope,
 )
 from dns_node.service.actions.replies import VerbReply, reply_to
 from dns_node.service.actions.results import (
@@ -30,13 +42,8 @@ from dns_node.service.actions.results import (
     options_of,
     submit_change,
 )
-from dns_node.service.actions.verb import Invocation, Verb, verb
-from dns_node.service.actions.words import (
-    read_name,
-    read_scope,
-    read_type,
-    read_words,
-)
+from dns_node.service.actions.tokens import Word
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.consequences import find_other_delegation
 from dns_node.service.changes.request import (
@@ -46,110 +53,142 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import ANY, NS
 
-HIDE_USAGE = "HIDE name [type] view=NAME"
-COMMENT_USAGE = "COMMENT name type [text]"
+_REMOVING: Final = (*NAMES, FORCE)
+_VIEW_OPTION: Final = re.compile(r"view=\S*|--view(=\S*)?", re.IGNORECASE)
 
-_RECORD_HELP = """The data is written as in a master file, or as in zfX.txt files:
-  MX 10 mail.example.com.     MX ["mail.example.com.", 10]     TXT "any text"
-Names are absolute, with or without the final dot."""
-_ZONE_HELP = """With zone=NAME before the name, exactly that zone changes: use it for a delegation
-or its glue if the zone below is here too."""
-_VIEW_HELP = """With view=NAME, the view's own records change. They take the place of those
-that the base zone has of that type at that name."""
+_RECORD_HELP: Final = (
+    "Write whole names, also in the data; the final dot is optional. The data is written as in a "
+    "zone file. Put text in double quotes."
+)
+_ZONE_HELP: Final = (
+    "With zone=ZONE before the name, exactly that zone changes. Use it for a delegation or its "
+    "glue if the zone below is here too."
+)
+_VIEW_HELP: Final = (
+    "With view=NAME, the view's own records change. They take the place of the base zone's "
+    "records of that type at that name."
+)
+
+ADD: Final = Verb(
+    "ADD:",
+    "add one record",
+    f"{_RECORD_HELP}\n\n"
+    "A TTL applies to all records of that type at the name. Without one, the record takes their "
+    "TTL, or else the default. Adding a record that exists changes nothing.\n\n"
+    "If no zone encloses the name, one is made at the registrable domain (for reverse names, at "
+    "the /24 or /64). If that domain resolves already, the zone would hide its other names: add "
+    f"name-only to hold just this name, or force.\n\n{_ZONE_HELP}\n\n{_VIEW_HELP}",
+    rank=10,
+    topic=Topic.RECORDS,
+    is_collected=True,
+    has_data=True,
+)
+REMOVE: Final = Verb(
+    "REMOVE:",
+    "remove records",
+    "The type ANY means every type. Removing a record that does not exist changes nothing. A zone "
+    "that ADD made vanishes with its last record, unless an update or zone= has named it.\n\n"
+    f"{_ZONE_HELP}\n\n"
+    "With view=NAME, the view's own records are removed; without data, so is a HIDE.",
+    rank=20,
+    topic=Topic.RECORDS,
+    is_collected=True,
+    has_data=True,
+)
+REPLACE: Final = Verb(
+    "REPLACE:",
+    "replace all records of one type at a name",
+    "For several records, REPLACE the first and ADD the others in one transaction.\n\n"
+    f"{_RECORD_HELP}\n\n{_ZONE_HELP}\n\n{_VIEW_HELP}",
+    rank=30,
+    topic=Topic.RECORDS,
+    is_collected=True,
+    has_data=True,
+)
+HIDE: Final = Verb(
+    "HIDE",
+    "hide records from a view",
+    "The view has none of these records, whatever the base zone has now or later. "
+    "REMOVE: NAME TYPE view=NAME ends that; for a whole name, the type is ANY.",
+    rank=40,
+    topic=Topic.RECORDS,
+    is_collected=True,
+)
+COMMENT: Final = Verb(
+    "COMMENT",
+    "set or remove the comment on records",
+    "SHOW and EXPORT print the comment; DNS clients never see it. It is deleted with its records. "
+    "Quote the text if it begins or ends like an option.",
+    rank=50,
+    topic=Topic.RECORDS,
+    is_collected=True,
+)
 
 
 @action(right=Access.BY_CHANGE)
-async def change_records(call: Call) -> Answer:
+async def change_records(call: Call[object, Change]) -> Answer:
     """Submit the change requested by one console command."""
     return await submit_change(call)
 
 
-@verb(
-    Verb(
-        "ADD: name [ttl] TYPE data",
-        "add one record",
-        "Without a TTL the record takes that of its RRset, else the default; with one, the whole\n"
-        "RRset gets it (RFC 2181 section 5.2). Adding a record that exists changes nothing.\n"
-        "If no zone encloses the name, one is made at the registrable domain (for reverse names\n"
-        "at the /24 or /64), with SOA and NS from the configuration. If that domain resolves\n"
-        "already, the zone would hide its other names: add name-only to hold this one, or force.\n"
-        f"{_RECORD_HELP}\n{_ZONE_HELP}\n{_VIEW_HELP}",
-        rank=10,
-        is_write=True,
-        is_collected=True,
-        options=ADDING,
-        scope=(VIEW, ZONE),
-        has_data=True,
-        places="name type",
-    )
+@form(
+    ADD,
+    "RECORD",
+    "add a record to those that the name has",
+    example=(
+        "ADD: www.example.com A 192.0.2.1",
+        "ADD: example.com 1h MX 10 mail.example.com",
+        'ADD: example.com TXT "v=spf1 mx -all"',
+    ),
+    writes=ADDING,
 )
-def read_add(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of ADD: ``[view=name] [zone=name] name [ttl] TYPE rdata``."""
-    view_name, zone, text = read_scope(text)
-    refuse_mistyped_view(text)
-    record, rdata = read_whole_record(text, "ADD")
-    edit = Add.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
-    return _change_record("ADD", edit.in_zone(zone), view_name, record.written_owner, record)
+def add_record(
+    record: NewRecord, *, view: View = "", zone: Zone | None = None, default_ttl_s: int
+) -> Invocation:
+    new, rdata, warnings = read_whole_record(record, "ADD")
+    edit = Add.of(new.written_owner, new.rrtype, new.ttl_s, (rdata,), default_ttl_s)
+    return _change_record("ADD", edit.in_zone(zone), view, new, warnings)
 
 
-@verb(
-    Verb(
-        "REMOVE: name TYPE [data]",
-        "remove one record, or a whole RRset",
-        "Without data all records of that type are removed; TYPE ANY means every type.\n"
-        "Removing a record that does not exist changes nothing. A zone that ADD made vanishes\n"
-        f"with its last record, unless an update or zone= has named it.\n{_ZONE_HELP}\n"
-        "With view=NAME, the view's own records are removed; without data, so is a HIDE.",
-        rank=20,
-        is_write=True,
-        is_collected=True,
-        options=(*NAMES, FORCE),
-        scope=(VIEW, ZONE),
-        has_data=True,
-        places="name type-there",
-    )
+@form(
+    REMOVE,
+    "RECORD",
+    "remove one record; without data, all records of the type",
+    example=("REMOVE: www.example.com A 192.0.2.1", "REMOVE: www.example.com ANY"),
+    writes=_REMOVING,
 )
-def read_remove(text: str, default_ttl_s: int) -> Invocation:
-    """Parse REMOVE's arguments, ``[view=name] [zone=name] name TYPE [rdata]``, ignoring a TTL."""
-    view_name, zone, text = read_scope(text)
-    record = read_record(text, "REMOVE: {name} A (or ANY, for all types)")
-    rdatas = None if record.rdata is None else (record.rdata,)
-    if record.rrtype == ANY and rdatas is not None:
-        raise bad_line("ANY stands for every type and takes no data.")
-    edit = Remove(record.owner, record.rrtype, rdatas, zone)
-    return _change_record("REMOVE", edit, view_name, record.owner, record)
+def remove_records(record: OldRecord, *, view: View = "", zone: Zone | None = None) -> Invocation:
+    old = read_record(record, "REMOVE: {name} A (or ANY, for all types)")
+    edit = Remove(old.owner, old.rrtype, None if old.rdata is None else (old.rdata,), zone)
+    return _change_record("REMOVE", edit, view, old)
 
 
-@verb(
-    Verb(
-        "REPLACE: name [ttl] TYPE data",
-        "replace an RRset with this record",
-        "For several records: REPLACE the first and ADD the others in one transaction.\n"
-        f"{_RECORD_HELP}\n{_ZONE_HELP}\n{_VIEW_HELP}",
-        rank=30,
-        is_write=True,
-        is_collected=True,
-        options=ADDING,
-        scope=(VIEW, ZONE),
-        has_data=True,
-        places="name type",
-    )
+@form(
+    REPLACE,
+    "RECORD",
+    "make this the only record of its type at the name",
+    example="REPLACE: www.example.com A 192.0.2.2",
+    writes=ADDING,
 )
-def read_replace(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of REPLACE: ``[view=name] [zone=name] name [ttl] TYPE rdata``."""
-    view_name, zone, text = read_scope(text)
-    refuse_mistyped_view(text)
-    record, rdata = read_whole_record(text, "REPLACE")
-    edit = Replace.of(record.written_owner, record.rrtype, record.ttl_s, (rdata,), default_ttl_s)
-    return _change_record("REPLACE", edit.in_zone(zone), view_name, record.written_owner, record)
+def replace_record(
+    record: NewRecord, *, view: View = "", zone: Zone | None = None, default_ttl_s: int
+) -> Invocation:
+    new, rdata, warnings = read_whole_record(record, "REPLACE")
+    edit = Replace.of(new.written_owner, new.rrtype, new.ttl_s, (rdata,), default_ttl_s)
+    return _change_record("REPLACE", edit.in_zone(zone), view, new, warnings)
 
 
 def _change_record(
-    verb_name: str, edit: Add | Remove | Replace, view_name: str, owner: bytes, record: ParsedRecord
+    verb_name: str,
+    edit: Add | Remove | Replace,
+    view_name: str,
+    record: ParsedRecord,
+    warnings: tuple[str, ...] = (),
 ) -> Invocation:
-    name = name_text(owner)
+    name = name_text(record.owner if isinstance(edit, Remove) else record.written_owner)
     change = Change(InView(view_name, edit) if view_name else edit, name, _legacy(name, record))
-    return Invocation(change_records, body=change, render=partial(_render_change, verb_name))
+    render = partial(_render_change, verb_name)
+    return Invocation(change_records, body=change, render=render, warnings=warnings)
 
 
 def _legacy(name: str, record: ParsedRecord) -> str:
@@ -161,7 +200,7 @@ def _legacy(name: str, record: ParsedRecord) -> str:
     return f"{name} {text}"
 
 
-def _render_change(verb_name: str, answer: Answer, call: Call) -> VerbReply:
+def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -> VerbReply:
     options = options_of(call)
     reply = reply_to(answer, call.body.subject, options)
     if not isinstance(answer, Done) or options.is_dry_run:
@@ -169,10 +208,10 @@ def _render_change(verb_name: str, answer: Answer, call: Call) -> VerbReply:
     return VerbReply((*_remind_of_parent(verb_name, call), *reply.lines), reply.exit_status)
 
 
-def _remind_of_parent(verb_name: str, call: Call) -> tuple[str, ...]:
+def _remind_of_parent(verb_name: str, call: Call[object, Change]) -> tuple[str, ...]:
     """Return a warning if, after *call*, a zone's NS records differ from its parent's
     delegation."""
-    change: Change = call.body
+    change = call.body
     edit, store = change.edit, call.api.store
     if not isinstance(edit, Add | Remove | Replace) or edit.rrtype != NS or edit.zone:
         return ()
@@ -188,81 +227,49 @@ def _remind_of_parent(verb_name: str, call: Call) -> tuple[str, ...]:
     )
 
 
-@verb(
-    Verb(
-        HIDE_USAGE,
-        "hide a name, or its records of one type, from a view",
-        "The view has none of these records, whatever the base zone has now or later.\n"
-        "REMOVE: name TYPE view=NAME ends that; for a whole name, the TYPE is ANY.",
-        rank=40,
-        is_write=True,
-        is_collected=True,
-        options=(*NAMES, FORCE),
-        scope=(VIEW, ZONE),
-        places="name type-there",
-    )
+@form(
+    HIDE,
+    "NAME [TYPE]",
+    "hide a name, or its records of one type",
+    example="HIDE www.example.com view=kids",
+    writes=_REMOVING,
 )
-def read_hide(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of HIDE: ``view=name [zone=name] name [type]``."""
-    view_name, zone, text = read_scope(text)
-    name, *kind = read_words(text, 1, 2, HIDE_USAGE)
-    if not view_name:
-        raise bad_line("HIDE needs a view.", f"Usage: {HIDE_USAGE}.")
-    owner = read_name(name)
-    edit = Hide(view_name, owner, read_type(kind[0]) if kind else ANY, zone)
-    return Invocation(change_records, body=Change(edit, name_text(owner)))
+def hide_records(
+    name: Name, type_: PresentType = ANY, *, view: View, zone: Zone | None = None
+) -> Invocation:
+    return Invocation(change_records, body=Change(Hide(view, name, type_, zone), name_text(name)))
 
 
-@verb(
-    Verb(
-        COMMENT_USAGE,
-        "set or remove the comment on records",
-        "Without a text, the comment is removed. SHOW and EXPORT print it; DNS clients never\n"
-        "see it. It is deleted with its records. Quote the text if it ends like an option.",
-        rank=50,
-        is_write=True,
-        is_collected=True,
-        options=NAMES,
-        scope=(VIEW, ZONE),
-        places="name type-there",
-    )
+def _read_commented_type(text: str) -> int:
+    try:
+        return read_type(text)
+    except InputError:
+        hint = "The type comes before the text, as in: COMMENT www.example.com A the shop"
+        raise bad_line(f'"{text[:40]}" is not a record type.', hint) from None
+
+
+def _read_comment(words: Sequence[Word]) -> str:
+    if any(_VIEW_OPTION.fullmatch(word.raw) and not word.is_after_options for word in words[-2:]):
+        hint = "If the view is part of the comment, put the comment in double quotes."
+        raise bad_line("only records of the base zone take comments.", hint)
+    return read_text(words)
+
+
+CommentedType = Annotated[
+    int, Kind("TYPE", _read_commented_type, lambda at: types_at(at.snapshot, at.values["name"]))
+]
+CommentText = Annotated[str, Remainder(_read_comment, is_free_text=True, data_keys=(ZONE,))]
+
+
+@form(
+    COMMENT,
+    "NAME TYPE [TEXT]",
+    "set the comment; without a text, delete it",
+    example="COMMENT www.example.com A the shop",
+    writes=NAMES,
 )
-def read_comment(text: str, default_ttl_s: int) -> Invocation:
-    """Parse COMMENT's arguments, ``[zone=name] name type [text]``. The text may be quoted."""
-    view_name, zone, text = read_scope(text)
-    if view_name:
-        raise bad_line("only records of the base zone take comments.")
-    words = text.split(None, 2)
-    name, kind = read_words(" ".join(words[:2]), 2, 2, COMMENT_USAGE)
-    owner, comment = read_name(name), "".join(words[2:]).strip()
-    if re.fullmatch(r'"[^"]*"', comment):
-        comment = comment[1:-1]
-    edit = PutComments(((owner, read_type(kind), comment),), zone)
-    return Invocation(change_records, body=Change(edit, name_text(owner)))
-
-
-@verb(
-    Verb(
-        "DROP zone",
-        "delete a whole zone",
-        "UNDO of its revision brings it back. With view=NAME, the zone stays, and only the\n"
-        "differences of that view are deleted; without a zone, those in all zones.",
-        rank=150,
-        is_write=True,
-        is_collected=True,
-        options=(*NAMES, FORCE),
-        scope=(VIEW,),
-        places="zone",
-    )
-)
-def read_drop(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of DROP: ``zone``, or ``view=name [zone]``."""
-    scope, text = split_scope(text, VIEW)
-    words = read_words(text, 0 if scope else 1, 1, "DROP zone")
-    if scope:
-        query = ClearQuery(zone=name_text(read_name(words[0])) if words else None)
-        return Invocation(
-            delete_differences, {"view": scope[VIEW]}, query, subject=f"DROP view={scope[VIEW]}"
-        )
-    apex = read_name(words[0])
-    return Invocation(change_records, body=Change(DropZone(apex), name_text(apex)))
+def comment_on(
+    name: Name, type_: CommentedType, text: CommentText = "", *, zone: Zone | None = None
+) -> Invocation:
+    edit = PutComments(((name, type_, text),), zone)
+    return Invocation(change_records, body=Change(edit, name_text(name)))

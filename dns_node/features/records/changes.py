@@ -27,15 +27,16 @@ ChangeOptions = messages.ChangeOptions
 
 
 @action("POST /v1/changes", Changed, right=Access.BY_CHANGE, body=messages.Change, may_lag=True)
-async def change(call: Call) -> Changed:
+async def change(call: Call[object, messages.Change]) -> Changed:
     """Apply several edits, in any number of zones, as one atomic change."""
-    body: messages.Change = call.body
+    body = call.body
     if body.preconditions or any(map(_lacks_ttl, body.changes)):
         await _catch_up(call)
     reader = EditReader(call.api.settings.default_ttl_s)
     operations = await reader.operations(body.changes)
     if not reader.disabled:
-        return await make(call, Edits(operations, _read_conditions(call, reader)), body)
+        edits = Edits(operations, _read_conditions(call, reader))
+        return _with_notes(await make(call, edits, body), reader)
     store = call.api.store
 
     async def plan() -> Edits:
@@ -51,7 +52,13 @@ async def change(call: Call) -> Changed:
     with store.snapshot() as snapshot:
         resources = find_resources(snapshot, Edits(operations))
     options = options_of(call, body)
-    return changed(await store.change_as_planned(call.actor, resources, plan, options))
+    answer = await store.change_as_planned(call.actor, resources, plan, options)
+    return _with_notes(changed(answer), reader)
+
+
+def _with_notes(reply: Changed, reader: EditReader) -> Changed:
+    reply.notes += reader.notes
+    return reply
 
 
 def _check_planned(call: Call, snapshot: StoreSnapshot, operations: Iterable[Operation]) -> None:
@@ -64,7 +71,9 @@ def _check_planned(call: Call, snapshot: StoreSnapshot, operations: Iterable[Ope
             _check_known(call, found[0], edit.owner, edit.rrtype)
 
 
-def _read_conditions(call: Call, reader: EditReader) -> tuple[Precondition, ...]:
+def _read_conditions(
+    call: Call[object, messages.Change], reader: EditReader
+) -> tuple[Precondition, ...]:
     """Return the preconditions of the request. Raises ActionError if one of them does not hold."""
     wanted = call.body.preconditions
     if not wanted:
@@ -103,20 +112,21 @@ def _check_known(call: Call, apex: WireName | None, owner: WireName, rrtype: int
     may_create=True,
     may_lag=True,
 )
-async def put_records(call: Call) -> Changed:
+async def put_records(call: Call[messages.ViewOptions, messages.Records]) -> Changed:
     """Replace all records of one type at a name with the records in the request."""
-    records: messages.Records = call.body
+    records = call.body
     name, rrtype = call.path["name"], call.path["type"]
     edit = messages.Replace(name, rrtype, records.records, records.ttl, view=call.query.view)
     if call.is_new_only or _lacks_ttl(edit):
         await _catch_up(call)
-    operations = _read(call, edit)
+    reader = EditReader(call.api.settings.default_ttl_s)
+    operations = (reader.operation(edit),)
     if not call.is_new_only:
-        return await make(call, Edits(operations), call.query)
+        return _with_notes(await make(call, Edits(operations), call.query), reader)
     where = call.name("name"), call.rrtype(), call.query.view
     absent = absence_of(call.api.store.shared_snapshot(), *where)
     with only_new(call, f"The record set {name} {rrtype}", *absent) as conditions:
-        return await make(call, Edits(operations, conditions), call.query)
+        return _with_notes(await make(call, Edits(operations, conditions), call.query), reader)
 
 
 @action(
@@ -126,14 +136,14 @@ async def put_records(call: Call) -> Changed:
     query=messages.ViewOptions,
     may_lag=True,
 )
-async def delete_records(call: Call) -> Changed:
+async def delete_records(call: Call[messages.ViewOptions]) -> Changed:
     """Remove all records of one type at a name; with `view`, only that view's own records."""
     edit = messages.Remove(call.path["name"], call.path["type"], view=call.query.view)
     return await make(call, Edits(_read(call, edit)), call.query)
 
 
 @action("DELETE /v1/zones/{zone}", Changed, right=Access.BY_CHANGE, query=ChangeOptions)
-async def delete_zone(call: Call) -> Changed:
+async def delete_zone(call: Call[ChangeOptions]) -> Changed:
     """Delete a zone; undoing the revision brings it back."""
     return await make(call, Edits(_read(call, messages.Drop(call.path["zone"]))), call.query)
 

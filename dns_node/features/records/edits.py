@@ -44,11 +44,13 @@ from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.differences import HIDDEN, hidden_types
+from dns_node.dns.zone.record_line import quote_caa_value
+from dns_node.dns.zone.record_mistakes import check_data, check_owner
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.service.actions import messages
+from dns_node.service.actions.arguments import refuse_address
 from dns_node.service.actions.errors import ActionError, items_of
 from dns_node.service.actions.messages import ProblemItem
-from dns_node.service.actions.words import refuse_address
 from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.known_views import check_view, find_sections
 from dns_node.service.reading import find_holder
@@ -70,6 +72,8 @@ class EditReader:
     def __init__(self, default_ttl_s: int):
         self._default_ttl_s = default_ttl_s
         self.problems: list[ProblemItem] = []
+        self.notes: list[str] = []
+        """Warnings about suspicious records, for the reply."""
         self.disabled: dict[int, tuple[bytes, ...]] = {}
         """Maps the index of each edit that lists disabled records to their case-preserving
         rdata."""
@@ -112,14 +116,14 @@ class EditReader:
     def _operation(self, edit: messages.Edit, at: str) -> Operation | None:
         match edit:
             case messages.Add(name, rrtype, records, ttl_s):
-                found = self._written(name, rrtype, records, at)
+                found = self._checked(name, rrtype, records, at)
                 return found and Add.of(*found[:2], ttl_s, found[2], self._default_ttl_s)
             case messages.Replace(records=[], disabled=None):
                 hint = "Use remove to delete all records, or state those that are disabled."
                 self.problems.append(ProblemItem("There are no records.", f"{at}/records", hint))
                 return None
             case messages.Replace(name, rrtype, records, ttl_s):
-                found = self._written(name, rrtype, records, at)
+                found = self._checked(name, rrtype, records, at)
                 return found and Replace.of(*found[:2], ttl_s, found[2], self._default_ttl_s)
             case messages.Remove(name, rrtype, records):
                 found = self._rrset(name, rrtype, records or [], at)
@@ -161,6 +165,24 @@ class EditReader:
             return None
         return owner, number, self._data(number, records, f"{at}/records")
 
+    def _checked(
+        self, name: str, rrtype: str, records: Sequence[str], at: str
+    ) -> tuple[bytes, int, tuple[bytes, ...]] | None:
+        """Like `_written`, for records to publish: also look for likely mistakes."""
+        found = self._written(name, rrtype, records, at)
+        if found is None or len(found[2]) < len(records):
+            return found
+
+        def warn(text: str) -> None:
+            if len(self.notes) < PROBLEMS_MAX:
+                self.notes.append(f"warning: {name} {rrtype}: {text}")
+
+        self._read(partial(check_owner, warn=warn), name, f"{at}/name")
+        for n, text in enumerate(records):
+            if len(self.problems) < PROBLEMS_MAX:
+                self._read(partial(check_data, found[1], warn=warn), text, f"{at}/records/{n}")
+        return found
+
     def _data(self, rrtype: int, records: Sequence[str], at: str) -> tuple[bytes, ...]:
         """Return the case-preserving rdata of the valid *records*, and record problems for the
         rest."""
@@ -170,7 +192,7 @@ class EditReader:
             return ()
         rdatas, spell = [], partial(spell_rdata, rrtype)
         for n, text in enumerate(records):
-            if (rdata := self._read(spell, text, f"{at}/{n}")) is not None:
+            if (rdata := self._read(spell, quote_caa_value(rrtype, text), f"{at}/{n}")) is not None:
                 rdatas.append(rdata)
             elif len(self.problems) >= PROBLEMS_MAX:
                 break

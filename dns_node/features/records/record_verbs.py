@@ -1,20 +1,19 @@
-"""The console verbs ZONES, SHOW and EXPORT, which print zones and their records as text."""
+"""The console verbs SHOW and EXPORT, which print records as text."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import chain
+from typing import Annotated, Final
 
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import OverlayReader
-from dns_node.dns.zone.owner import Owner, Secondary, compose_owner
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.dns.zone.zone_text import zone_file_lines
-from dns_node.features.records import zones as zone_actions
 from dns_node.features.records.actions import describe_records
 from dns_node.features.records.edits import records_of
 from dns_node.features.records.zone_records import (
@@ -28,28 +27,24 @@ from dns_node.features.records.zone_records import (
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
+from dns_node.service.actions.arguments import (
+    PresentType,
+    View,
+    Zone,
+    owner_names,
+    read_name,
+)
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import (
-    VIEW,
-    ZONE,
     bad_line,
-    split_scope,
 )
 from dns_node.service.actions.replies import DONE, REFUSED, VerbReply
-from dns_node.service.actions.tables import table
-from dns_node.service.actions.verb import Invocation, Verb
-from dns_node.service.actions.words import (
-    read_name,
-    read_no_words,
-    read_scope,
-    read_type,
-    read_words,
-    scope_first,
-)
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.zone_signing import is_ours
-from dns_node.service.known_views import check_view, find_private, find_sections, view_overlays
-from dns_node.service.reading import list_zones, rrsets_of
+from dns_node.service.known_views import check_view, find_sections, view_overlays
+from dns_node.service.reading import rrsets_of
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text, reverse_name
@@ -57,9 +52,6 @@ from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import ANY, AXFR
 
-SHOW_USAGE = "SHOW name [type]"
-DIFFERENCES = "differences"
-NO_LIMIT = 2**62
 SHOWN_OCTETS_MAX = 512 * 1024
 """Approximate limit on the output of SHOW for one name. Does not apply if a type is given."""
 
@@ -83,35 +75,28 @@ class ExportZone:
     view_name: str = ""
 
 
-def _read_zones(text: str, default_ttl_s: int) -> Invocation:
-    read_no_words(text)
-    return Invocation(
-        for_json=Invocation(
-            zone_actions.ZoneListing.list_zones, query=zone_actions.ZoneQuery(limit=NO_LIMIT)
-        )
-    )
+NameOrAddress = Annotated[
+    WireName, Kind("NAME", lambda text: read_name(reverse_name(text) or text), owner_names)
+]
 
-
-@action(right=Need("read"), verb=Verb("ZONES", "list the zones", rank=110, read=_read_zones))
-async def zones(call: Call) -> VerbReply:
-    """List each zone's name, serial, record count and source, and its views if it is private."""
-    heads = ("zone", "serial", "records", "source")
-    widths = list(map(len, heads))
-    with call.api.store.snapshot() as snapshot:
-        rows, slices = [], Slices()
-        private = find_private(find_sections(snapshot, call.api.settings))
-        for zone in list_zones(snapshot):
-            await slices.rest()
-            name, source = name_text(zone.apex), _owner_text(zone.owner)
-            if zone.apex in private:
-                source += f" (private to {', '.join(private[zone.apex])})"
-            rows.append((name, str(zone.serial), str(zone.records), source))
-            widths = list(map(max, widths, map(len, rows[-1])))
-    lines = []
-    for line in table(heads, rows, widths):
-        await slices.rest()
-        lines.append(line)
-    return VerbReply(tuple(lines))
+SHOW: Final = Verb(
+    "SHOW",
+    "print the records at a name",
+    "The type AXFR prints the whole zone that holds the name. An IP address stands for its "
+    "reverse name.\n\n"
+    "zone=ZONE reads that zone, for example to see a delegation. view=NAME prints the records as "
+    "that view has them; add differences to leave out those of the base zone.",
+    rank=130,
+    topic=Topic.RECORDS,
+)
+EXPORT: Final = Verb(
+    "EXPORT",
+    "print a zone as a zone file",
+    "The file is sorted and has one record per line, so the same zone gives the same text. BIND, "
+    "NSD and Knot load it, and so does LOAD. Signatures that the cluster makes are left out.",
+    rank=140,
+    topic=Topic.ZONES,
+)
 
 
 def find_shown(snapshot: LmdbReader, settings: Settings, wanted: Show) -> ZoneRecords | None:
@@ -128,44 +113,38 @@ def find_shown(snapshot: LmdbReader, settings: Settings, wanted: Show) -> ZoneRe
     return None
 
 
-def read_show(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of SHOW: ``name [type] [differences] [view=name] [zone=name]``."""
-    view_name, zone, text = read_scope(scope_first(text))
-    words = read_words(text, 1, 3, SHOW_USAGE)
-    is_differences_only = len(words) > 1 and words[-1].lower() == DIFFERENCES
-    if is_differences_only and not view_name:
-        raise bad_line("only a view has differences.", "Add view=NAME.")
-    name, *kind = read_words(" ".join(words[: len(words) - is_differences_only]), 1, 2, SHOW_USAGE)
-    rrtype = read_type(kind[0]) if kind else ANY
-    owner = read_name(reverse_name(name) or name)
-    wanted = Show(owner, None if rrtype == ANY else rrtype, view_name, zone, is_differences_only)
-    return Invocation(query=wanted, for_json=Invocation(list_shown, query=wanted))
-
-
-@action(
-    right=Need("read"),
-    verb=Verb(
-        SHOW_USAGE,
-        "print the records at a name",
-        "In master-file form. With the type AXFR: all records of the zone that holds the name.\n"
-        "With zone=NAME: those in that zone, such as a delegation. With view=NAME: as that view\n"
-        "has them, each marked; add the word differences to leave out those of the base zone.",
-        rank=130,
-        read=read_show,
-        scope=(VIEW, ZONE),
-        places="name type-there",
-        flags=(DIFFERENCES,),
-    ),
+@form(
+    SHOW,
+    "NAME [TYPE] [differences]",
+    "print the records of one type, or of all types",
+    example=("SHOW www.example.com", "SHOW example.com AXFR"),
 )
-async def show(call: Call) -> VerbReply:
+def show_name(
+    name: NameOrAddress,
+    type_: PresentType = ANY,
+    differences: bool = False,
+    *,
+    view: View = "",
+    zone: Zone | None = None,
+) -> Invocation:
+    if differences and not view:
+        raise bad_line("only a view has differences.", "Add view=NAME.")
+    wanted = Show(name, None if type_ == ANY else type_, view, zone, differences)
+    return Invocation(show, query=wanted, for_json=Invocation(list_shown, query=wanted))
+
+
+@action(right=Need("read"))
+async def show(call: Call[Show]) -> VerbReply:
     """Print the records at one name in master-file form (AXFR: of the whole zone)."""
-    value: Show = call.query
+    value = call.query
     name = name_text(value.owner)
     with call.api.store.snapshot() as snapshot:
         zone = find_shown(snapshot, call.api.settings, value)
         if zone is None:
             which = "" if value.zone is None else f" {name_text(value.zone)}"
-            return VerbReply((f"no zone{which} here holds {name}; ZONES lists the zones",), REFUSED)
+            return VerbReply(
+                (f"no zone{which} here holds {name}; ZONE list shows the zones",), REFUSED
+            )
         lines, octets, slices = [], 0, Slices()
         for line in _record_lines(zone, value):
             await slices.rest()
@@ -188,9 +167,9 @@ async def show(call: Call) -> VerbReply:
 
 
 @action(right=Need("read"))
-async def list_shown(call: Call) -> messages.RecordSets:
+async def list_shown(call: Call[Show]) -> messages.RecordSets:
     """Return the records that SHOW selects, for JSON output."""
-    wanted: Show = call.query
+    wanted = call.query
     rrsets, slices = [], Slices()
     with call.api.store.snapshot() as snapshot:
         zone = find_shown(snapshot, call.api.settings, wanted)
@@ -237,7 +216,7 @@ def _remarks(zone: ZoneRecords, wanted: Show) -> Iterator[str]:
         yield f"; views that differ here: {', '.join(views)}"
     from_base = (each.rrset.rrtype for each in zone.at(owner) if each.state == BASE)
     if any(rrtype in (None, each) and zone.has_pool(owner, each) for each in from_base):
-        yield "; a pool decides on these addresses: see POOLS"
+        yield "; a pool decides on these addresses: see POOL list"
 
 
 def remark_on_zone(header: ZoneHeader) -> Iterator[str]:
@@ -255,36 +234,21 @@ def remark_on_disabled(zone: ZoneRecords) -> Iterator[str]:
             yield f"; disabled, not loaded with this file: {line}"
 
 
-def read_export(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of EXPORT: ``zone [view=name]``."""
-    scope, text = split_scope(scope_first(text), VIEW)
-    apex = read_name(read_words(text, 1, 1, "EXPORT zone")[0])
-    return Invocation(query=ExportZone(apex, scope.get(VIEW, "")))
+@form(EXPORT, "ZONE", "print the zone, or a view's version of it", example="EXPORT example.com")
+def export_zone(zone: Zone, *, view: View = "") -> Invocation:
+    return Invocation(export, query=ExportZone(zone, view))
 
 
-@action(
-    right=Need("read"),
-    verb=Verb(
-        "EXPORT zone",
-        "print a zone as a zone file",
-        "Sorted, with one record per line: the same zone gives the same text. BIND, NSD and Knot\n"
-        "load it, and so does LOAD. Signatures that the cluster makes itself are left out.\n"
-        "With view=NAME: the zone as that view has it.",
-        rank=140,
-        read=read_export,
-        scope=(VIEW,),
-        places="zone",
-    ),
-)
-async def export(call: Call) -> VerbReply:
+@action(right=Need("read"))
+async def export(call: Call[ExportZone]) -> VerbReply:
     """Print one zone as a zone file."""
-    value: ExportZone = call.query
+    value = call.query
     with call.api.store.snapshot() as snapshot:
         seen = OverlayReader(snapshot, value.view_name)
         header, seen_header = snapshot.zone(value.apex), seen.zone(value.apex)
         if header is None or seen_header is None:
             name = name_text(value.apex)
-            return VerbReply((f"there is no zone {name}; ZONES lists the zones",), REFUSED)
+            return VerbReply((f"there is no zone {name}; ZONE list shows the zones",), REFUSED)
         if value.view_name:
             sections = find_sections(snapshot, call.api.settings)
             open_zone(snapshot, sections, value.apex, header, value.view_name)
@@ -301,13 +265,3 @@ async def export(call: Call) -> VerbReply:
             await slices.rest()
             lines.append(line)
     return VerbReply((*lines, *(() if value.view_name else remark_on_zone(header))))
-
-
-def _owner_text(owner: Owner) -> str:
-    """Return the text that ZONES prints for a zone's *owner* (the source that manages the zone), or
-    "-" if it has none."""
-    match owner:
-        case Secondary(catalog, _, serial):
-            listing = "secondary" if catalog is None else f"secondary {name_text(catalog)}"
-            return listing if serial is None else f"{listing}, serial {serial} there"
-    return compose_owner(owner) or "-"

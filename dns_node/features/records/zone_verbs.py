@@ -1,0 +1,164 @@
+"""ZONE lists, describes, creates and deletes zones. ZONES and DROP are its older spellings."""
+
+from collections.abc import Iterator, Sequence
+from typing import Annotated, Final
+
+from dns_node.cluster.operations.zones import DropZone
+from dns_node.dns.zone.entered_names import read_zone_name
+from dns_node.dns.zone.owner import Owner, Secondary, compose_owner
+from dns_node.features.records.change_verbs import change_records
+from dns_node.features.records.zones import ZoneListing, ZoneQuery
+from dns_node.features.views.actions import ClearQuery, delete_differences
+from dns_node.features.zone_files.actions import ZoneUploads
+from dns_node.service.access.rules import Need
+from dns_node.service.actions import messages
+from dns_node.service.actions.action import action
+from dns_node.service.actions.arguments import Name, View, Zone
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import Kind, form
+from dns_node.service.actions.options import NAMES, bad_line
+from dns_node.service.actions.replies import VerbReply
+from dns_node.service.actions.results import Change, options_of
+from dns_node.service.actions.tables import table
+from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.changes.request import FORCE
+from dns_node.service.known_views import find_private, find_sections
+from dns_node.service.reading import list_zones
+from dns_node.service.slices import Slices
+from dns_node.wire.names import ParseError, name_text
+
+NO_LIMIT: Final = 2**62
+_OPTIONS: Final = (*NAMES, FORCE)
+
+NewName = Annotated[str, Kind("ZONE")]
+Template = Annotated[
+    str, Kind("NAME", complete=lambda context: context.api.settings.zone_templates)
+]
+
+ZONE: Final = Verb(
+    "ZONE",
+    "list, create or delete zones",
+    "A new zone gets SOA and NS records, and the records of a template from the setting "
+    "zone_templates. Repeat ns= for each name server. A network such as 192.0.2.0/24 stands for "
+    "its reverse zone. To create a zone from a file, use LOAD.\n\n"
+    "UNDO brings a deleted zone back. With view=NAME, remove keeps the zone and deletes only the "
+    "differences of that view; without a zone, its differences in all zones.",
+    rank=110,
+    topic=Topic.ZONES,
+    is_collected=True,
+)
+ZONES: Final = Verb("ZONES", "the same as ZONE list", rank=111)
+DROP: Final = Verb("DROP", "the same as ZONE remove", rank=150, is_collected=True)
+
+
+@form(ZONE, "list", "list the zones", example="ZONE list", also=("", "ls"))
+@form(ZONES, "[list]")
+def list_all() -> Invocation:
+    for_json = Invocation(ZoneListing.list_zones, query=ZoneQuery(limit=NO_LIMIT))
+    return Invocation(zones, for_json=for_json)
+
+
+@form(ZONE, "show ZONE", "show a zone's serial, size and source", example="ZONE show example.com")
+def show_zone(zone: Zone) -> Invocation:
+    return Invocation(ZoneListing.show_zone, {"zone": name_text(zone)}, render=_render_zone)
+
+
+@form(
+    ZONE,
+    "add ZONE",
+    "create a zone",
+    example="ZONE add example.com ns=ns1.example.net",
+    also=("create|new ZONE",),
+    writes=_OPTIONS,
+)
+def add_zone(
+    zone: NewName, *, ns: Sequence[Name] = (), template: Template | None = None
+) -> Invocation:
+    warnings: list[str] = []
+    try:
+        name = name_text(read_zone_name(zone, warnings.append))
+    except ParseError as error:
+        raise bad_line(f"{error}.") from None
+    return Invocation(
+        ZoneUploads.create_zone,
+        query=messages.ChangeOptions(),
+        body=messages.NewZone(name, template=template, name_servers=list(map(name_text, ns))),
+        subject=name,
+        render=_render_created,
+        warnings=tuple(warnings),
+    )
+
+
+@form(
+    ZONE,
+    "remove [ZONE]",
+    "delete a zone with all its records",
+    example="ZONE remove example.com",
+    also=("delete|del|rm|drop [ZONE]",),
+    writes=_OPTIONS,
+)
+@form(DROP, "[ZONE]", writes=_OPTIONS)
+def remove_zone(zone: Zone | None = None, *, view: View = "") -> Invocation:
+    if view:
+        query = ClearQuery(zone=name_text(zone) if zone else None)
+        return Invocation(delete_differences, {"view": view}, query, subject=f"view={view}")
+    if zone is None:
+        raise bad_line("the zone is missing.", "For example: ZONE remove example.com")
+    return Invocation(change_records, body=Change(DropZone(zone), name_text(zone)))
+
+
+def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
+    facts = {
+        "zone": zone.name,
+        "serial": str(zone.serial),
+        "records": f"{zone.records} (EXPORT {zone.name} prints them)",
+        "source": zone.file or zone.source,
+        "signed": "yes" if zone.signed else "no",
+        "views": ", ".join(zone.views or ()),
+        "private to": ", ".join(zone.private_to or ()),
+        "pools": zone.pools,
+    }
+    return (f"{label:<12}{value}" for label, value in facts.items() if value)
+
+
+def _render_created(made: messages.Changed, call: Call[object, messages.NewZone]) -> Iterator[str]:
+    yield from (f"  {line}" for line in (made.extent.first if made.extent else ()))
+    yield from made.notes
+    serials = ", ".join(f"{zone.name} serial {zone.serial}" for zone in made.zones)
+    late = ", ".join((*made.not_visible_on, *made.unreachable))
+    more = f"; not yet visible on: {late}" if late else ""
+    if options_of(call).is_dry_run:
+        more = " (dry run: nothing was changed)"
+    yield f"OK {serials} revision {made.revision}{more}"
+
+
+@action(right=Need("read"))
+async def zones(call: Call) -> VerbReply:
+    """List each zone's name, serial, record count and source, and its views if it is private."""
+    heads = ("zone", "serial", "records", "source")
+    widths = list(map(len, heads))
+    with call.api.store.snapshot() as snapshot:
+        rows, slices = [], Slices()
+        private = find_private(find_sections(snapshot, call.api.settings))
+        for zone in list_zones(snapshot):
+            await slices.rest()
+            name, source = name_text(zone.apex), _owner_text(zone.owner)
+            if zone.apex in private:
+                source += f" (private to {', '.join(private[zone.apex])})"
+            rows.append((name, str(zone.serial), str(zone.records), source))
+            widths = list(map(max, widths, map(len, rows[-1])))
+    lines = []
+    for line in table(heads, rows, widths):
+        await slices.rest()
+        lines.append(line)
+    return VerbReply(tuple(lines))
+
+
+def _owner_text(owner: Owner) -> str:
+    """Return the listed text for a zone's *owner* (the source that manages the zone), or
+    "-" if it has none."""
+    match owner:
+        case Secondary(catalog, _, serial):
+            listing = "secondary" if catalog is None else f"secondary {name_text(catalog)}"
+            return listing if serial is None else f"{listing}, serial {serial} there"
+    return compose_owner(owner) or "-"
