@@ -6,6 +6,8 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from msgspec import structs
+
 from dns_node import __version__
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.join_tokens import TokenLimits, token_key
@@ -24,7 +26,6 @@ from dns_node.service.changes.answer import (
     Done,
     JoinToken,
     Refused,
-    Unknown,
     answer_to,
 )
 from dns_node.service.changes.host import Host
@@ -145,11 +146,11 @@ class NodeApi:
     # Members
 
     async def make_join_token(
-        self, limits: TokenLimits, actor: Actor, operation: bytes | None = None
-    ) -> JoinToken | Refused | Unknown:
-        """Create a join token with *limits*. Refused if the same *operation* id already created
-        one."""
-        if why := await self._members.open_port():
+        self, limits: TokenLimits, actor: Actor, options: Options
+    ) -> JoinToken | Answer:
+        """Create a join token with *limits*. Refused if the same operation id already created
+        one. A dry run returns `Done` instead of a token."""
+        if not options.is_dry_run and (why := await self._members.open_port()):
             return Refused.because(Code.CONFLICT, why)
         token = await self._members.new_token()
         if not token:
@@ -158,12 +159,12 @@ class NodeApi:
         put = PutToken(
             token_key(token), expires_at_ms, limits.is_reusable, limits.role, limits.networks
         )
-        options = Options(reason="join token", operation=operation)
+        options = structs.replace(options, reason=options.reason or "join token")
         answer = await self.store.change(actor, Edits((put,)), options)
-        if not isinstance(answer, Done):
+        if not isinstance(answer, Done) or options.is_dry_run:
             return answer
         with self.store.snapshot() as snapshot:
-            if operation and snapshot.token(put.token) is None:
+            if options.operation and snapshot.token(put.token) is None:
                 return Refused.because(Code.CONFLICT, f"{TOKEN_ALREADY_SHOWN}.")
         return JoinToken(token, expires_at_ms, str(self.launch.node.raft_loc), answer.revision)
 
@@ -174,6 +175,10 @@ class NodeApi:
     async def release_member(self, node: str, token: str, actor: Actor) -> Answer:
         """Remove *node* from the cluster, provided that it joined with the join token *token*."""
         return answer_to(await self._members.release(node, token, str(actor)))
+
+    def check_removal(self, node: str) -> str:
+        """Return why *node* can't be taken out of the cluster now, or '' if it can."""
+        return self._members.check_removal(node)
 
     async def remove_member(self, node: str, actor: Actor) -> Answer:
         """Take *node* out of the cluster."""

@@ -74,7 +74,7 @@ def find_free_id(launch: Launch, members: Iterable[Member], promised: int) -> st
 
 
 def join_command(launch: Launch, members: Iterable[Member], node: str, token: str) -> str:
-    """Return the command that starts the new *node*, whose id is a number.
+    """Return the command that starts the new *node*.
 
     If the cluster listens on loopback, the command is for this machine, with ports that are free
     now.  Otherwise it is for another machine, and has `ADDRESS` in place of that one's address.
@@ -89,9 +89,10 @@ def join_command(launch: Launch, members: Iterable[Member], node: str, token: st
     for entry in launch.settings.nodes.values():
         taken |= {each.port for each in (entry.raft_loc, *entry.query_loc)}
     host = "127.0.0.1" if own.is_name else own.host
-    raft = next(_free_addresses(host, own.port + int(node), taken))
+    number = int(node) if node.isdecimal() else len(taken)
+    raft = next(_free_addresses(host, own.port + number, taken))
     first = max((each.port for each in launch.node.query_loc if each.port > 1024), default=10053)
-    query = next(_free_addresses(host, first + 10 * int(node), taken | {raft.port}))
+    query = next(_free_addresses(host, first + 10 * number, taken | {raft.port}))
     words = ["--raft-loc", str(raft), "--query-loc", str(query), *_config_option(launch)]
     words += ["--data-dir", _data_dir_beside(launch, node)]
     return f"{start} {_program()} {joining} {join(words)}"

@@ -13,6 +13,7 @@ from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import Clock
 
 from dns_node.cluster.event import Event
+from dns_node.cluster.members.membership import check_removal
 from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.cluster.operations.command import Command, Outcome, Unknown, compose_entry
 from dns_node.cluster.operations.join_tokens import NONCE_OCTETS, make_token, token_key
@@ -150,6 +151,12 @@ class FakeMembers:
     async def release(self, node: str, token: str, actor: str) -> Any:
         """Forget a member."""
         return await self._node.apply(DropMember(node))
+
+    def check_removal(self, node: str) -> str:
+        """Return why a member can't be removed, although all are connected."""
+        with self._node.store.snapshot() as snapshot:
+            members = {each.node: each for each in snapshot.members()}
+        return check_removal(node, members, frozenset(members))
 
     async def remove(self, node: str, actor: str) -> Any:
         """Forget a member."""
@@ -302,11 +309,11 @@ class FakeNode(NodeApi):
         command = Command(b"%016d" % len(self.replica.commands), NOW_MS, "test", "", operations)
         return await self.replica.propose(command)
 
-    async def roll_cookies(self, is_at_once: bool) -> Answer:
+    async def roll_cookies(self, is_at_once: bool, options: Options) -> Answer:
         """Put something in place of the secrets."""
         ring, keys = first_keyring()
         sealed = seal(b"now" if is_at_once else b"staged", NAME, keys[ring.members], bytes(12))
-        return await self.store.change(ME, Edits((PutSecret(NAME, sealed),)))
+        return await self.store.change(ME, Edits((PutSecret(NAME, sealed),)), options)
 
     def close(self) -> None:
         """Close the store."""

@@ -90,14 +90,17 @@ class MemberChanges:
             return Rejected((f"there is no member {node} that joined with this token",))
         return await self.remove(node, actor)
 
+    def check_removal(self, node: str) -> str:
+        """Return why the member *node* can't be removed now, or '' if it can."""
+        connected = frozenset(self._links.peers()) | {self._node}
+        return check_removal(node, self._log.members(), connected)
+
     async def remove(self, node: str, actor: str = "") -> Applied | Rejected | Unknown:
         """Remove the member *node*; may be called on any node. For a voter, wait up to `REMOVAL_S`
         until it has also left the Raft configuration."""
-        members = self._log.members()
-        why = check_removal(node, members, frozenset(self._links.peers()) | {self._node})
-        if why:
+        if why := self.check_removal(node):
             return Rejected((why,))
-        known = members[node]
+        known = self._log.members()[node]
         if known.role not in VOTING and node not in self._log.voters():
             return await self._log.propose((DropMember(node),), actor)
         outcome = await self._log.propose((PutMember(replace(known, role=LEAVING)),), actor)

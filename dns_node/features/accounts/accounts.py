@@ -23,7 +23,7 @@ from dns_node.service.access.rule_warnings import check_new_rules
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.changes.answer import TOKEN_ALREADY_SHOWN, Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor, Edits, Options, actor_of
+from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options, actor_of
 from dns_node.service.changes.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import OF_PROVIDER, AccountRow
@@ -96,7 +96,7 @@ async def make_account(
     rng: bytes | None,
     password: str | None = None,
     resets_totp: bool = False,
-    operation: bytes | None = None,
+    options: Options = NO_OPTIONS,
     *,
     is_new: bool = False,
 ) -> NewAccount | Answer:
@@ -104,7 +104,7 @@ async def make_account(
 
     *rng* is `SECRET_OCTETS` random octets for a new token, or None to keep the current token.
     *password* is the hash of a new password, and *resets_totp* turns off one-time passwords.
-    *operation* is the request's operation id; a retry of a request that already created a token is
+    A dry run returns no token. A retry of a request that already created a token is
     refused, because a token is shown only once. Raises InputError for an invalid name or rule.
     """
     check_account(name, rules)
@@ -125,22 +125,24 @@ async def make_account(
         )
         return row if password is None else replace(row, password=password, sessions=())
 
-    answer = await change_account(store, actor, name, edit, operation=operation, is_new=is_new)
+    answer = await change_account(store, actor, name, edit, options=options, is_new=is_new)
     if not isinstance(answer, Done):
         return answer
+    if options.is_dry_run:
+        return NewAccount(name, "", answer)
     with store.snapshot() as snapshot:
         row = snapshot.account(name)
-    if operation and token and (row is None or row.token_hash != hash_of(token)):
+    if options.operation and token and (row is None or row.token_hash != hash_of(token)):
         return Refused.because(Code.CONFLICT, f"{TOKEN_ALREADY_SHOWN}.")
     return NewAccount(name, token, answer)
 
 
 async def delete_account(
-    store: ReplicatedStore, actor: Actor, name: str, operation: bytes | None = None
+    store: ReplicatedStore, actor: Actor, name: str, options: Options = NO_OPTIONS
 ) -> Answer:
     """Delete the account *name*, which invalidates its token and its sessions."""
     edits = Edits((PutAccount(name, None),))
-    return await store.change(actor, edits, Options(operation=operation))
+    return await store.change(actor, edits, options)
 
 
 async def change_account(
@@ -149,7 +151,7 @@ async def change_account(
     name: str,
     edit: Callable[[AccountRow | None], AccountRow],
     *others: Operation,
-    operation: bytes | None = None,
+    options: Options = NO_OPTIONS,
     is_new: bool = False,
 ) -> Answer:
     """Replace the account *name* with the result of *edit*, atomically with the operations
@@ -160,7 +162,6 @@ async def change_account(
         before = None if is_new else store.shared_snapshot().account(name)
         return Edits((*others, PutAccount(name, edit(before))), (AccountIs(name, before),))
 
-    options = Options(operation=operation)
     return await store.change_as_planned(actor, (Resource.account(name),), plan, options)
 
 

@@ -1,10 +1,11 @@
 """Actions that list, create, change and delete accounts."""
 
 import secrets
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Annotated
 
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, structs
 
 from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.needs import is_denial, names_principals
@@ -21,8 +22,8 @@ from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError, from_answer, items_of
 from dns_node.service.actions.messages import Changed
-from dns_node.service.actions.results import Result
-from dns_node.service.changes.answer import Answer, Done
+from dns_node.service.actions.results import Result, changed, options_of
+from dns_node.service.changes.answer import Done
 from dns_node.store.rows import AccountRow
 from dns_node.wire.key_names import canonical_key_name
 
@@ -64,17 +65,29 @@ class NewAccount(Struct, forbid_unknown_fields=True):
 
 @dataclass(frozen=True, slots=True)
 class AccountSaved(Result):
-    """An account that was created or changed.  *keeps_token*: its old token is still valid.
-    *tsig_clause* is its new TSIG key, formatted for the configuration files of other servers."""
+    """An account that was created or changed. *effects* describe the change. *tsig_clause* is its
+    new TSIG key, formatted for the configuration files of other servers."""
 
     credentials: messages.Credentials
     done: Done
-    keeps_token: bool = False
+    effects: tuple[str, ...]
     tsig_clause: str = ""
 
     def document(self) -> messages.Credentials:
         """Return the account with its new secrets."""
         return self.credentials
+
+
+@dataclass(frozen=True, slots=True)
+class AccountDeleted(Result):
+    """The deletion of an account that had *rules*."""
+
+    done: Done
+    rules: tuple[str, ...]
+
+    def document(self) -> Changed:
+        """Return the API representation of the change."""
+        return changed(self.done)
 
 
 @action("GET /v1/accounts", Accounts, right=Need("accounts"))
@@ -97,6 +110,13 @@ async def list_accounts(call: Call) -> Accounts:
         ])  # fmt: skip
 
 
+@action(right=Need("accounts"))
+async def show_account(call: Call) -> Accounts:
+    """List one account, which must exist."""
+    _existing_account(call)
+    return await list_accounts(call)
+
+
 class AccountActions:
     """Actions that save accounts; *logins* hashes their passwords."""
 
@@ -110,11 +130,27 @@ class AccountActions:
         body=NewAccount,
         may_create=True,
     )
-    async def put_account(self, call: Call) -> AccountSaved:
+    async def put_account(self, call: Call[object, NewAccount]) -> AccountSaved:
         """Create an account, or give it new rules, a new token or a new password."""
         name = canonical_key_name(call.path["name"])
         with only_new(call, f"The account {name[:63]}", AccountIs(name, None)):
-            return await self._put_account(call, name, call.body)
+            return await self._put_account(call, name, call.body, is_new=call.is_new_only)
+
+    @action(right=Need("accounts"))
+    async def add_account(self, call: Call[object, NewAccount]) -> AccountSaved:
+        """Create an account, unless it exists."""
+        name = call.path["name"]
+        with call.api.store.snapshot() as snapshot:
+            if snapshot.account(name) is not None:
+                hint = f"ACCOUNT set {name} RULES replaces its rules."
+                raise ActionError.of(Code.ALREADY_EXISTS, f"The account {name} exists.", hint)
+        return await self._put_account(call, name, call.body, is_new=True)
+
+    @action(right=Need("accounts"))
+    async def set_account(self, call: Call[object, NewAccount]) -> AccountSaved:
+        """Change an account, which must exist."""
+        name, _ = _existing_account(call)
+        return await self._put_account(call, name, call.body)
 
     @action(right=Need("accounts"))
     async def renew_token(self, call: Call) -> AccountSaved:
@@ -122,10 +158,12 @@ class AccountActions:
         name, row = _existing_account(call)
         return await self._put_account(call, name, NewAccount(list(row.rules), token=True))
 
-    async def _put_account(self, call: Call, name: str, asked: NewAccount) -> AccountSaved:
+    async def _put_account(
+        self, call: Call, name: str, asked: NewAccount, *, is_new: bool = False
+    ) -> AccountSaved:
         rules = asked.rules
         if asked.tsig is not None:
-            return await _share_key(call, name, rules, asked.tsig)
+            return await _share_key(call, name, rules, asked.tsig, is_new=is_new)
         with call.api.store.snapshot() as snapshot:
             before = snapshot.account(name)
         # A token would have no rights if all rules are for Kerberos principals.
@@ -136,37 +174,77 @@ class AccountActions:
         try:
             made = await accounts.make_account(
                 call.api.store, call.actor, name, rules, rng, password, asked.reset_totp,
-                call.operation, is_new=call.is_new_only,
+                options_of(call), is_new=is_new,
             )  # fmt: skip
         except InputError as error:
             raise ActionError(Code.INVALID, *items_of(error.problems, "/rules")) from error
         if not isinstance(made, accounts.NewAccount):
             assert not isinstance(made, Done), "success is reported as a NewAccount"
             raise from_answer(made)
-        keeps_token = not made.token and before is not None and bool(before.token_hash)
+        effects = tuple(_describe_rules(call, name, before, rules))
+        had_token = before is not None and bool(before.token_hash)
+        if wants_token:
+            effects += tuple(_describe_secret(call, "token", is_replaced=had_token))
+        elif had_token:
+            effects = (f"the token stays; ACCOUNT set {name} token makes a new one", *effects)
         credentials = messages.Credentials(made.name, made.token or None, rules)
-        return AccountSaved(credentials, made.done, keeps_token)
+        return AccountSaved(credentials, made.done, effects)
 
 
-async def _share_key(call: Call, name: str, rules: list[str], text: str) -> AccountSaved:
+def _describe_rules(
+    call: Call, name: str, before: AccountRow | None, rules: Sequence[str]
+) -> Iterator[str]:
+    """Yield the old and new rules in full if they differ, because their order matters."""
+    texts = tuple(" ".join(rule.split()) for rule in rules)
+    if before is None and options_of(call).is_dry_run:
+        yield f"the account {name} would be created with the rules: {'; '.join(texts)}"
+    elif before is not None and texts and texts != before.rules:
+        yield f"old rules: {'; '.join(before.rules)}"
+        yield f"new rules: {'; '.join(texts)}"
+
+
+def _describe_secret(call: Call, kind: str, *, is_replaced: bool) -> Iterator[str]:
+    if options_of(call).is_dry_run:
+        yield f"the {kind} would be replaced" if is_replaced else f"the account would get a {kind}"
+    elif is_replaced:
+        yield f"this replaces the account's previous {kind}"
+
+
+async def _share_key(
+    call: Call, name: str, rules: list[str], text: str, *, is_new: bool
+) -> AccountSaved:
+    # A retry with the same operation id would show a new secret without storing it.
+    options = structs.replace(options_of(call), operation=None)
+    with call.api.store.snapshot() as snapshot:
+        before = snapshot.account(name)
+        had_key = before is not None and snapshot.secret(f"{TSIG_SECRETS}{name}") is not None
     try:
         shared = parse_secret(text) if text else new_secret()
         made = await make_tsig_key(
-            call.api.store, call.actor, name, rules, shared, is_new=call.is_new_only
+            call.api.store, call.actor, name, rules, shared, options, is_new=is_new
         )
     except InputError as error:
         raise ActionError(Code.INVALID, *items_of(error.problems, "/rules")) from error
     if not isinstance(made, Done):
         raise from_answer(made)
+    effects = (
+        *_describe_rules(call, name, before, rules),
+        *_describe_secret(call, "TSIG key", is_replaced=had_key),
+    )
+    if options.is_dry_run:
+        return AccountSaved(messages.Credentials(name, None, rules), made, effects)
     credentials = messages.Credentials(name, None, rules, shared.option(name))
-    return AccountSaved(credentials, made, tsig_clause=shared.clause(name))
+    return AccountSaved(credentials, made, effects, shared.clause(name))
 
 
 @action("DELETE /v1/accounts/{name}", Changed, right=Need("accounts"))
-async def delete_account(call: Call) -> Answer:
+async def delete_account(call: Call) -> AccountDeleted:
     """Delete an account; its token is refused from now on."""
-    name, _ = _existing_account(call)
-    return await accounts.delete_account(call.api.store, call.actor, name, call.operation)
+    name, row = _existing_account(call)
+    answer = await accounts.delete_account(call.api.store, call.actor, name, options_of(call))
+    if not isinstance(answer, Done):
+        raise from_answer(answer)
+    return AccountDeleted(answer, row.rules)
 
 
 def _existing_account(call: Call) -> tuple[str, AccountRow]:

@@ -167,15 +167,15 @@ class SessionActions:
         self._logins = logins
 
     @action("POST /v1/session", Me, right=Access.ANYBODY, body=Login)
-    async def log_in(self, call: Call) -> WithHeaders:
+    async def log_in(self, call: Call[object, Login]) -> WithHeaders:
         """Log in with a password.  The session's cookie and key authenticate later requests."""
-        asked: Login = call.body
+        asked = call.body
         name = asked.name.lower()
         found = await self._logins.log_in(name, asked.password, asked.code, call.origin())
         return reply_with_session(call, found)
 
     @action("POST /v1/session/link", Me, right=Access.ANYBODY, body=Link)
-    async def follow_link(self, call: Call) -> WithHeaders:
+    async def follow_link(self, call: Call[object, Link]) -> WithHeaders:
         """Begin a session with a single-use login link that the LOGIN command printed."""
         return reply_with_session(call, await self._logins.use_link(call.body.link))
 
@@ -202,17 +202,17 @@ class SessionActions:
             )
 
     @action("PUT /v1/session/password", Me, right=_session_only, body=ChangePassword)
-    async def change_password(self, call: Call) -> WithHeaders:
+    async def change_password(self, call: Call[object, ChangePassword]) -> WithHeaders:
         """Change the authenticated account's password, and end its other sessions."""
-        asked: ChangePassword = call.body
+        asked = call.body
         name, address = call.actor.name, call.origin()
         found = await self._logins.change_password(name, asked.current, asked.new, address)
         return reply_with_session(call, found)
 
     @action("PUT /v1/session/totp", Changed, right=_session_only, body=TotpBegin)
-    async def begin_totp(self, call: Call) -> Changed:
+    async def begin_totp(self, call: Call[object, TotpBegin]) -> Changed:
         """Require a one-time password at every login from now on."""
-        asked: TotpBegin = call.body
+        asked = call.body
         try:
             secret = base64.b32decode(asked.secret, casefold=True)
         except (binascii.Error, ValueError):
@@ -224,7 +224,7 @@ class SessionActions:
         return changed(await self._logins.begin_totp(call.actor.name, secret, asked.code))
 
     @action("DELETE /v1/session/totp", Changed, right=_session_only, query=TotpEnd)
-    async def end_totp(self, call: Call) -> Changed:
+    async def end_totp(self, call: Call[TotpEnd]) -> Changed:
         """Stop requiring one-time passwords."""
         found: Answer | LoginRefusal = await self._logins.end_totp(
             call.actor.name, call.query.code, call.origin()

@@ -27,7 +27,7 @@ from dns_node.features.accounts.accounts import (
 from dns_node.service.access.rule_warnings import check_new_rules
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor
+from dns_node.service.changes.request import NO_OPTIONS, Actor, Options
 from dns_node.service.changes.sealed_settings import seal_for_voters
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow
@@ -93,6 +93,7 @@ async def make_tsig_key(
     name: str,
     rules: Sequence[str],
     shared: SharedSecret,
+    options: Options = NO_OPTIONS,
     *,
     is_new: bool = False,
 ) -> Answer:
@@ -117,7 +118,7 @@ async def make_tsig_key(
         return replace(row, rules=texts or row.rules, identity=identity)
 
     secret = PutSecret(TSIG_SECRETS + name, sealed)
-    return await change_account(store, actor, name, edit, secret, is_new=is_new)
+    return await change_account(store, actor, name, edit, secret, options=options, is_new=is_new)
 
 
 def tsig_accounts(snapshot: LmdbReader) -> Iterator[tuple[str, str]]:

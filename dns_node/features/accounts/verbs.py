@@ -1,93 +1,264 @@
 """The console commands ACCOUNT, which manages accounts and their tokens, and LOGIN, which prints a
 login link for the web page."""
 
+import re
 import secrets
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from difflib import get_close_matches
+from typing import Annotated, Final
 
 from dns_node.config.address import Address
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts import accounts, actions
 from dns_node.features.accounts.accounts import ADMINISTRATOR, NewAccount
+from dns_node.features.accounts.actions import AccountActions
 from dns_node.features.accounts.logins import LINK_S, Logins
 from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
 from dns_node.service.access.rule_warnings import find_rule_warnings
-from dns_node.service.access.rules import TEMPLATES, Need, expand_role
+from dns_node.service.access.rules import INTERFACES, TEMPLATES, VERBS, Need, expand_role
 from dns_node.service.actions.action import action
+from dns_node.service.actions.arguments import TYPE_NAMES, zone_names
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.grammar import Completing, Kind, Remainder, form
+from dns_node.service.actions.options import DRY_RUN, NAMES, bad_line
 from dns_node.service.actions.replies import REFUSED, VerbReply, refused, reply_to
+from dns_node.service.actions.results import options_of
+from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import (
     INTERACTIVE,
     Invocation,
+    Topic,
     Verb,
     as_parse_error,
     if_missing,
-    verb,
 )
 from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
 from dns_node.wire.key_names import canonical_key_name
 
-USAGE = "ACCOUNT [name [rules | token | tsig [secret] [rules] | delete]]"
-DETAILS = (
-    "Without rules it lists the accounts. A new account gets a token, which is shown only once:\n"
-    "a program sends it to the HTTP interface. Changing the rules keeps the token; the word\n"
-    "token makes another, and the old one is refused from then on.\n"
-    "A TSIG key is for transfers and updates, and is named after its account. tsig makes a new\n"
-    "one; with ALGORITHM:BASE64, as in dig -y, the account gets one that you have already:\n"
-    "  ACCOUNT ns2 tsig allow transfer on example.com\n"
-    "  ACCOUNT ns2 tsig hmac-sha256:c2VjcmV0IGJldHdlZW4gdXM= allow transfer\n"
-    "The rules are separated by semicolons, or one of these words stands for them:\n"
+ACCOUNT: Final = Verb(
+    "ACCOUNT",
+    "list or change accounts, their tokens and TSIG keys",
+    "A new account gets a token for the HTTP interface, which is shown only once. A TSIG key is "
+    "for transfers and updates, and is named after its account. To use a key that you have "
+    "already, give its SECRET as ALGORITHM:BASE64.\n\n"
+    "RULES are separated by semicolons, or one of these roles stands for them:\n\n"
     f"  {', '.join(name for name, rules in TEMPLATES.items() if '{' not in rules[0])}\n"
     "  zone ZONE            read and change the records of one zone\n"
     "  zone-viewer ZONE     only read one zone\n"
-    "  certificates ZONE    only the TXT records at _acme-challenge\n"
-    "A rule: allow VERBS [on ZONES] [names NAMES] [types TYPES] [from NETWORKS] [until DATE]\n"
-    "  [through INTERFACES] [principals KERBEROS-PRINCIPALS]\n"
-    "  allow update on example.com names www.* types A, AAAA from 192.0.2.0/24\n"
-    "A rule that begins with deny refuses instead. The first rule that matches decides:\n"
-    "  deny update types NS; allow update on example.com"
+    "  certificates ZONE    only the TXT records at _acme-challenge\n\n"
+    "The first rule that matches decides. A rule has this form:\n\n"
+    "  allow|deny VERBS [on ZONES] [names NAMES] [types TYPES] [from NETWORKS]\n"
+    "    [until DATE] [through INTERFACES] [principals KERBEROS-PRINCIPALS]\n\n"
+    f"The VERBS are all, {', '.join(VERBS)}.",
+    rank=380,
+    topic=Topic.ACCESS,
 )
+_KEY_OPTIONS: Final = tuple(name for name in NAMES if name != "operation")
+_FIRST_WORDS: Final = (*TEMPLATES, "allow", "deny")
+_CLAUSES: Final = ("on", "names", "types", "from", "until", "through", "principals")
 
 
-@verb(Verb(USAGE, "list or change accounts, and their tokens", DETAILS, rank=380, is_write=True))
-def read_account(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of ACCOUNT: ``[name [rules | token | tsig [secret] [rules] |
-    delete]]``."""
-    name, _, rest = text.strip().partition(" ")
-    name, tsig = canonical_key_name(name), None
-    if rest.split(maxsplit=1)[:1] in (["tsig"], ["TSIG"]):
-        rest = rest[len("tsig") :].strip()
-        secret, _, others = rest.partition(" ")
-        tsig, rest = (secret, others) if ":" in secret else ("", rest)
-    # A shell passes each rule in quotes.
-    rest = rest.replace('"', ";").strip("; ")
-    path = {"name": name} if name else {}
-    missing = if_missing(f"there is no account {name}; ACCOUNT lists them")
-    if rest.lower() == "token":
-        return Invocation(
-            actions.AccountActions.renew_token,
-            path,
-            render=_render_saved,
-            explain=lambda error, call: missing(error, call) or as_parse_error(error, call),
-            is_text_only=True,
-        )
-    if tsig is None and not rest:
-        return Invocation(actions.list_accounts, path, render=_render_list)
-    if tsig is None and rest.lower() == "delete":
-        return Invocation(actions.delete_account, path, explain=missing)
-    try:
-        rules = expand_role(rest)
-    except InputError:
-        raise bad_line(f"usage: {USAGE}.", "HELP ACCOUNT shows examples.") from None
-    body = actions.NewAccount(list(rules), tsig=tsig)
+def _account_names(context: Completing) -> Iterator[str]:
+    return (name for name, _ in context.snapshot.accounts())
+
+
+def _read_new_name(text: str) -> str:
+    if text.lower() in ("tsig", "allow", "deny"):
+        raise bad_line(f'the name of the account is missing before "{text}".')
+    return canonical_key_name(text)
+
+
+def _read_secret(text: str) -> str:
+    if ":" not in text or " " in text:
+        raise bad_line("a TSIG secret is written as ALGORITHM:BASE64.")
+    return text
+
+
+def _join_rules(words: Sequence[Word]) -> str:
+    """Return *words* as one text. Several words in quotes are a rule of their own."""
+    texts = (f";{each.text};" if len(each.text.split()) > 1 else each.text for each in words)
+    return " ".join(texts).replace('"', ";").strip("; ")
+
+
+def _complete_rules(context: Completing) -> Iterable[str]:
+    words = " ".join(context.words).rpartition(";")[2].lower().split()
+    if not words:
+        return ("allow", "deny") if context.words else _FIRST_WORDS
+    if words[0] in TEMPLATES:
+        return zone_names(context) if "{zone}" in TEMPLATES.get(words[-1], ("",))[0] else ()
+    if len(words) > 1 and words[-1] not in _CLAUSES and not words[-1].endswith(","):
+        return (each for each in _CLAUSES if each not in words)
+    values: dict[str, Iterable[str]] = {
+        "": ("all", *VERBS),
+        "on": zone_names(context),
+        "types": TYPE_NAMES,
+        "through": INTERFACES,
+    }
+    return values.get(next((each for each in reversed(words) if each in _CLAUSES), ""), ())
+
+
+Account = Annotated[str, Kind("NAME", canonical_key_name, _account_names)]
+NewName = Annotated[str, Kind("NAME", _read_new_name)]
+Secret = Annotated[str, Kind("SECRET", _read_secret)]
+Rules = Annotated[str, Remainder(_join_rules, _complete_rules)]
+
+
+@form(ACCOUNT, "list", "list the accounts and their rules", example="ACCOUNT list", also=("", "ls"))
+def list_accounts() -> Invocation:
+    return Invocation(actions.list_accounts, render=_render_list)
+
+
+@form(
+    ACCOUNT,
+    "show NAME",
+    "show an account's rules and kinds of credentials",
+    example="ACCOUNT show anna",
+)
+def show_account(name: Account) -> Invocation:
+    return Invocation(actions.show_account, {"name": name}, render=_render_one, explain=_explain)
+
+
+@form(
+    ACCOUNT,
+    "add NAME RULES",
+    "create an account with a token",
+    example=(
+        "ACCOUNT add anna operator",
+        "ACCOUNT add web allow read, update on example.com types A, AAAA",
+    ),
+    also=("create|new NAME RULES",),
+    writes=NAMES,
+)
+def add_account(name: NewName, rules: Rules) -> Invocation:
+    return _save(AccountActions.add_account, name, rules)
+
+
+@form(
+    ACCOUNT,
+    "add NAME tsig [SECRET] RULES",
+    "create an account with a TSIG key",
+    example="ACCOUNT add ns2 tsig allow transfer on example.com",
+    also=("create|new NAME tsig [SECRET] RULES",),
+    writes=_KEY_OPTIONS,
+)
+def add_key(name: NewName, rules: Rules, secret: Secret = "") -> Invocation:
+    return _save(AccountActions.add_account, name, rules, secret)
+
+
+@form(
+    ACCOUNT,
+    "remove NAME",
+    "delete an account with its token and key",
+    example="ACCOUNT remove anna",
+    also=("delete|del|rm NAME", "NAME delete|remove|del|rm"),
+    writes=NAMES,
+)
+def remove_account(name: Account) -> Invocation:
     return Invocation(
-        actions.AccountActions.put_account,
-        path,
-        body=body,
-        render=_render_saved,
-        explain=as_parse_error,
+        actions.delete_account, {"name": name}, render=_render_deleted, explain=_explain
     )
+
+
+@form(
+    ACCOUNT,
+    "set NAME RULES",
+    "replace all rules of an account; its token and key stay",
+    example="ACCOUNT set anna zone example.com",
+    writes=NAMES,
+)
+def set_rules(name: Account, rules: Rules) -> Invocation:
+    return _save(AccountActions.set_account, name, rules)
+
+
+@form(
+    ACCOUNT,
+    "set NAME token",
+    "replace the token of an account",
+    example="ACCOUNT set anna token",
+    also=("NAME token",),
+    writes=NAMES,
+)
+def set_token(name: Account) -> Invocation:
+    return Invocation(
+        AccountActions.renew_token,
+        {"name": name},
+        render=_render_saved,
+        explain=_explain,
+        is_text_only=True,
+    )
+
+
+@form(
+    ACCOUNT,
+    "set NAME tsig [SECRET] [RULES]",
+    "replace the TSIG key of an account",
+    example="ACCOUNT set ns2 tsig",
+    writes=_KEY_OPTIONS,
+)
+def set_key(name: Account, secret: Secret = "", rules: Rules = "") -> Invocation:
+    return _save(AccountActions.set_account, name, rules, secret)
+
+
+@form(ACCOUNT, "NAME")
+def find_account(name: Account) -> Invocation:
+    return Invocation(actions.list_accounts, {"name": name}, render=_render_list)
+
+
+@form(ACCOUNT, "NAME RULES", writes=NAMES)
+def put_rules(name: Account, rules: Rules) -> Invocation:
+    return _save(AccountActions.put_account, name, rules)
+
+
+@form(ACCOUNT, "NAME tsig [SECRET] [RULES]", writes=_KEY_OPTIONS)
+def put_key(name: Account, secret: Secret = "", rules: Rules = "") -> Invocation:
+    return _save(AccountActions.put_account, name, rules, secret)
+
+
+def _save(
+    run: Callable[..., Awaitable[actions.AccountSaved]],
+    name: str,
+    rules: str,
+    secret: str | None = None,
+) -> Invocation:
+    body = actions.NewAccount(list(_expand(rules)), tsig=secret)
+    return Invocation(run, {"name": name}, body=body, render=_render_saved, explain=_explain)
+
+
+def _expand(rules: str) -> tuple[str, ...]:
+    """Return the single rules in *rules*, which may be a role. Raises InputError."""
+    first = re.split(r"[\s,;]", rules)[0].lower()
+    if not first or first in _FIRST_WORDS:
+        return expand_role(rules)
+    if first.startswith("hmac-"):
+        hint = "Write: ACCOUNT add NAME tsig ALGORITHM:BASE64 RULES"
+        raise bad_line("a TSIG secret goes between the word tsig and the rules.", hint)
+    near = [each for each in _FIRST_WORDS if each.startswith(first)]
+    near += [f"allow {first}"] if first in ("all", *VERBS) else []
+    near += get_close_matches(first[:40], _FIRST_WORDS, 1, 0.7)
+    hint = "HELP ACCOUNT shows the forms, roles and rules."
+    raise bad_line(
+        f'"{first[:40]}" is neither a role nor the start of a rule.',
+        f"Did you mean {near[0]}? {hint}" if near else hint,
+    )
+
+
+def _explain(error: Exception, call: Call) -> VerbReply | None:
+    missing = if_missing(f"there is no account {call.path['name']}; ACCOUNT lists them")
+    return missing(error, call) or as_parse_error(error, call)
+
+
+def _render_one(found: actions.Accounts, call: Call) -> Iterator[str]:
+    yield from _render_list(found, call)
+    for each in found.accounts:
+        kinds = {
+            "token": each.has_token,
+            "TSIG key": each.has_tsig,
+            "password": each.has_password,
+            "one-time passwords": each.has_totp,
+            "identity provider": each.has_provider,
+        }
+        yield f"credentials: {', '.join(kind for kind in kinds if kinds[kind]) or 'none'}"
 
 
 def _render_list(found: actions.Accounts, call: Call) -> Iterator[str]:
@@ -102,9 +273,15 @@ def _render_list(found: actions.Accounts, call: Call) -> Iterator[str]:
 def _render_saved(saved: actions.AccountSaved, call: Call) -> Iterator[str]:
     name = saved.credentials.name
     yield from filter(None, (saved.credentials.token, saved.tsig_clause, saved.credentials.tsig))
-    if saved.keeps_token:
-        yield f"the token stays; ACCOUNT {name} token makes a new one"
-    yield from reply_to(saved.done, f"ACCOUNT {name}").lines
+    yield from saved.effects
+    yield from reply_to(saved.done, f"ACCOUNT {name}", options_of(call)).lines
+
+
+def _render_deleted(deleted: actions.AccountDeleted, call: Call) -> Iterator[str]:
+    name, options = call.path["name"], options_of(call)
+    what = "would remove" if options.is_dry_run else "removed"
+    yield f"{what} the account {name} with the rules: {'; '.join(deleted.rules)}"
+    yield from reply_to(deleted.done, f"ACCOUNT {name}", options).lines
 
 
 async def import_account(
@@ -116,7 +293,7 @@ async def import_account(
         known = snapshot.account(name)
     if known is not None and known.rules != rules:
         why = f"there is an account {name} with other rules"
-        return refused(f"ACCOUNT {name}", f"{why}; delete it first: ACCOUNT {name} delete")
+        return refused(f"ACCOUNT {name}", f"{why}; delete it first: ACCOUNT remove {name}")
     salt = secrets.token_bytes(SALT_OCTETS)
     hashed = await logins.in_thread(hash_password, password, salt)
     try:
@@ -126,19 +303,20 @@ async def import_account(
     return reply_to(made.done if isinstance(made, NewAccount) else made, f"ACCOUNT {name}")
 
 
-def _read_login(text: str, default_ttl_s: int) -> Invocation:
-    words = text.split()
-    if len(words) > 1:
-        raise bad_line("LOGIN takes one account.", "ACCOUNT lists them.")
-    return Invocation(path={"name": canonical_key_name(words[0]) if words else ADMINISTRATOR})
-
-
-_LOGIN = Verb(
-    "LOGIN [account]", "print a login link for the web page",
-    "It works once, within ten minutes. Without an account it is for admin, who may do\n"
+LOGIN: Final = Verb(
+    "LOGIN",
+    "print a login link for the web page",
+    "The link works once, within ten minutes. Without an account it is for admin, who may do "
     "everything; the first LOGIN makes that account. People set a password once they are in.",
-    rank=390, read=_read_login, is_write=True, interfaces=INTERACTIVE,
-)  # fmt: skip
+    rank=390,
+    topic=Topic.ACCESS,
+    interfaces=INTERACTIVE,
+)
+
+
+@form(LOGIN, "[ACCOUNT]", "print a link that logs you in", example="LOGIN anna", writes=(DRY_RUN,))
+def print_link(account: Account = ADMINISTRATOR) -> Invocation:
+    return Invocation(LoginLinks.login, {"name": account})
 
 
 class LoginLinks:
@@ -147,7 +325,7 @@ class LoginLinks:
     def __init__(self, logins: Logins):
         self._logins = logins
 
-    @action(right=Need("accounts"), verb=_LOGIN)
+    @action(right=Need("accounts"))
     async def login(self, call: Call) -> VerbReply:
         """Print a link with which one browser can log in."""
         places = call.api.launch.node.http_loc
@@ -156,10 +334,15 @@ class LoginLinks:
             return refused("LOGIN", why)
         name = call.path["name"]
         with call.api.store.snapshot() as snapshot:
-            is_known = snapshot.account(name) is not None
-        if not is_known and name != ADMINISTRATOR:
-            return refused("LOGIN", f"there is no account {name}; ACCOUNT {name} operator makes it")
-        if not is_known:
+            row = snapshot.account(name)
+        if row is None and name != ADMINISTRATOR:
+            why = f"there is no account {name}; ACCOUNT add {name} operator makes it"
+            return refused("LOGIN", why)
+        if options_of(call).is_dry_run:
+            accounts.require_local(name, row)
+            who = name if row else f"a new account {name} that may do everything"
+            return VerbReply((f"OK would print a link for {who} (dry run: nothing was changed)",))
+        if row is None:
             rules = TEMPLATES["administrator"]
             made = await accounts.make_account(call.api.store, call.actor, name, rules, None)
             if not isinstance(made, NewAccount):

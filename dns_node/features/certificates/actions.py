@@ -119,7 +119,7 @@ async def show_certificate(call: Call) -> CertificateStatus:
 @action(
     "PUT /v1/certificate", Changed, right=_SETTINGS, query=ChangeOptions, body=CertificateSettings
 )
-async def put_certificate(call: Call) -> Answer:
+async def put_certificate(call: Call[ChangeOptions, CertificateSettings]) -> Answer:
     """Have the cluster get and renew a certificate. This accepts the authority's terms of service.
     The authority must be reachable; the certificate itself is ordered in the background."""
     api, options = call.api, options_of(call, call.query)
@@ -150,7 +150,7 @@ async def put_certificate(call: Call) -> Answer:
     return structs.replace(answer, notes=tuple(notes))
 
 
-async def _set(call: Call, edits: Edits, account: Edits) -> Answer:
+async def _set(call: Call[ChangeOptions], edits: Edits, account: Edits) -> Answer:
     """Store the settings in *edits* and the key of a new *account* in one change."""
     # The caller may have lost its rights while the authority was answering.
     if not isinstance(answer := await _try(call, edits), Done):
@@ -159,7 +159,7 @@ async def _set(call: Call, edits: Edits, account: Edits) -> Answer:
     return await call.api.store.change(_unrestricted(call), both, options_of(call, call.query))
 
 
-async def _try(call: Call, edits: Edits) -> Answer:
+async def _try(call: Call[ChangeOptions], edits: Edits) -> Answer:
     options = structs.replace(options_of(call, call.query), is_dry_run=True)
     return await call.api.store.change(call.actor, edits, options)
 
@@ -173,7 +173,7 @@ async def delete_certificate(call: Call) -> Answer:
 
 
 @action("POST /v1/certificate/renew", Changed, right=_SETTINGS, query=ChangeOptions)
-async def renew_certificate(call: Call) -> Answer:
+async def renew_certificate(call: Call[ChangeOptions]) -> Answer:
     """Order a certificate with a new key now. If the authority has asked the cluster to wait, this
     needs `force`."""
     store, options = call.api.store, options_of(call, call.query)
@@ -199,7 +199,7 @@ async def renew_certificate(call: Call) -> Answer:
 
 
 @action("POST /v1/certificate/account-key", Changed, right=_SETTINGS, query=ChangeOptions)
-async def replace_account_key(call: Call) -> Answer:
+async def replace_account_key(call: Call[ChangeOptions]) -> Answer:
     """Replace the key of the cluster's account at the authority. The old key stops working; the
     certificate stays. UNDO can't reverse this."""
     store, options = call.api.store, options_of(call, call.query)

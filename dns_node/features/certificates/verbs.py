@@ -1,72 +1,111 @@
 """The verb CERTIFICATE."""
 
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Sequence
+from typing import Annotated, Final
 
 from dns_node.features.certificates import actions
 from dns_node.features.certificates.schedule import time_text
+from dns_node.service.actions.arguments import owner_names
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import NAMES, bad_line
-from dns_node.service.actions.verb import Invocation, Verb, verb
-from dns_node.service.actions.words import split_quoted
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.request import FORCE
 
-_FORMS: Final = """\
-CERTIFICATE                     show it, and when it is renewed
-CERTIFICATE set NAME... directory=URL [ITEM...]
-CERTIFICATE renew [force]       order one with a new key now
-CERTIFICATE account-key         replace the key of the account at the authority
-CERTIFICATE off
-URL is the ACME directory of a certificate authority; set accepts its terms of service.
-An ITEM is email=ADDRESS, profile=NAME, alias=NAME for challenges that are delegated to this
-cluster, or key-id=ID and password=HMAC-KEY for an external account. set replaces all items."""
-_ITEMS: Final = ("directory", "email", "profile", "alias", "key-id", "password")
+CERTIFICATE: Final = Verb(
+    "CERTIFICATE",
+    "get a certificate for HTTPS and encrypted DNS",
+    "URL is the ACME directory of a certificate authority; set accepts its terms of service, and "
+    "replaces all earlier options.\n\n"
+    "alias is for challenges that are delegated to this cluster. key-id and password are the "
+    "credentials of an external account.",
+    rank=235,
+    topic=Topic.ACCESS,
+)
+_OPTIONS: Final = (*NAMES, FORCE)
 
 
-@verb(Verb(
-    "CERTIFICATE [set name... directory=URL | renew | account-key | off]",
-    "get a certificate for HTTPS and encrypted DNS", _FORMS,
-    rank=235, is_write=True, options=(*NAMES, FORCE), places="set|renew|account-key|off",
-))  # fmt: skip
-def read_certificate(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of CERTIFICATE. Raises InputError."""
-    form, *words = split_quoted(text) or [""]
-    match form.lower(), words:
-        case "", []:
-            show = actions.show_certificate
-            return Invocation(show, render=_render, read_only_form="CERTIFICATE")
-        case "set", [_, *_]:
-            return Invocation(actions.put_certificate, body=_read_settings(words))
-        case "renew", []:
-            return Invocation(actions.renew_certificate)
-        case "account-key", []:
-            return Invocation(actions.replace_account_key)
-        case "off", []:
-            return Invocation(actions.delete_certificate)
-    raise bad_line("CERTIFICATE has no such form.", "HELP CERTIFICATE lists the forms.")
+def _read_names(text: str) -> str:
+    key, is_option, value = text.partition("=")
+    if is_option:
+        # A word that ends in "=" is not repeated, because it may be the key of an external account.
+        word = f'"{key[:40]}"' if value.strip('="') else 'a word that ends in "="'
+        raise bad_line(f"{word} is not an option here.")
+    if text.count('"') % 2:
+        raise bad_line("a closing double quote is missing.")
+    return text.replace('"', "")
 
 
-def _read_settings(words: list[str]) -> actions.CertificateSettings:
-    names: list[str] = []
-    items: dict[str, str] = {}
-    for word in words:
-        key, is_item, value = word.partition("=")
-        if not is_item:
-            names += filter(None, word.split(","))
-        elif key.lower() not in _ITEMS:
-            # The word is not quoted, because it may be the key of an external account.
-            raise bad_line("an item is unknown.", f"The items are {'=, '.join(_ITEMS)}=.")
-        elif key.lower() in items:
-            raise bad_line(f"{key} is given twice.")
-        else:
-            items[key.lower()] = value
-    if "directory" not in items:
-        raise bad_line("directory=URL is missing.", "Your certificate authority publishes the URL.")
-    key_id, password = items.pop("key-id", None), items.pop("password", None)
+Names = Annotated[str, Kind("NAME", _read_names, owner_names, is_verbatim=True)]
+
+
+@form(
+    CERTIFICATE,
+    "show",
+    "show the certificate, and when it is renewed",
+    example="CERTIFICATE show",
+    also=("", "status|list|ls"),
+)
+def show_certificate() -> Invocation:
+    return Invocation(actions.show_certificate, render=_render)
+
+
+@form(
+    CERTIFICATE,
+    "set NAME...",
+    "get a certificate for these names, and keep it renewed",
+    example="CERTIFICATE set www.example.com directory=https://ca.example/directory",
+    writes=_OPTIONS,
+)
+def set_certificate(
+    name: Sequence[Names],
+    *,
+    directory: Annotated[str, Kind("URL")],
+    email: Annotated[str | None, Kind("ADDRESS")] = None,
+    profile: Annotated[str | None, Kind("NAME")] = None,
+    alias: Annotated[str | None, Kind("NAME", complete=owner_names)] = None,
+    key_id: Annotated[str | None, Kind("ID")] = None,
+    password: Annotated[str | None, Kind("HMAC-KEY")] = None,
+) -> Invocation:
     if key_id is None and password is not None:
         raise bad_line("password= needs key-id=.")
+    names = [each for word in name for each in word.split(",") if each]
     account = None if key_id is None else actions.ExternalAccountKey(key_id, password)
-    return actions.CertificateSettings(names, external_account=account, **items)
+    settings = actions.CertificateSettings(names, directory, email, profile, alias, account)
+    return Invocation(actions.put_certificate, body=settings)
+
+
+@form(
+    CERTIFICATE,
+    "renew",
+    "order a certificate with a new key now",
+    example="CERTIFICATE renew",
+    writes=_OPTIONS,
+)
+def renew_certificate() -> Invocation:
+    return Invocation(actions.renew_certificate)
+
+
+@form(
+    CERTIFICATE,
+    "account-key",
+    "replace the key of the account at the authority",
+    example="CERTIFICATE account-key",
+    writes=_OPTIONS,
+)
+def replace_account_key() -> Invocation:
+    return Invocation(actions.replace_account_key)
+
+
+@form(
+    CERTIFICATE,
+    "off",
+    "stop using and renewing the certificate",
+    example="CERTIFICATE off",
+    writes=_OPTIONS,
+)
+def turn_off() -> Invocation:
+    return Invocation(actions.delete_certificate)
 
 
 def _render(status: actions.CertificateStatus, call: Call) -> Iterator[str]:

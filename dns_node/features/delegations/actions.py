@@ -84,7 +84,7 @@ async def show_delegation(call: Call) -> Delegation:
         )
 
 
-def _right_to_order(call: Call) -> list[Need]:
+def _right_to_order(call: Call[object, DelegationOrder]) -> list[Need]:
     """Return the rights in the child zone. Releasing a delegation needs none there: whoever may
     change the parent zone can withdraw their consent."""
     zone = plain(call.name("zone"))
@@ -99,7 +99,7 @@ def _right_to_order(call: Call) -> list[Need]:
     body=DelegationOrder,
     is_long=True,
 )
-async def order_delegation(call: Call) -> Answer:
+async def order_delegation(call: Call[ChangeOptions, DelegationOrder]) -> Answer:
     """Delegate a zone from the zone above it and keep its DS records up to date, or stop that."""
     apex, options = call.name("zone"), options_of(call, call.query)
     if not call.body.managed:

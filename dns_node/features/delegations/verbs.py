@@ -5,38 +5,61 @@ from typing import Final
 
 from dns_node.diagnostics.printable import counted
 from dns_node.features.delegations import actions
+from dns_node.service.actions.arguments import Zone
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.options import NAMES, bad_line
-from dns_node.service.actions.verb import Invocation, Verb, verb
-from dns_node.service.actions.words import read_name, read_words
+from dns_node.service.actions.grammar import form
+from dns_node.service.actions.options import NAMES
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.request import FORCE
 from dns_node.wire.names import name_text
 
-USAGE: Final = "DELEGATE zone [status | manual]"
-_DETAILS: Final = """\
-Creates the zone unless it exists, adds its NS records and glue to the zone above it, and
-moves the records that it hides there into it. UNDO reverses all of that. From then on, the
-DS record follows the zone's keys, and DROP removes the delegation with the zone.
-Repeat the command after a change of the zone's name servers. It needs force to replace a
-delegation to other servers.
-status shows the delegation. manual leaves it to you again, and changes no record."""
+DELEGATE: Final = Verb(
+    "DELEGATE",
+    "delegate a zone from the zone above it",
+    "Delegating creates the zone unless it exists, adds its NS records and glue to the zone above "
+    "it, and moves the records that it hides there into it. UNDO reverses all of that. From then "
+    "on, the DS record follows the zone's keys, and removing the zone removes the delegation.\n\n"
+    "Repeat the command after a change of the zone's name servers. It needs force to replace a "
+    "delegation to other servers.",
+    rank=155,
+    topic=Topic.ZONES,
+)
+_OPTIONS: Final = (*NAMES, FORCE)
 
 
-@verb(Verb(
-    USAGE, "delegate a zone from the zone above it", _DETAILS,
-    rank=155, is_write=True, options=(*NAMES, FORCE), places="zone status|manual",
-))  # fmt: skip
-def read_delegate(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of DELEGATE. Raises InputError."""
-    name, *words = read_words(text, 1, 2, USAGE)
-    path, form = {"zone": name_text(read_name(name))}, "".join(words).lower()
-    if form == "status":
-        return Invocation(
-            actions.show_delegation, path, render=_render, read_only_form="DELEGATE zone status"
-        )
-    if form not in ("", "manual"):
-        raise bad_line(f"usage: {USAGE}.")
-    return Invocation(actions.order_delegation, path, body=actions.DelegationOrder(not form))
+@form(
+    DELEGATE,
+    "ZONE",
+    "delegate a zone, and maintain its DS record",
+    example="DELEGATE lab.example.com",
+    writes=_OPTIONS,
+)
+def delegate(zone: Zone) -> Invocation:
+    order = actions.DelegationOrder(managed=True)
+    return Invocation(actions.order_delegation, {"zone": name_text(zone)}, body=order)
+
+
+@form(
+    DELEGATE,
+    "ZONE status",
+    "show the delegation",
+    example="DELEGATE lab.example.com status",
+    also=("ZONE show",),
+)
+def show_delegation(zone: Zone) -> Invocation:
+    return Invocation(actions.show_delegation, {"zone": name_text(zone)}, render=_render)
+
+
+@form(
+    DELEGATE,
+    "ZONE manual",
+    "stop maintaining the delegation; no record changes",
+    example="DELEGATE lab.example.com manual",
+    writes=_OPTIONS,
+)
+def release(zone: Zone) -> Invocation:
+    order = actions.DelegationOrder(managed=False)
+    return Invocation(actions.order_delegation, {"zone": name_text(zone)}, body=order)
 
 
 def _render(found: actions.Delegation, call: Call) -> Iterator[str]:

@@ -42,12 +42,6 @@ from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNSKEY
 
-USAGE = (
-    "DNSSEC zone [on [algorithm] [separate] | roll [ksk|zsk] [algorithm] [separate|combined] "
-    "| step | manual | automatic | nsec3 | opt-out | nsec | zonemd [off] "
-    "| add-key DNSKEY | remove-key DNSKEY | off]"
-)
-
 
 class Signing(Struct):
     """The DNSSEC status of a zone.
@@ -203,9 +197,9 @@ def report_signing(call: Call) -> SigningReport:
     body=SigningOrder,
     is_long=True,
 )
-async def order_signing(call: Call) -> Answer:
+async def order_signing(call: Call[ChangeOptions, SigningOrder]) -> Answer:
     """Sign a zone, roll over its keys, change its signing options, or unsign it."""
-    asked: SigningOrder = call.body
+    asked = call.body
     apex = _read_apex(call)
     options = options_of(call, call.query)
     wish = key_options_of(asked)
@@ -220,7 +214,7 @@ def key_options_of(asked: SigningOrder) -> KeyOptions:
     words = filter(None, (asked.algorithm, asked.keys, asked.only, *asked.private_keys))
     wish = read_key_options(asked.order, words)
     if bool(asked.dnskey) != (asked.order in KEY_ORDERS):
-        raise usage_error()
+        raise bad_line("add-key and remove-key need DNSKEY data, and no other order takes it.")
     try:
         return replace(wish, other_key=parse_rdata(DNSKEY, asked.dnskey)) if asked.dnskey else wish
     except ParseError as error:
@@ -242,9 +236,9 @@ def read_key_options(order: str, words: Iterable[str]) -> KeyOptions:
             wish = replace(wish, algorithm=names[word.upper()])
         else:
             wish = replace(wish, given=(*wish.given, _read_private(word)))
-    is_fitting = {"on": not wish.only, "roll": not wish.given}.get(order, wish == ANY_KEYS)
-    if not is_fitting:
-        raise usage_error()
+        if not {"on": not wish.only, "roll": not wish.given}.get(order, False):
+            what = "a private key" if ":" in word else f'"{word}"'
+            raise bad_line(f"{what} can't be used with {order}.", "See HELP DNSSEC.")
     return wish
 
 
@@ -259,8 +253,3 @@ def _read_private(word: str) -> SigningKey:
         raise bad_line("the private key is not in Base64.") from None
     except (ValueError, TypeError, UnsupportedAlgorithm):
         raise bad_line(f"the private key is not a valid {name.upper()} key.") from None
-
-
-def usage_error() -> InputError:
-    """Return the usage error for the DNSSEC command."""
-    return bad_line(f"usage: {USAGE}.", "See HELP DNSSEC.")

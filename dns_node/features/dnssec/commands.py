@@ -49,10 +49,6 @@ from dns_node.wire.rrtypes import AAAA, NS, A
 
 Plan = Callable[[LmdbReader], Edits | None]
 KEY_ORDERS: Final = ("add-key", "remove-key")
-ORDERS = (
-    "on", "roll", "step", "manual", "automatic", "nsec3", "opt-out", "nsec", "zonemd",
-    "no-zonemd", "off", *KEY_ORDERS,
-)  # fmt: skip
 DS_TTL_S: Final = 86_400
 """The TTL assumed for the parent's DS record when a forced rollover step skips the DS query."""
 
@@ -66,7 +62,7 @@ async def change_signing(
     options: Options,
     note_progress: ProgressCallback = ignore_progress,
 ) -> Answer:
-    """Carry out *order*, one of `ORDERS`, for the zone at *apex*, with the key options *wish*.
+    """Carry out *order* (see `SigningOrder`) for the zone at *apex*, with the key options *wish*.
 
     After ``off``, a zone stays signed until its parent has no DS record, unless the order is
     forced. Signing a large zone takes minutes; *note_progress* receives the number of names done.

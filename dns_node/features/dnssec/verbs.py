@@ -1,87 +1,227 @@
 """The DNSSEC console command: signs a zone, or shows its signing status."""
 
+from collections.abc import Sequence
+from typing import Annotated, Final
+
 import msgspec
+from msgspec import structs
 
 from dns_node.dns.dnssec.signing import ALGORITHMS, KSK, ZSK
 from dns_node.features.dnssec import actions
-from dns_node.features.dnssec.commands import KEY_ORDERS, ORDERS
 from dns_node.features.dnssec.signing_state import SigningState
+from dns_node.service.actions.arguments import Zone
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.grammar import Kind, Remainder, form
+from dns_node.service.actions.options import NAMES
 from dns_node.service.actions.replies import VerbReply, reply_to
-from dns_node.service.actions.verb import Invocation, Verb, as_parse_error, verb
+from dns_node.service.actions.results import options_of
+from dns_node.service.actions.verb import Invocation, Topic, Verb, as_parse_error
 from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.request import FORCE
 from dns_node.service.changes.zone_signing import find_keys
 from dns_node.service.signing.zone_keys import ENDING, time_text
-from dns_node.wire.names import ParseError, name_text, parse_name
+from dns_node.wire.names import name_text
 
-_ORDERS = "|".join(order for order in ORDERS if order != "no-zonemd")
-_KEYS = "|".join((*ALGORITHMS, "separate", "combined", KSK, ZSK))
-PLACES = f"zone {_ORDERS} {_KEYS} {_KEYS}"
-DETAILS = (
-    "With only a zone, shows whether the zone is signed, and the DS record for its parent.\n"
-    "on signs the zone with a new key; from then on, every change is signed as it is made. Give\n"
-    "the DS record that it prints to the registrar, or add it to the parent zone, but not before\n"
-    "the time that it names: until then, resolvers may have cached answers without signatures.\n"
-    f"Algorithms: {', '.join(ALGORITHMS)}.\n"
-    "The first one is used unless you name another.\n"
-    "One key signs everything; with separate, a KSK signs the keys and a ZSK the records.\n"
-    "To take over a zone that was signed elsewhere, load it, then use dns-node import-keys.\n"
-    "With force, signatures that were made elsewhere are replaced instead, whenever they arrive.\n"
-    "roll replaces the key, step by step, so that no resolver notices. DNSSEC zone says what it\n"
-    "waits for; once, you have to replace the DS record in the parent zone. That is not needed if\n"
-    "only the ZSK is replaced. The algorithm stays unless you name another, or it uses SHA-1.\n"
-    "manual makes each step wait for DNSSEC zone step; automatic ends that. step force also says\n"
-    "that the parent zone has the new DS record, if this node can't find out.\n"
-    "nsec3 hashes the names of the zone, against zone walking; nsec shows them again, and\n"
-    "makes smaller answers. opt-out is nsec3 without records for delegations that have no DS.\n"
-    "zonemd adds a digest of the whole zone (RFC 8976): other servers check their copies with it.\n"
-    "zonemd off removes it.\n"
-    "add-key 256 3 13 BASE64 publishes another signer's DNSKEY record; remove-key withdraws it.\n"
-    "off removes the signatures. If the parent zone has a DS record, CDS records ask for its\n"
-    "removal, and the signatures stay until no cache has it; on cancels that. off force removes\n"
-    "them at once: validating resolvers that have the DS record can't resolve the zone then."
+DNSSEC: Final = Verb(
+    "DNSSEC",
+    "sign a zone, or show its DS record",
+    "After on, every change is signed as it is made. Give the DS record that it prints to the "
+    "registrar, but not before the time that it names: until then, resolvers may have cached "
+    "answers without signatures.\n\n"
+    "A CHOICE is an algorithm, combined (one key, the default) or separate (a KSK and a ZSK). "
+    "For roll, it may also be ksk or zsk, to replace only that key. The algorithms are "
+    f"{', '.join(ALGORITHMS)}; the first is the default.\n\n"
+    "To take over a zone that was signed elsewhere, load it, then use dns-node import-keys. With "
+    "on force, signatures that were made elsewhere are replaced instead, whenever they arrive.\n\n"
+    "During a rollover, DNSSEC ZONE says what it waits for. You have to replace the DS record in "
+    "the parent zone once, unless only the ZSK is replaced. The algorithm stays unless you name "
+    "another, or it uses SHA-1. step force also says that the parent zone has the new DS record, "
+    "if this node can't find out.\n\n"
+    "nsec3 hashes the names of the zone, against zone walking; nsec makes smaller answers. opt-out "
+    "is nsec3 without records for delegations that have no DS.\n\n"
+    "After off, CDS records ask the parent zone to remove its DS record, and the signatures stay "
+    "until no cache has it; on cancels that. off force removes them at once: validating resolvers "
+    "that have the DS record can't resolve the zone then.",
+    rank=370,
+    topic=Topic.ZONES,
 )
+_OPTIONS: Final = (*NAMES, FORCE)
+_CHOICES: Final = (*ALGORITHMS, "separate", "combined")
+_EFFECTS: Final = {
+    "on": "sign", "roll": "begin a key rollover of", "step": "take the next rollover step of",
+    "manual": "wait for your order before each rollover step of",
+    "automatic": "take rollover steps automatically for",
+    "nsec": "use NSEC in", "nsec3": "use NSEC3 in", "opt-out": "use NSEC3 with opt-out in",
+    "zonemd": "add a ZONEMD record to", "no-zonemd": "remove the ZONEMD record of",
+    "add-key": "publish the key in", "remove-key": "withdraw the key from", "off": "stop signing",
+}  # fmt: skip
+"""Describes each order in the reply to a dry run."""
+
+KeyChoice = Annotated[str, Kind("CHOICE", complete=lambda _: _CHOICES)]
+RollChoice = Annotated[str, Kind("CHOICE", complete=lambda _: (*_CHOICES, KSK, ZSK))]
+Dnskey = Annotated[str, Remainder(lambda words: " ".join(each.text for each in words))]
+_EXAMPLE_KEY: Final = "256 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4="
 
 
-@verb(Verb(
-    actions.USAGE, "sign a zone, or show its DS record", DETAILS,
-    rank=370, is_write=True, options=("reason", FORCE, "wait"), places=PLACES,
-))  # fmt: skip
-def read_dnssec(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of DNSSEC: ``zone [order [keys]]``."""
-    name, word, *others = [*text.split(), "", ""][: max(2, len(text.split()))]
-    word = "" if word.lower() == "status" else word.lower()
-    if word == "zonemd" and [other.lower() for other in others] == ["off"]:
-        word, others = "no-zonemd", []
-    if not name or word not in ("", *ORDERS):
-        raise actions.usage_error()
-    dnskey = None
-    if word in KEY_ORDERS:
-        dnskey, others = " ".join(others), []
-    wish = actions.read_key_options(word, others)
-    try:
-        apex = parse_name(name.removesuffix(".") + ".")
-    except ParseError as error:
-        raise bad_line(f"{error}.") from None
-    path = {"zone": name_text(apex)}
-    if not word:
-        return Invocation(actions.show_signing, path, render=_describe, explain=as_parse_error)
-    order = {
-        "order": word,
+@form(
+    DNSSEC,
+    "ZONE",
+    "show whether a zone is signed, and its DS record",
+    example="DNSSEC example.com",
+    also=("ZONE status|show",),
+)
+def show_signing(zone: Zone) -> Invocation:
+    path = {"zone": name_text(zone)}
+    return Invocation(actions.show_signing, path, render=_describe, explain=as_parse_error)
+
+
+@form(
+    DNSSEC,
+    "ZONE on [CHOICE...]",
+    "sign a zone with a new key",
+    example=("DNSSEC example.com on", "DNSSEC example.com on ED25519 separate"),
+    writes=_OPTIONS,
+)
+def sign(zone: Zone, choice: Sequence[KeyChoice] = ()) -> Invocation:
+    return _order(zone, "on", choice)
+
+
+@form(
+    DNSSEC,
+    "ZONE off",
+    "remove the signatures as soon as that is safe",
+    example="DNSSEC example.com off",
+    writes=_OPTIONS,
+)
+def unsign(zone: Zone) -> Invocation:
+    return _order(zone, "off")
+
+
+@form(
+    DNSSEC,
+    "ZONE roll [CHOICE...]",
+    "replace keys step by step, so that no resolver notices",
+    example="DNSSEC example.com roll",
+    writes=_OPTIONS,
+)
+def roll(zone: Zone, choice: Sequence[RollChoice] = ()) -> Invocation:
+    return _order(zone, "roll", choice)
+
+
+@form(
+    DNSSEC,
+    "ZONE step",
+    "take the next step of a rollover",
+    example="DNSSEC example.com step",
+    writes=_OPTIONS,
+)
+def step(zone: Zone) -> Invocation:
+    return _order(zone, "step")
+
+
+@form(
+    DNSSEC,
+    "ZONE manual",
+    "make each step of a rollover wait for you",
+    example="DNSSEC example.com manual",
+    writes=_OPTIONS,
+)
+@form(
+    DNSSEC,
+    "ZONE automatic",
+    "let rollovers proceed by themselves (the default)",
+    example="DNSSEC example.com automatic",
+    writes=_OPTIONS,
+)
+def set_mode(zone: Zone, manual: bool = False) -> Invocation:
+    return _order(zone, "manual" if manual else "automatic")
+
+
+@form(
+    DNSSEC,
+    "ZONE opt-out",
+    "use NSEC3 with opt-out",
+    example="DNSSEC example.com opt-out",
+    writes=_OPTIONS,
+)
+@form(
+    DNSSEC,
+    "ZONE nsec",
+    "use NSEC (the default)",
+    example="DNSSEC example.com nsec",
+    writes=_OPTIONS,
+)
+@form(DNSSEC, "ZONE nsec3", "use NSEC3", example="DNSSEC example.com nsec3", writes=_OPTIONS)
+def set_denial(zone: Zone, nsec3: bool = False, opt_out: bool = False) -> Invocation:
+    return _order(zone, "opt-out" if opt_out else "nsec3" if nsec3 else "nsec")
+
+
+@form(
+    DNSSEC,
+    "ZONE zonemd",
+    "add a digest with which other servers check their copies (RFC 8976)",
+    example="DNSSEC example.com zonemd",
+    also=("ZONE zonemd on",),
+    writes=_OPTIONS,
+)
+def add_digest(zone: Zone) -> Invocation:
+    return _order(zone, "zonemd")
+
+
+@form(
+    DNSSEC,
+    "ZONE zonemd off",
+    "remove the digest",
+    example="DNSSEC example.com zonemd off",
+    also=("ZONE no-zonemd",),
+    writes=_OPTIONS,
+)
+def remove_digest(zone: Zone) -> Invocation:
+    return _order(zone, "no-zonemd")
+
+
+@form(
+    DNSSEC,
+    "ZONE remove-key DNSKEY",
+    "withdraw another signer's key",
+    example=f"DNSSEC example.com remove-key {_EXAMPLE_KEY}",
+    writes=_OPTIONS,
+)
+@form(
+    DNSSEC,
+    "ZONE add-key DNSKEY",
+    "publish another signer's key",
+    example=f"DNSSEC example.com add-key {_EXAMPLE_KEY}",
+    writes=_OPTIONS,
+)
+def change_other_key(zone: Zone, dnskey: Dnskey, add_key: bool = False) -> Invocation:
+    return _order(zone, "add-key" if add_key else "remove-key", dnskey=dnskey)
+
+
+def _order(
+    zone: Zone, order: str, choices: Sequence[str] = (), dnskey: str | None = None
+) -> Invocation:
+    wish = actions.read_key_options(order, choices)
+    fields = {
+        "order": order,
         "dnskey": dnskey,
         "algorithm": {number: name for name, number in ALGORITHMS.items()}.get(wish.algorithm or 0),
         "keys": {True: "separate", False: "combined", None: None}[wish.is_separate],
         "only": wish.only or None,
-        "private_keys": [other for other in others if ":" in other],
+        "private_keys": [each for each in choices if ":" in each],
     }
-    body = msgspec.convert(order, actions.SigningOrder)
+    path, body = {"zone": name_text(zone)}, msgspec.convert(fields, actions.SigningOrder)
     return Invocation(actions.order_signing, path, body=body, render=_render_order)
 
 
-def _render_order(answer: Answer, call: Call) -> VerbReply:
-    reply = reply_to(answer, f"DNSSEC {call.path['zone']}")
+def _render_order(answer: Answer, call: Call[object, actions.SigningOrder]) -> VerbReply:
+    name, options = call.path["zone"], options_of(call)
+    if isinstance(answer, Done) and options.is_dry_run:
+        # The records of the trial have keys that will never be used, and must not be copied.
+        effect = [f"would {_EFFECTS[call.body.order]} {name}"] if answer.has_changed else []
+        preview = structs.replace(answer, extent=None, notes=(*effect, *answer.notes))
+        return reply_to(preview, f"DNSSEC {name}", options)
+    reply = reply_to(answer, f"DNSSEC {name}", options)
     if not isinstance(answer, Done) or (call.body.order == "off" and not _is_ending(call)):
         return reply
     return VerbReply((*_describe(actions.report_signing(call), call).lines, *reply.lines))

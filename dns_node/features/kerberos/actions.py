@@ -14,7 +14,8 @@ from dns_node.service.access.rules import Need, known_rules, rules_for_principal
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.actions.verb import Invocation, Verb
+from dns_node.service.actions.grammar import Kind, form
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 
 
 class KerberosQuery(Struct, forbid_unknown_fields=True):
@@ -47,11 +48,7 @@ class Kerberos(Struct):
     own_name: str | None = None
 
 
-def _read(text: str, default_ttl_s: int) -> Invocation:
-    return Invocation(query=KerberosQuery(text.strip() or None))
-
-
-def _render(found: Kerberos, call: Call) -> Iterator[str]:
+def _render(found: Kerberos, call: Call[KerberosQuery]) -> Iterator[str]:
     if found.keytab is None:
         yield "this node uses no keytab"
     else:
@@ -66,13 +63,26 @@ def _render(found: Kerberos, call: Call) -> Iterator[str]:
     yield from (f"warning: {each}" for each in filter(None, (found.problem, *found.warnings)))
 
 
-_VERB: Final = Verb(
-    "KERBEROS [principal]", "show the keytab, and the rules for Kerberos principals",
-    "With a principal, such as PC7$@EXAMPLE.COM, it lists only the rules that apply to it.\n"
-    "The keytab is kerberos.keytab in the node's configuration file. ACCOUNT changes the rules:\n"
-    "  ACCOUNT machines allow update names self types A, AAAA principals *$@EXAMPLE.COM",
-    rank=385, read=_read, render=_render,
-)  # fmt: skip
+KERBEROS: Final = Verb(
+    "KERBEROS",
+    "show the keytab, and the rules for Kerberos principals",
+    "The keytab is kerberos.keytab in the node's configuration file. Accounts have the rules:\n\n"
+    "  ACCOUNT add machines allow update names self principals *$@EXAMPLE.COM",
+    rank=385,
+    topic=Topic.ACCESS,
+)
+Principal = Annotated[str, Kind("PRINCIPAL")]
+
+
+@form(
+    KERBEROS,
+    "[PRINCIPAL]",
+    "show all rules for principals, or those that apply to one",
+    example="KERBEROS PC7$@EXAMPLE.COM",
+    also=("list|show|status [PRINCIPAL]",),
+)
+def show_rules(principal: Principal | None = None) -> Invocation:
+    return Invocation(KerberosActions.show_kerberos, query=KerberosQuery(principal), render=_render)
 
 
 class KerberosActions:
@@ -81,8 +91,8 @@ class KerberosActions:
     def __init__(self, service: KerberosService):
         self._service = service
 
-    @action("GET /v1/kerberos", Kerberos, right=Need("accounts"), query=KerberosQuery, verb=_VERB)
-    async def show_kerberos(self, call: Call) -> Kerberos:
+    @action("GET /v1/kerberos", Kerberos, right=Need("accounts"), query=KerberosQuery)
+    async def show_kerberos(self, call: Call[KerberosQuery]) -> Kerberos:
         """Show whether this node accepts updates with Kerberos, and the rules for principals."""
         principal = call.query.principal
         if principal is not None and not is_principal(principal):

@@ -15,11 +15,12 @@ from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import Changed
-from dns_node.service.actions.results import Result, submit
-from dns_node.service.changes.answer import Answer, JoinToken
+from dns_node.service.actions.results import Result, changed, options_of, submit
+from dns_node.service.changes.answer import Answer, Done, JoinToken, Refused
 from dns_node.service.changes.request import Edits
 from dns_node.service.reading import MemberSummary, list_members
 from dns_node.service.shell_commands import find_free_id, join_command
+from dns_node.service.status import NodeStatus
 
 
 class Member(Struct):
@@ -98,6 +99,19 @@ class TokenMade(Result):
         return self.token
 
 
+@dataclass(frozen=True, slots=True)
+class MemberRemoval(Result):
+    """The *answer* to the removal of a member that had this *role* and *address*."""
+
+    answer: Answer
+    role: str
+    address: str
+
+    def document(self) -> Changed:
+        """Return the API representation of the change."""
+        return changed(self.answer)
+
+
 @action("GET /v1/members", Members, right=Need("read"), may_lag=True)
 async def show_members(call: Call) -> MemberList:
     """List the nodes of the cluster."""
@@ -106,33 +120,70 @@ async def show_members(call: Call) -> MemberList:
         return MemberList(list_members(snapshot, known))
 
 
+@action(right=Need("read"))
+async def show_member(call: Call) -> MemberList:
+    """List one node of the cluster."""
+    node = call.path["id"]
+    if found := [each for each in (await show_members(call)).members if each.node == node]:
+        return MemberList(found)
+    raise ActionError.of(Code.NOT_FOUND, f"There is no member {node}.")
+
+
 @action("DELETE /v1/members/{id}", Changed, right=Need("members"))
-async def delete_member(call: Call) -> Answer:
+async def delete_member(call: Call) -> MemberRemoval:
     """Take a node out of the cluster."""
     node = call.path["id"]
     with call.api.store.snapshot() as snapshot:
-        if snapshot.member(node) is None:
-            raise ActionError.of(Code.NOT_FOUND, f"There is no member {node}.")
-    return await call.api.remove_member(node, call.actor)
+        member, revision = snapshot.member(node), snapshot.revision()
+    if member is None:
+        raise ActionError.of(Code.NOT_FOUND, f"There is no member {node}.")
+    if not options_of(call).is_dry_run:
+        answer = await call.api.remove_member(node, call.actor)
+    elif why := call.api.check_removal(node):
+        answer = Refused.because(Code.CONFLICT, why)
+    else:
+        answer = Done(revision, has_changed=True)
+    return MemberRemoval(answer, member.role, member.raft_loc)
 
 
 @action("PUT /v1/leader", Leader, right=Need("members"), body=NextLeader)
-async def move_leader(call: Call) -> Leader:
+async def move_leader(call: Call[object, NextLeader]) -> Leader:
     """Transfer leadership to another voter, for example before maintenance."""
+    if options_of(call).is_dry_run:
+        return Leader(_predict_leader(call.api.status(), call.body.id))
     if why := await call.api.move_leader(call.body.id):
         raise ActionError.of(Code.CONFLICT, f"{why[0].upper()}{why[1:]}.")
     return Leader(call.api.status().replica.leader)
 
 
+def _predict_leader(status: NodeStatus, wanted: str) -> str:
+    """Return the voter that would lead after a transfer to *wanted* ('' for any other), as far as
+    this node knows. Raises ActionError if there is none."""
+    leader = status.replica.leader
+    if leader is None:
+        raise ActionError.of(Code.CONFLICT, "There is no leader at the moment.")
+    for each in sorted(status.members, key=lambda each: each.lag):
+        is_wanted = each.node == wanted if wanted else each.node != leader
+        if is_wanted and each.role == "voter" and each.is_connected:
+            return each.node
+    why = f"Node {wanted} is not a connected voter." if wanted else "No other voter is connected."
+    raise ActionError.of(Code.CONFLICT, why)
+
+
 @action("POST /v1/join-tokens", messages.JoinToken, right=Need("members"), body=NewJoinToken)
-async def make_join_token(call: Call) -> TokenMade:
+async def make_join_token(call: Call[object, NewJoinToken]) -> TokenMade | Done:
     """Create a token that lets one or more nodes join the cluster."""
-    asked: NewJoinToken = call.body
+    asked, node = call.body, call.path.get("id")
+    with call.api.store.snapshot() as snapshot:
+        if node and snapshot.member(node):
+            raise ActionError.of(Code.ALREADY_EXISTS, f"Node {node} is a member already.")
     try:
         limits = read_limits(asked.valid_s, asked.reusable, asked.role, asked.networks)
     except ValueError as error:
         raise ActionError.of(Code.INVALID, f"{error}.") from None
-    made = await call.api.make_join_token(limits, call.actor, call.operation)
+    made = await call.api.make_join_token(limits, call.actor, options_of(call))
+    if isinstance(made, Done):
+        return made
     if not isinstance(made, JoinToken):
         raise from_answer(made)
     reply = messages.JoinToken(made.token, made.expires_at_ms, made.member)
@@ -141,7 +192,7 @@ async def make_join_token(call: Call) -> TokenMade:
             members, tokens = snapshot.members(), snapshot.tokens()
         now_ms = call.api.store.now_ms()
         unused = sum(not row.is_reusable and row.expires_at_ms > now_ms for _, row in tokens)
-        reply.id = find_free_id(call.api.launch, members, max(unused - 1, 0))
+        reply.id = node or find_free_id(call.api.launch, members, max(unused - 1, 0))
         reply.command = join_command(call.api.launch, members, reply.id, made.token)
     return TokenMade(reply, limits, made.revision)
 

@@ -1,50 +1,257 @@
 """Console commands for cluster members, join tokens and the cluster key."""
 
-import time
-from collections.abc import Iterator
+import re
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from time import gmtime, strftime
+from typing import Annotated, Final, Literal
+
+from msgspec import structs
 
 from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.join_options import TOKEN
-from dns_node.cluster.operations.join_tokens import TokenLimits, read_limits
+from dns_node.cluster.operations.join_tokens import read_limits
 from dns_node.config.address import parse_address
 from dns_node.config.consistency import advise_voters
+from dns_node.config.load import is_node_id
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.features.members import actions
 from dns_node.features.monitoring.status_lines import describe_member
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.grammar import Completing, Kind, form
 from dns_node.service.actions.messages import JoinToken
-from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.options import DRY_RUN, NAMES, bad_line
 from dns_node.service.actions.replies import VerbReply, refused, reply_to
+from dns_node.service.actions.results import options_of
 from dns_node.service.actions.tables import table
-from dns_node.service.actions.verb import Invocation, Verb, verb
-from dns_node.service.actions.words import read_no_words, read_words
-from dns_node.service.changes.answer import Answer, Done
+from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.changes.answer import Done
 from dns_node.service.reading import MemberSummary
+from dns_node.service.shell_commands import ADDRESS
 from dns_node.wire.names import ParseError
 
-USAGE = "JOIN-TOKEN [ttl] [many] [edge] [from network ...]"
+MEMBER: Final = Verb(
+    "MEMBER",
+    "list, add or remove the nodes of the cluster",
+    "A node becomes a member when you start it with the command that add prints. Its token admits "
+    "one node within an hour, or within the given TIME, such as 15m or 7d. With many, it admits "
+    "any number of nodes, until REVOKE-TOKENS unless a time is given. With edge, it admits only "
+    "edges; with from, only nodes that connect from these networks.\n\n"
+    "After a removal, the cluster keys that the node had are renewed, and so is the secret of DNS "
+    "cookies.",
+    rank=200,
+    topic=Topic.CLUSTER,
+    may_lag=True,
+)
+MEMBERS: Final = Verb("MEMBERS", "another spelling of MEMBER list", rank=205, may_lag=True)
+JOIN_TOKEN: Final = Verb("JOIN-TOKEN", "create a join token, as MEMBER add does", rank=210)
+REMOVE_MEMBER: Final = Verb("REMOVE-MEMBER", "another spelling of MEMBER remove", rank=250)
+REVOKE_TOKENS: Final = Verb(
+    "REVOKE-TOKENS",
+    "revoke all join tokens",
+    "Nodes that have joined stay members.",
+    rank=220,
+    topic=Topic.CLUSTER,
+    may_lag=True,
+)
+KEY_EXPORTED: Final = Verb(
+    "KEY-EXPORTED",
+    "record that the cluster key was exported",
+    "`dns-node key export` does so itself. Until then STATUS shows a reminder.",
+    rank=240,
+    topic=Topic.ACCESS,
+    may_lag=True,
+)
+MOVE_LEADER: Final = Verb(
+    "MOVE-LEADER",
+    "make another voter the leader",
+    "For example before maintenance: changes go on without waiting for an election.",
+    rank=260,
+    topic=Topic.CLUSTER,
+    may_lag=True,
+)
+_TOKEN_OPTIONS: Final = tuple(name for name in NAMES if name != "wait")
 
 
-@verb(Verb("MEMBERS", "list the members of the cluster", rank=200, may_lag=True))
-def read_members(text: str, default_ttl_s: int) -> Invocation:
-    """Parse MEMBERS, which has no arguments."""
-    read_no_words(text)
+def _member_ids(context: Completing) -> Iterator[str]:
+    return (each.node for each in context.snapshot.members())
+
+
+def _voter_ids(context: Completing) -> Iterator[str]:
+    return (each.node for each in context.snapshot.members() if each.role == "voter")
+
+
+def _key_ids(context: Completing) -> list[str]:
+    keyring = context.snapshot.keyring()
+    return [keyring.voters] if keyring else []
+
+
+def _read_new_id(text: str) -> str:
+    if re.fullmatch(r"(?:[0-9]+[smhdw])+", text.lower()):
+        raise bad_line(f'"{text[:40]}" is a time.', f"Write: MEMBER add for {text[:40]}")
+    if text.lower() in ("for", "from") or not is_node_id(text):
+        hint = (
+            "Give a short name such as ns2, or none. The new node is told its address at its start."
+        )
+        raise bad_line(f'"{text[:40]}" is not an id for a node.', hint)
+    return text
+
+
+def _read_lifetime(text: str) -> int:
+    try:
+        return parse_ttl(text.lower())
+    except ParseError:
+        raise bad_line(f'"{text[:40]}" is not a time such as 15m, 2h or 7d.') from None
+
+
+Id = Annotated[str, Kind("ID", complete=_member_ids)]
+VoterId = Annotated[str, Kind("ID", complete=_voter_ids)]
+NewId = Annotated[str, Kind("ID", _read_new_id)]
+KeyId = Annotated[str, Kind("ID", complete=_key_ids)]
+Lifetime = Annotated[int, Kind("TIME", _read_lifetime, lambda _: ("15m", "1h", "1d", "7d"))]
+Network = Annotated[str, Kind("NETWORK")]
+
+
+@form(MEMBER, "list", "list the members", example="MEMBER list", also=("", "ls"))
+@form(MEMBERS, "[list]")
+def list_members() -> Invocation:
     return Invocation(actions.show_members, render=_render_members)
+
+
+@form(MEMBER, "show ID", "show the state of one member", example="MEMBER show 1")
+def show_member(id_: Id) -> Invocation:
+    return Invocation(
+        actions.show_member,
+        {"id": id_},
+        render=_render_table,
+        explain=partial(_explain_missing, f"MEMBER show {id_}"),
+    )
+
+
+@form(
+    MEMBER,
+    "add [ID] [for TIME] [from NETWORK...]",
+    "print a join token, and the command that starts the new node",
+    example=("MEMBER add ns2", "MEMBER add many edge for 7d from 192.0.2.0/24"),
+    also=(
+        "create|new [ID] [for TIME] [from NETWORK...]",
+        "add|create|new [ID] [from NETWORK...] [for TIME]",
+    ),
+    writes=_TOKEN_OPTIONS,
+)
+def add_member(
+    id_: NewId = "",
+    time: Lifetime | None = None,
+    network: Sequence[Network] = (),
+    *,
+    many: bool = False,
+    edge: bool = False,
+) -> Invocation:
+    if id_ and (many or edge):
+        raise bad_line(f'"{id_}" is unexpected: a token with many or edge takes no id.')
+    invocation = make_token(time, network, many=many, edge=edge)
+    return structs.replace(
+        invocation,
+        path={"id": id_} if id_ else {},
+        render=partial(_render_token, _complete_command),
+    )
+
+
+@form(JOIN_TOKEN, "[[for] TIME] [from NETWORK...]", writes=_TOKEN_OPTIONS)
+def make_token(
+    time: Lifetime | None = None,
+    network: Sequence[Network] = (),
+    *,
+    many: bool = False,
+    edge: bool = False,
+) -> Invocation:
+    role: Literal["", "edge"] = "edge" if edge else ""
+    try:
+        limits = read_limits(time, many, role, " ".join(network).replace(",", " ").split())
+    except ValueError as error:
+        raise bad_line(f"{error}.") from None
+    body = actions.NewJoinToken(limits.ttl_s or None, many, role, list(limits.networks))
+    return Invocation(
+        actions.make_join_token, body=body, render=partial(_render_token, _join_command)
+    )
+
+
+@form(
+    MEMBER,
+    "remove ID",
+    "take a node out of the cluster",
+    example="MEMBER remove 1",
+    also=("delete|del|rm ID",),
+    writes=(DRY_RUN,),
+)
+def remove_member(id_: Id) -> Invocation:
+    return _removal(id_, f"MEMBER remove {id_}")
+
+
+@form(REMOVE_MEMBER, "ID", writes=(DRY_RUN,))
+def remove_by_older_verb(id_: Id) -> Invocation:
+    return _removal(id_, f"REMOVE-MEMBER {id_}")
+
+
+def _removal(node: str, subject: str) -> Invocation:
+    render, explain = partial(_render_removal, subject), partial(_explain_missing, subject)
+    return Invocation(actions.delete_member, {"id": node}, render=render, explain=explain)
+
+
+@form(REVOKE_TOKENS, "", "revoke all join tokens", example="REVOKE-TOKENS", writes=NAMES)
+def revoke_tokens() -> Invocation:
+    return Invocation(actions.revoke_join_tokens, subject="join tokens")
+
+
+@form(
+    KEY_EXPORTED,
+    "ID",
+    "end the reminder to export this key",
+    example="KEY-EXPORTED 0123456789abcdef",
+    writes=NAMES,
+)
+def note_export(id_: KeyId) -> Invocation:
+    return Invocation(actions.note_key_export, {"id": id_}, subject=f"key {id_}")
+
+
+@form(
+    MOVE_LEADER,
+    "[ID]",
+    "hand over to this voter, or to any other",
+    example="MOVE-LEADER 1",
+    writes=(DRY_RUN,),
+)
+def move_leader(id_: VoterId = "") -> Invocation:
+    return Invocation(
+        actions.move_leader,
+        body=actions.NextLeader(id_),
+        subject=f"MOVE-LEADER {id_}".strip(),
+        render=_render_leader,
+    )
+
+
+def _render_leader(leader: actions.Leader, call: Call) -> Iterator[str]:
+    what = "would lead (dry run: nothing was changed)" if options_of(call).is_dry_run else "leads"
+    yield f"OK node {leader.id} {what}"
 
 
 def _render_members(found: actions.MemberList, call: Call) -> Iterator[str]:
     if not found.members:
         yield "no cluster has formed yet"
         return
+    yield from _render_table(found, call)
+    if advice := advise_voters([each.node for each in found.members if each.role == "voter"]):
+        yield f"advice: {advice}"
+
+
+def _render_table(found: actions.MemberList, call: Call) -> Iterator[str]:
     rows = [
         (each.node, each.role, each.raft_loc, describe_member(each.status) or "-", _version(each))
         for each in found.members
     ]
     yield from table(("id", "role", "address", "state", "version"), rows)
-    if advice := advise_voters([each.node for each in found.members if each.role == "voter"]):
-        yield f"advice: {advice}"
 
 
 def _version(member: MemberSummary) -> str:
@@ -54,51 +261,38 @@ def _version(member: MemberSummary) -> str:
     return status.version if status.is_connected else f"{status.version} (last seen)"
 
 
-@verb(Verb(
-    USAGE, "create a token with which nodes can join",
-    "One node may join with it within an hour, or within the given time (such as 15m or 7d).\n"
-    "With many: any number of nodes, until REVOKE-TOKENS unless a time is given. With edge:\n"
-    "only edges. With from: only nodes that connect from these networks.",
-    rank=210, is_write=True,
-))  # fmt: skip
-def read_join_token(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of JOIN-TOKEN: ``[ttl] [many] [edge] [from network ...]``."""
-    words, _, networks = text.partition("from ")
-    ttl_s, flags = None, set()
-    for word in words.lower().split():
-        if word in ("many", "edge"):
-            flags.add(word)
-            continue
-        try:
-            ttl_s = parse_ttl(word)
-        except ParseError:
-            raise bad_line(f"usage: {USAGE}.") from None
-    role = "edge" if "edge" in flags else ""
-    try:
-        limits = read_limits(ttl_s, "many" in flags, role, networks.replace(",", " ").split())
-    except ValueError as error:
-        raise bad_line(f"{error}.") from None
-    body = actions.NewJoinToken(
-        limits.ttl_s or None, limits.is_reusable, "edge" if role else "", list(limits.networks)
-    )
-    return Invocation(actions.make_join_token, body=body, render=_render_token)
-
-
-def _render_token(made: actions.TokenMade, call: Call) -> Iterator[str]:
+def _render_token(
+    command: Callable[[JoinToken, str], Sequence[str]],
+    made: actions.TokenMade | Done,
+    call: Call[object, actions.NewJoinToken],
+) -> Iterator[str]:
+    who = _describe_admitted(call.body)
+    if isinstance(made, Done):
+        yield f"would create a join token for {who.lower()}"
+        yield from reply_to(made, "join token", options_of(call)).lines
+        return
+    expires_at_ms = made.token.expires_at_ms
+    until = strftime("%Y-%m-%d %H:%M:%S UTC", gmtime(expires_at_ms / 1000))
+    end = until if expires_at_ms else "you run REVOKE-TOKENS"
     yield made.token.token
-    yield _describe(made.limits, made.token.expires_at_ms)
-    yield from _join_command(made.token, made.limits.role)
+    yield f"{who} may join with it until {end}. On the new node:"
+    yield from command(made.token, made.limits.role)
     yield f"OK revision {made.revision}"
 
 
-def _describe(limits: TokenLimits, expires_at_ms: int) -> str:
-    what = "edge" if limits.role else "node"
-    who = f"Any number of {what}s" if limits.is_reusable else f"One {what}"
-    if limits.networks:
-        who += f" in {', '.join(limits.networks)}"
-    until = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(expires_at_ms / 1000))
-    end = f"until {until}" if expires_at_ms else "until you run REVOKE-TOKENS"
-    return f"{who} may join with it {end}. On the new node:"
+def _describe_admitted(asked: actions.NewJoinToken) -> str:
+    what = asked.role or "node"
+    who = f"Any number of {what}s" if asked.reusable else f"One {what}"
+    return f"{who} in {', '.join(asked.networks)}" if asked.networks else who
+
+
+def _complete_command(made: JoinToken, role: str) -> Sequence[str]:
+    """Like `_join_command`, but with the token and the id filled in if the token is for one
+    node."""
+    if made.command is None:
+        return _join_command(made, role)
+    hint = f"{ADDRESS} is an address of the new node's machine."
+    return [f"  {made.command}", *([hint] if f"{ADDRESS}:" in made.command else [])]
 
 
 def _join_command(made: JoinToken, role: str) -> tuple[str, ...]:
@@ -119,71 +313,23 @@ def _join_command(made: JoinToken, role: str) -> tuple[str, ...]:
     )
 
 
-@verb(Verb(
-    "REVOKE-TOKENS", "revoke all join tokens", "Nodes that have joined stay members.",
-    rank=220, is_write=True, may_lag=True,
-))  # fmt: skip
-def read_revoke_tokens(text: str, default_ttl_s: int) -> Invocation:
-    """Parse REVOKE-TOKENS, which has no arguments."""
-    read_words(text, 0, 0, "REVOKE-TOKENS")
-    return Invocation(actions.revoke_join_tokens, subject="join tokens")
-
-
-@verb(Verb(
-    "KEY-EXPORTED id", "record that the cluster key was exported",
-    "`dns-node key export` does so itself. Until then STATUS shows a reminder.",
-    rank=240, is_write=True, may_lag=True,
-))  # fmt: skip
-def read_key_exported(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the argument of KEY-EXPORTED: the id of a cluster key."""
-    (key,) = read_words(text, 1, 1, "KEY-EXPORTED id")
-    return Invocation(actions.note_key_export, {"id": key}, subject=f"key {key}")
-
-
-@verb(Verb(
-    "REMOVE-MEMBER id", "remove a node from the cluster",
-    "The cluster keys that it had are renewed, and so is the secret of DNS cookies.",
-    rank=250, is_write=True, places="member",
-))  # fmt: skip
-def read_remove_member(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the argument of REMOVE-MEMBER: the id of a member."""
-    (node,) = read_words(text, 1, 1, "REMOVE-MEMBER id")
-    return Invocation(
-        actions.delete_member, {"id": node}, render=_render_removal, explain=_explain_removal
-    )
-
-
-def _render_removal(answer: Answer, call: Call) -> VerbReply:
-    node = call.path["id"]
-    reply = reply_to(answer, f"REMOVE-MEMBER {node}")
+def _render_removal(subject: str, removal: actions.MemberRemoval, call: Call) -> VerbReply:
+    node, answer, options = call.path["id"], removal.answer, options_of(call)
+    reply = reply_to(answer, subject, options)
     if not isinstance(answer, Done) or not answer.has_changed:
         return reply
+    member = f"node {node} ({' at '.join(filter(None, (removal.role, removal.address)))})"
+    if options.is_dry_run:
+        return VerbReply((f"would remove {member}, and renew the keys that it has", *reply.lines))
     advice = f"Stop node {node} too: until then it answers DNS with its last records."
     if is_generated_edge_name(node):
         advice += " To keep it from joining again, run REVOKE-TOKENS."
-    return VerbReply((advice, *reply.lines), reply.exit_status)
+    return VerbReply((advice, f"removed {member}", *reply.lines), reply.exit_status)
 
 
-def _explain_removal(error: Exception, call: Call) -> VerbReply | None:
+def _explain_missing(subject: str, error: Exception, call: Call) -> VerbReply | None:
     if not isinstance(error, ActionError) or error.code is not Code.NOT_FOUND:
         return None
     with call.api.store.snapshot() as snapshot:
         known = ", ".join(member.node for member in snapshot.members())
-    subject = f"REMOVE-MEMBER {call.path['id']}"
     return refused(subject, f"There is no such member; the members are {known}.")
-
-
-@verb(Verb(
-    "MOVE-LEADER [id]", "make another voter the leader",
-    "For example before maintenance: changes go on without waiting for an election.",
-    rank=260, is_write=True, may_lag=True, places="member",
-))  # fmt: skip
-def read_move_leader(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the optional argument of MOVE-LEADER: the id of the next leader."""
-    words = read_words(text, 0, 1, "MOVE-LEADER [id]")
-    return Invocation(
-        actions.move_leader,
-        body=actions.NextLeader(*words),
-        subject=" ".join(["MOVE-LEADER", *words]),
-        render=lambda leader, _: [f"OK node {leader.id} leads"],
-    )

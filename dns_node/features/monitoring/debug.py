@@ -36,7 +36,7 @@ class ProfileQuery(Struct, forbid_unknown_fields=True):
 
 
 @action("GET /v1/debug/profile", Text, right=Need("all"), query=ProfileQuery, may_lag=True)
-async def profile(call: Call) -> Text:
+async def profile(call: Call[ProfileQuery]) -> Text:
     """Return where the node process spends its processor time (`cpu`), or what it allocates and
     keeps (`memory`).  The node is somewhat slower meanwhile; its workers are not."""
     if _profiling.locked:

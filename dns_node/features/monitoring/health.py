@@ -40,7 +40,7 @@ class MetricsActions:
         on_request="application/openmetrics-text",
         may_lag=True,
     )
-    async def metrics(self, call: Call) -> WithHeaders:
+    async def metrics(self, call: Call[MetricsQuery]) -> WithHeaders:
         """Return the metrics of the node, for Prometheus and others that read its formats."""
         # The library takes a tenth of a second to load, and many nodes are never asked for metrics.
         from dns_node.features.monitoring.metrics_page import (

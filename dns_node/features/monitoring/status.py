@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Final
 
 from msgspec import Struct
 from msgspec.structs import asdict
@@ -10,11 +11,10 @@ from dns_node.features.monitoring.status_lines import status_lines
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.grammar import form
 from dns_node.service.actions.replies import DONE, REFUSED, VerbReply
 from dns_node.service.actions.results import Result
-from dns_node.service.actions.verb import Invocation, Verb
-from dns_node.service.actions.words import read_words
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.missing_addresses import missing_addresses
 from dns_node.service.status import NodeStatus, WorkerStatus
 
@@ -74,13 +74,6 @@ class StatusReport(Result):
         return FullStatus(**asdict(summary), counters=state.counters, workers=state.workers)
 
 
-def _read_status(text: str, default_ttl_s: int) -> Invocation:
-    words = read_words(text, 0, 1, "STATUS [full]")
-    if words and words[0].lower() != "full":
-        raise bad_line("usage: STATUS [full].")
-    return Invocation(body=bool(words))
-
-
 def _render_status(report: StatusReport, call: Call) -> VerbReply:
     lines = list(status_lines(report.state, call.api.settings, is_full=report.is_full))
     if missing := ", ".join(map(str, missing_addresses(call.api.launch.node))):
@@ -88,17 +81,24 @@ def _render_status(report: StatusReport, call: Call) -> VerbReply:
     return VerbReply(tuple(lines), REFUSED if report.state.alarms else DONE)
 
 
-_STATUS = Verb(
-    "STATUS [full]", "show whether all is well, and the state of node and cluster",
-    "The first line is healthy, or what is wrong and what to do about it. Exit status of\n"
-    "ctl: 0 healthy, 1 needs attention, 3 no node answers. With full, counters and workers\n"
-    "are shown too.",
-    rank=190, read=_read_status, render=_render_status, may_lag=True,
-)  # fmt: skip
+STATUS: Final = Verb(
+    "STATUS",
+    "show whether all is well, and the state of node and cluster",
+    "The first line is healthy, or what is wrong and what to do about it. Exit status of "
+    "ctl: 0 healthy, 1 needs attention, 3 no node answers.",
+    rank=190,
+    topic=Topic.CLUSTER,
+    may_lag=True,
+)
 
 
-@action("GET /v1/status", Status, right=Need("read"), verb=_STATUS, may_lag=True)
-async def status(call: Call) -> StatusReport:
+@form(STATUS, "[full]", "show the state; full adds counters and workers", example="STATUS full")
+def show_status(full: bool = False) -> Invocation:
+    return Invocation(status, body=full, render=_render_status)
+
+
+@action("GET /v1/status", Status, right=Need("read"), may_lag=True)
+async def status(call: Call[object, bool | None]) -> StatusReport:
     """Return the status of the node that receives the request."""
     dns = list(map(str, call.api.launch.node.query_loc))
     return StatusReport(call.api.status(), dns, is_full=bool(call.body))

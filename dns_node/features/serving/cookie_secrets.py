@@ -10,6 +10,8 @@ import json
 import os
 from collections.abc import Callable
 
+from msgspec import structs
+
 from dns_node.cluster.members.key_exchange import KeyExchange
 from dns_node.cluster.operations.conditions import SecretIs
 from dns_node.cluster.operations.keyring import Rewrite
@@ -21,7 +23,7 @@ from dns_node.dns.answer.cookies import AGE_S_MAX, FUTURE_S_MAX, SECRET_SIZE_OCT
 from dns_node.dns.answer.shared_block import TimedSecret
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
 
 NAME = "cookies"
 
@@ -169,13 +171,13 @@ class CookieSecretManager:
         self._put(self.secrets)
         return True
 
-    async def roll(self, is_at_once: bool) -> Answer:
+    async def roll(self, is_at_once: bool, options: Options = NO_OPTIONS) -> Answer:
         """Start a rollover; with *is_at_once*, also revoke all older secrets immediately."""
         sealed, key = self._read_sealed()
         if key is None or (sealed is not None and not self._open(sealed)):
             why = "this node can't read the secrets in force yet; try again, or on another node"
             return Refused.because(Code.CONFLICT, why)
-        return await self._propose(self.secrets if sealed else (), sealed, key, is_at_once)
+        return await self._propose(self.secrets if sealed else (), sealed, key, is_at_once, options)
 
     async def _propose(
         self,
@@ -183,6 +185,7 @@ class CookieSecretManager:
         sealed: str | None,
         key: bytes,
         is_at_once: bool = False,
+        options: Options = NO_OPTIONS,
     ) -> Answer:
         following = rolled(secrets, self._now_s(), os.urandom(SECRET_SIZE_OCTETS), is_at_once)
         if following is None:
@@ -191,7 +194,10 @@ class CookieSecretManager:
             )
         fresh = seal(compose_secrets(following), NAME, key, os.urandom(NONCE_SIZE_OCTETS))
         edits = Edits((PutSecret(NAME, fresh),), (SecretIs(NAME, sealed),))
-        answer = await self._store.change(self._actor, edits)
+        answer = await self._store.change(self._actor, edits, options)
+        if isinstance(answer, Done) and options.is_dry_run:
+            when = "at once" if is_at_once else f"in {STAGED_S // 60} minutes"
+            return structs.replace(answer, notes=(f"the cookie secret would be replaced {when}",))
         if isinstance(answer, Done):
             self.secrets, self._sealed = following, fresh
             self._put(following)

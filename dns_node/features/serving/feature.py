@@ -1,5 +1,6 @@
 """Declares the serving feature and its components."""
 
+from dns_node.features.serving import verbs
 from dns_node.features.serving.actions import CookieActions
 from dns_node.features.serving.dns_certificate import DnsCertificate
 from dns_node.features.serving.hanging_workers import HangingWorkers
@@ -12,6 +13,7 @@ from dns_node.service.features import Feature
 FEATURE = Feature(
     "serving",
     (
+        verbs,
         Protection,
         WorkerManager,
         HangingWorkers,

@@ -20,20 +20,13 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import options_of
-from dns_node.service.actions.verb import Verb
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.request import Edits
 from dns_node.service.node import NodeApi
 from dns_node.service.shell_commands import export_command
+from dns_node.store.rows import Keyring
 
-_ROTATE_KEY = Verb(
-    "ROTATE-KEY", "replace the cluster key, and encrypt all secrets again",
-    "Run it on a voter, and export the new key afterwards. It also replaces the secret for DNS\n"
-    "cookies, and revokes all join tokens. Zone keys, TSIG keys and passwords stay the same: if\n"
-    "the cluster key has leaked, replace them next.",
-    rank=235, is_write=True, options=("reason", "operation"),
-)  # fmt: skip
-
+_PREVIEW = "would replace the cluster key and the cookie secret, and revoke all join tokens"
 _NO_KEY = "this node does not have the cluster key; rotate it on a voter (see MEMBERS)"
 _NO_MAJORITY = (
     "a majority of the voters must store the new key first, and too few did; see MEMBERS, and try "
@@ -47,7 +40,7 @@ class KeyRotation:
     def __init__(self, api: NodeApi, member: LocalMember):
         self._api, self._member = api, member
 
-    @action("POST /v1/cluster-key/rotate", Changed, right=Need("all"), verb=_ROTATE_KEY)
+    @action("POST /v1/cluster-key/rotate", Changed, right=Need("all"))
     async def rotate_key(self, call: Call) -> Answer:
         """Replace the cluster key, encrypt all secrets again, and revoke all join tokens. Only a
         voter can do this. Export the new key afterwards."""
@@ -56,9 +49,14 @@ class KeyRotation:
         renewal = KeyRenewal(store, self._member.keys, cookie_secrets.rewrites(store.now_ms))
         notes: tuple[str, ...] = ()
 
-        async def plan() -> Edits | Refused:
+        async def plan() -> Edits | Answer:
             nonlocal notes
-            if isinstance(prepared := await self._prepare(renewal), Refused):
+            if isinstance(keyring := await self._read_keyring(), Refused):
+                return keyring
+            if options_of(call).is_dry_run:  # Preparing would store new keys on the voters.
+                notes = (_PREVIEW,)
+                return Done(store.shared_snapshot().revision(), has_changed=True)
+            if isinstance(prepared := await self._prepare(renewal, keyring), Refused):
                 return prepared
             change, conditions = prepared
             notes = tuple(self._describe(change))
@@ -68,9 +66,7 @@ class KeyRotation:
         answer = await store.change_as_planned(call.actor, (), plan, options_of(call))
         return structs.replace(answer, notes=notes) if isinstance(answer, Done) else answer
 
-    async def _prepare(
-        self, renewal: KeyRenewal
-    ) -> tuple[PutKeyring, tuple[Precondition, ...]] | Refused:
+    async def _read_keyring(self) -> Keyring | Refused:
         await self._api.store.begin()
         with self._api.store.snapshot() as snapshot:
             keyring, schema = snapshot.keyring(), snapshot.meta().schema
@@ -78,6 +74,11 @@ class KeyRotation:
             return Refused.because(Code.CONFLICT, too_new(SecretsAre.since, schema))
         if keyring is None or keyring.voters not in self._member.keys.keys:
             return Refused.because(Code.CONFLICT, _NO_KEY)
+        return keyring
+
+    async def _prepare(
+        self, renewal: KeyRenewal, keyring: Keyring
+    ) -> tuple[PutKeyring, tuple[Precondition, ...]] | Refused:
         try:
             prepared = await renewal.prepare(keyring, has_new_voters_key=True)
         except InputError as error:

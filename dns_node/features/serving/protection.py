@@ -13,6 +13,7 @@ from dns_node.features.serving.cookie_secrets import CookieSecretManager, rewrit
 from dns_node.features.serving.rate_notices import NoticeLog
 from dns_node.service.alarms import KEYS_LOST, alarm_check
 from dns_node.service.changes.answer import Answer
+from dns_node.service.changes.request import Options
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import Scheduler, task
@@ -79,9 +80,9 @@ class Protection:
         """Return the alarm, by subject, if no member can decrypt the cluster's secrets."""
         return {KEYS_LOST: self._keys.alarm}
 
-    async def roll_cookies(self, is_at_once: bool) -> Answer:
+    async def roll_cookies(self, is_at_once: bool, options: Options) -> Answer:
         """Give the cluster a new secret for DNS cookies, in stages or at once."""
-        return await self._keeper.roll(is_at_once)
+        return await self._keeper.roll(is_at_once, options)
 
     async def _keep(self) -> None:
         self._is_settled = await self._keys.step() and await self._keeper.step()

@@ -1,5 +1,7 @@
 """Requests about secondary zones, which are transferred from other nameservers."""
 
+from typing import Final
+
 from msgspec import Struct
 
 from dns_node.cluster.operations.needs import plain
@@ -8,14 +10,16 @@ from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
+from dns_node.service.actions.arguments import Zone
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.grammar import form
+from dns_node.service.actions.options import DRY_RUN
 from dns_node.service.actions.replies import VerbReply, refused
-from dns_node.service.actions.verb import Invocation, Verb
-from dns_node.service.actions.words import read_words
+from dns_node.service.actions.results import options_of
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.transfers.secondary_zone_state import CopyState
-from dns_node.wire.names import ParseError, name_text, parse_name
+from dns_node.wire.names import name_text, parse_name
 
 
 class CopyReport(Struct):
@@ -65,16 +69,11 @@ def _right_to_retransfer(call: Call) -> list[Need]:
     return [Need(verb, plain(call.name("zone"))) for verb in ("apex", "update")]
 
 
-def _read_retransfer(text: str, default_ttl_s: int) -> Invocation:
-    (word,) = read_words(text, 1, 1, _RETRANSFER.usage)
-    try:
-        return Invocation(path={"zone": name_text(parse_name(word))})
-    except ParseError as error:
-        raise bad_line(f"{error}.") from None
-
-
 def _render_retransfer(done: Transferred, call: Call) -> list[str]:
-    return [f"OK {done.zone} serial {'none' if done.serial is None else done.serial}"]
+    line = f"OK {done.zone} serial {'none' if done.serial is None else done.serial}"
+    if options_of(call).is_dry_run:
+        line += " would be replaced by the primary's version (dry run: nothing was changed)"
+    return [line]
 
 
 def _explain_retransfer(error: Exception, call: Call) -> VerbReply | None:
@@ -85,12 +84,30 @@ def _explain_retransfer(error: Exception, call: Call) -> VerbReply | None:
     return refused(f"RETRANSFER {call.path['zone']}", error.problems[0].detail.replace("..", "."))
 
 
-_RETRANSFER: Verb = Verb(
-    "RETRANSFER zone", "copy a zone from its primary server again",
-    "Works even if the primary's serial is lower than the local one.",
-    rank=160, read=_read_retransfer, render=_render_retransfer, explain=_explain_retransfer,
-    is_write=True, places="zone",
-)  # fmt: skip
+RETRANSFER: Final = Verb(
+    "RETRANSFER",
+    "copy a zone from its primary server again",
+    "This works even if the primary's serial is lower than the local one. A dry run does not "
+    "contact the primary.",
+    rank=160,
+    topic=Topic.ZONES,
+)
+
+
+@form(
+    RETRANSFER,
+    "ZONE",
+    "transfer a secondary zone in full",
+    example="RETRANSFER example.com",
+    writes=(DRY_RUN,),
+)
+def retransfer_zone(zone: Zone) -> Invocation:
+    return Invocation(
+        SecondaryZoneActions.retransfer,
+        {"zone": name_text(zone)},
+        render=_render_retransfer,
+        explain=_explain_retransfer,
+    )
 
 
 class SecondaryZoneActions:
@@ -111,17 +128,15 @@ class SecondaryZoneActions:
                 if may_read_all or call.may(Need("read", plain(parse_name(state.name))))
             ])  # fmt: skip
 
-    @action(
-        "POST /v1/copied-zones/{zone}/retransfer",
-        Transferred,
-        right=_right_to_retransfer,
-        verb=_RETRANSFER,
-    )
+    @action("POST /v1/copied-zones/{zone}/retransfer", Transferred, right=_right_to_retransfer)
     async def retransfer(self, call: Call) -> Transferred:
         """Transfer the whole zone again from its primary server, even if the primary's serial is
         lower."""
         apex = call.name("zone")
-        if why := await self._zones.retransfer(apex):
+        if options_of(call).is_dry_run:
+            if all(parse_name(each.name) != apex for each in self._zones.states()):
+                raise ActionError.of(Code.CONFLICT, f"{name_text(apex)} is not a secondary zone.")
+        elif why := await self._zones.retransfer(apex):
             raise ActionError.of(Code.CONFLICT, f"{why[0].upper()}{why[1:]}.")
         with call.api.store.snapshot() as snapshot:
             zone = snapshot.zone(apex)

@@ -1,5 +1,6 @@
 """Declares the transfers feature and its components."""
 
+from dns_node.features.transfers import actions
 from dns_node.features.transfers.actions import SecondaryZoneActions
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.exchange import TransferServer
@@ -12,6 +13,7 @@ from dns_node.service.features import Feature
 FEATURE = Feature(
     "transfers",
     (
+        actions,
         TransferServer,
         SecondaryZones,
         CatalogUpdater,

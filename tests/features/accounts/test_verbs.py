@@ -1,12 +1,13 @@
 """ACCOUNT: rules as people and shells write them."""
 
+import re
+
 import pytest
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import find_actor
 from dns_node.features.accounts.actions import list_accounts
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
-from dns_node.features.accounts.verbs import read_account
 from dns_node.features.transfers.processes.clients import find_actor as find_signer
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.keyrings import first_keyring
@@ -25,22 +26,22 @@ from tests.interfaces.fake_node import ask
         ("", ()),
     ],
 )
-def test_rules_are_read(text, rules):
-    found = read_account(text, 0)
+def test_rules_are_read(console, text, rules):
+    found = console.table.parse(f"ACCOUNT {text}").invocation
     assert (tuple(found.body.rules) if found.body else ()) == rules
     assert (found.action is not list_accounts) == (len(text) > 2)
 
 
 @pytest.mark.parametrize("text", ["ci zone", "ci viewer example.com"])
-def test_a_template_takes_a_zone_or_none(text):
-    with pytest.raises(InputError, match="usage"):
-        read_account(text, 0)
+def test_a_template_takes_a_zone_or_none(console, text):
+    with pytest.raises(InputError, match="zone"):
+        console.table.parse(f"ACCOUNT {text}")
 
 
 def test_other_rules_make_no_token_for_an_account_that_has_only_a_key(console, node):
     node.store.keys = lambda: first_keyring()[1]
     assert ask(console, "ACCOUNT ns2 tsig allow transfer").exit_status == 0
-    assert [line[:2] for line in ask(console, "ACCOUNT ns2 allow read").lines] == ["OK"]
+    assert "token" not in str(ask(console, "ACCOUNT ns2 allow read").lines)
     with node.store.snapshot() as snapshot:
         assert not snapshot.account("ns2").token_hash
     assert ask(console, "ACCOUNT ns2 token").lines[0].startswith("ns2_")
@@ -81,3 +82,45 @@ def test_a_key_needs_a_domain_name(console, node, name):
     assert ask(console, f"ACCOUNT {name} tsig allow transfer").exit_status != 0
     with node.store.snapshot() as snapshot:
         assert not snapshot.accounts()
+
+
+@pytest.fixture
+def anna(console, node):
+    node.store.keys = lambda: first_keyring()[1]
+    assert ask(console, "ACCOUNT add anna zone a.example").lines[0].startswith("anna_")
+
+
+@pytest.mark.parametrize(("words", "status"), [
+    ("list", 0), ("show anna", 0), ("show ben", 1), ("add ben", 1), ("add viewer", 1),
+    ("add anna viewer", 1), ("add anna tsig viewer", 1), ("new tsig allow transfer", 1),
+    ("set ben viewer", 1), ("anna admin", 1), ("delete viewer", 1), ("anna delete dry-run", 0),
+    ("add ben viewer --dry-run", 0), ("ben tsig dry-run allow transfer", 0),
+    ("set anna token dry-run", 0), ("dry-run set anna tsig", 0), ("anna allow read dry-run", 0),
+])  # fmt: skip
+def test_dry_runs_and_mistakes_change_nothing_and_show_no_secret(
+    console, node, anna, words, status
+):
+    before = node.machine.revision()
+    reply = ask(console, f"ACCOUNT {words}")
+    assert (reply.exit_status, node.machine.revision()) == (status, before)
+    assert not re.search(r"[\w+/]{40}", str(reply.lines))
+
+
+@pytest.mark.parametrize(
+    "words", ["set anna viewer", "anna viewer", "anna tsig viewer", "delete anna", "anna remove"]
+)
+def test_the_rules_that_an_account_loses_are_shown(console, anna, words):
+    old = "allow read, update on a.example"
+    assert old in str(ask(console, f"ACCOUNT {words}").lines)
+    assert old not in str(ask(console, "ACCOUNT list").lines)
+
+
+@pytest.mark.parametrize("name", ["list", "delete", "tsig", "dry-run", "help", "-h"])
+def test_a_final_dot_makes_any_word_a_name(console, node, name):
+    assert ask(console, f"ACCOUNT {name}. viewer").lines[0].startswith(f"{name}_")
+
+
+def test_each_shell_argument_with_spaces_is_a_rule(console):
+    rules = ["allow transfer from 2001:db8::/32", "allow read"]
+    body = console.table.parse("ACCOUNT", 0, ["add", "ns2", "tsig", *rules]).invocation.body
+    assert (body.rules, body.tsig) == (rules, "")

@@ -9,7 +9,6 @@ from dns_node.dns.dnssec.keys import ED25519, P256, RSASHA256
 from dns_node.dns.dnssec.signing import ZSK, make_key
 from dns_node.features.dnssec.actions import key_options_of
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
-from dns_node.features.dnssec.verbs import read_dnssec
 
 KEY = make_key(P256)
 TEXT = base64.b64encode(KEY.private).decode()
@@ -29,8 +28,8 @@ TEXT = base64.b64encode(KEY.private).decode()
         ("step", "step", ANY_KEYS),
     ],
 )
-def test_orders_are_read(words, order, wish):
-    asked = read_dnssec(f"example.com {words}", 0).body
+def test_orders_are_read(console, words, order, wish):
+    asked = console.table.parse(f"DNSSEC example.com {words}").invocation.body
     assert ((asked.order, key_options_of(asked)) if asked else ("", ANY_KEYS)) == (order, wish)
 
 
@@ -39,6 +38,6 @@ def test_orders_are_read(words, order, wish):
     ["maybe", "statusoff", "on sha", "on 5", "on zsk", "off 13", "step now", f"roll ED25519:{TEXT}",
      "on ED25519:?", f"on ED25519:{TEXT}", "on RSASHA256:AAAA", "on ECDSAP256SHA256:"],
 )  # fmt: skip
-def test_others_are_refused(words):
+def test_others_are_refused(console, words):
     with pytest.raises(InputError):
-        read_dnssec(f"example.com {words}", 0)
+        console.table.parse(f"DNSSEC example.com {words}")

@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from dns_node.config.address import parse_address
 from dns_node.interfaces.console.session import Session
 from tests.interfaces.fake_node import TOKEN, FakeNode, ask, dialog, made
@@ -68,6 +70,7 @@ def test_status_members_and_tokens(console: Session) -> None:
         < REFUSED REMOVE-MEMBER 7: nothing changed. There is no such member; …0, 1.
         > REMOVE-MEMBER 1
         < Stop node 1 too: until then it answers DNS with its last records.
+        < removed node 1 (voter at 127.0.0.1:4322)
         < OK revision #
         > MOVE-LEADER 1
         < REFUSED MOVE-LEADER 1: nothing changed. The node is starting; try again.
@@ -131,3 +134,28 @@ def test_an_export_of_the_key_is_noted_once_and_only_for_the_key_in_force(
         < OK …
     """,
     )
+
+
+def test_adding_a_member_prints_a_command_with_its_id_and_token(console: Session) -> None:
+    token, _, command, _ = ask(console, "MEMBER add paris for 15m").lines
+    assert token == TOKEN and TOKEN in command and "-n paris --join 127.0.0.1:4321" in command
+
+
+@pytest.mark.parametrize(("line", "status"), [
+    ("MEMBER add --dry-run", 0), ("JOIN-TOKEN many dry-run edge 7d", 0), ("MEMBER rm 1 dry-run", 0),
+    ("MOVE-LEADER dry-run", 0), ("MOVE-LEADER 9 dry-run", 1), ("MEMBER remove 9 dry-run", 1),
+    ("MEMBER add 1", 1), ("MEMBER add 15m", 1), ("MEMBER add 192.0.2.1", 1), ("MEMBER add for", 1),
+    ("MEMBER add paris many", 1), ("MEMBER show 1", 0), ("MEMBER show 9", 1),
+])  # fmt: skip
+def test_dry_runs_and_mistakes_change_nothing_and_show_no_token(
+    console: Session, node: FakeNode, line: str, status: int
+) -> None:
+    before = node.machine.revision()
+    reply = ask(console, line)
+    assert (reply.exit_status, node.machine.revision()) == (status, before)
+    assert TOKEN not in str(reply.lines)
+
+
+def test_a_dry_run_refuses_to_remove_the_only_voter(console: Session) -> None:
+    assert ask(console, "MEMBER remove 1").exit_status == 0
+    assert ask(console, "MEMBER remove 0 dry-run").exit_status == 1

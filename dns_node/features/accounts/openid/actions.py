@@ -64,15 +64,15 @@ class ProviderActions:
         self._openid = openid
 
     @action("POST /v1/session/openid", ProviderVisit, right=Access.ANYBODY, body=ProviderStart)
-    async def visit_provider(self, call: Call) -> ProviderVisit:
+    async def visit_provider(self, call: Call[object, ProviderStart]) -> ProviderVisit:
         """Begin a login through the identity provider."""
         back = call.body.origin + RETURN_PATH
         return ProviderVisit(*await self._openid.begin(_provider(call), back, call.origin()))
 
     @action("PUT /v1/session/openid", Me, right=Access.ANYBODY, body=ProviderReturn)
-    async def return_from_provider(self, call: Call) -> WithHeaders:
+    async def return_from_provider(self, call: Call[object, ProviderReturn]) -> WithHeaders:
         """Begin a session for a person who has logged in at the identity provider."""
-        asked: ProviderReturn = call.body
+        asked = call.body
         found = await self._openid.finish(
             _provider(call), asked.ticket, asked.state, asked.code, call.origin()
         )
