@@ -133,6 +133,8 @@ async def show_member(call: Call) -> MemberList:
 async def delete_member(call: Call) -> MemberRemoval:
     """Take a node out of the cluster."""
     node = call.path["id"]
+    if call.api.store.shared_snapshot().member(node) is None:
+        await call.api.store.is_current()  # The node may have joined a moment ago.
     with call.api.store.snapshot() as snapshot:
         member, revision = snapshot.member(node), snapshot.revision()
     if member is None:
@@ -176,7 +178,8 @@ async def make_join_token(call: Call[object, NewJoinToken]) -> TokenMade | Done:
     asked, node = call.body, call.path.get("id")
     with call.api.store.snapshot() as snapshot:
         if node and snapshot.member(node):
-            raise ActionError.of(Code.ALREADY_EXISTS, f"Node {node} is a member already.")
+            hint = "If it has lost its data, make a token without an id, and start it with that."
+            raise ActionError.of(Code.ALREADY_EXISTS, f"Node {node} is a member already.", hint)
     try:
         limits = read_limits(asked.valid_s, asked.reusable, asked.role, asked.networks)
     except ValueError as error:

@@ -84,7 +84,7 @@ def _import_account(data_dir: str, gateway: Gateway) -> Iterator[str]:
     if not gateway.has_https:
         yield (
             "They may use plain HTTP, as before. Switch them to SSL, then revoke this: "
-            f'dns-node ctl ACCOUNT {gateway.username} "{rules[0]}"'
+            f'dns-node ctl ACCOUNT set {gateway.username} "{rules[0]}"'
         )
 
 

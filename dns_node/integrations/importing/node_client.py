@@ -215,11 +215,12 @@ class RunningNode:
 
     def put_account(self, name: str, key: TsigKeyText, rules: Sequence[str]) -> None:
         """Create the account *name* with a TSIG *key* and *rules*."""
-        self._change(f"ACCOUNT {name} tsig {key.algorithm}:{key.secret} {'; '.join(rules)}")
+        secret = f"{key.algorithm}:{key.secret}"
+        self._change(f"ACCOUNT {account_word(name)} tsig {secret} {'; '.join(rules)}")
 
     def put_rules(self, name: str, rules: Sequence[str]) -> None:
         """Set the rules of the account *name*, which is created if it does not exist."""
-        self._change(f"ACCOUNT {name} {'; '.join(rules)}")
+        self._change(f"ACCOUNT {account_word(name)} {'; '.join(rules)}")
 
     def put_pool(self, name: str, pool: Pool | None) -> Change:
         """Store *pool* at *name*; None removes the pool."""
@@ -358,3 +359,9 @@ def _named(text: str, names: dict[str, str]) -> str:
     for path, name in names.items():
         text = text.replace(path, name)
     return text
+
+
+def account_word(name: str) -> str:
+    """Return the *name* of an account with a final dot, so that the console can't take it for a
+    keyword or an option."""
+    return name if "." in name else f"{name}."

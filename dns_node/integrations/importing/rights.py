@@ -21,7 +21,7 @@ from dns_node.integrations.importing.model.configuration import (
     OtherConfiguration,
     OtherServer,
 )
-from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.integrations.importing.node_client import RunningNode, account_word
 from dns_node.service.access.rules import TRANSFER_OVER_TLS, known_rules, plain_pattern
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.key_names import canonical_key_name, is_key_text
@@ -210,7 +210,7 @@ def _without_long_lists(
     if not _fits(name, wide):
         lines.append("  Write rules with patterns for these zones, such as: on *.example")
     else:
-        command = f"ACCOUNT {shlex.quote(name)} {shlex.quote('; '.join(wide))}"
+        command = f"ACCOUNT {_word(name)} {shlex.quote('; '.join(wide))}"
         if not name:
             command = f"SETTINGS {SETTING} add {shlex.quote(json.dumps(wide))}"
         lines.append(f"  To grant them for all zones, also for later ones: dns-node ctl {command}")
@@ -394,14 +394,14 @@ def _import_key(
         return _import_principals(node, name, rules, is_known=is_known)
     if is_known:
         why = "there is an account of this name with other rules; "
-        why += f"dns-node ctl ACCOUNT {shlex.quote(name)} {_quoted(text)} adds the imported ones"
+        why += f"dns-node ctl ACCOUNT set {_word(name)} {_quoted(text)} adds the imported ones"
     elif key is None:
         why = "the configuration does not have its secret"
     elif _UNSAFE.search(f"{key.algorithm}{key.secret}"):
         why = "its secret is not in Base64"
     elif key.algorithm.lower().startswith("hmac-md5"):
         why = "hmac-md5 must not be used (RFC 8945); give its clients the new key that "
-        why += f'dns-node ctl ACCOUNT {shlex.quote(name)} tsig "{text}" prints'
+        why += f'dns-node ctl ACCOUNT add {_word(name)} tsig "{text}" prints'
     elif len(text) > RULES_OCTETS_MAX:
         why = "it has rights to too many single zones; make the account yourself, with a pattern"
     else:
@@ -415,6 +415,10 @@ def _import_key(
     return f"Key {name} not taken over: {why}." if why else f"Key {name} may: {text}"
 
 
+def _word(name: str) -> str:
+    return shlex.quote(account_word(name))
+
+
 def _quoted(rules: str) -> str:
     return shlex.quote(rules) if "$" in rules else f'"{rules}"'
 
@@ -425,7 +429,7 @@ def _import_principals(
     """Create the account *name* with *rules* for principals; return a line about the result."""
     text, refused = "; ".join(rules), "Rules for Kerberos not taken over"
     if is_known:
-        command = f"dns-node ctl ACCOUNT {shlex.quote(name)} {_quoted(text)}"
+        command = f"dns-node ctl ACCOUNT set {_word(name)} {_quoted(text)}"
         return f"{refused}: the account {name} has other rules; {command} adds the imported ones."
     try:
         check_account(name, rules)
@@ -448,4 +452,4 @@ def _import_address_rules(
     yield from (f"Without a key: {rule}" for rule in new)
     if updates := "; ".join(rule for rule in rules if rule not in wanted):
         yield f"Not taken over, since it needs no key: {updates}"
-        yield f'  Give the client a key: dns-node ctl ACCOUNT NAME tsig "{updates}"'
+        yield f'  Give the client a key: dns-node ctl ACCOUNT add NAME tsig "{updates}"'
