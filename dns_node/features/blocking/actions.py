@@ -75,7 +75,7 @@ class BlockLists:
         is_long=True,
         may_create=True,
     )
-    async def put_block_list(self, call: Call) -> Changed:
+    async def put_block_list(self, call: Call[ListOptions, BinaryIO]) -> Changed:
         """Upload a file of names to block on every node, up to 64 MiB, gzipped or not.
 
         The names become the policy zone given in the path, replacing an earlier upload.  The zone
@@ -87,7 +87,10 @@ class BlockLists:
             return await self._put(call, apex, conditions)
 
     async def _put(
-        self, call: Call, apex: WireName, conditions: tuple[Precondition, ...]
+        self,
+        call: Call[ListOptions, BinaryIO],
+        apex: WireName,
+        conditions: tuple[Precondition, ...],
     ) -> Changed:
         settings, view_name = call.api.settings, call.query.view
         if view_name is not None and is_in_file(settings, VIEWS):
@@ -123,7 +126,11 @@ class BlockLists:
         return made
 
     async def _load(
-        self, call: Call, apex: WireName, zone_file: BinaryIO, conditions: tuple[Precondition, ...]
+        self,
+        call: Call[ListOptions, BinaryIO],
+        apex: WireName,
+        zone_file: BinaryIO,
+        conditions: tuple[Precondition, ...],
     ) -> Changed:
         """Create the policy zone and enable it in a single change, provided that *conditions*
         hold."""
@@ -162,7 +169,7 @@ def _require_in_file(settings: Settings, apex: WireName, view_name: str) -> None
         raise ActionError.of(Code.CONFLICT, what, hint)
 
 
-def _plan(snapshot: LmdbReader, apex: WireName, call: Call) -> Edits:
+def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edits:
     """Return the edits that enable the policy zone *apex*, with the preconditions for replacing
     that zone.  Raises ActionError if the name belongs to another kind of zone."""
     name = name_text(apex).rstrip(".")

@@ -80,10 +80,15 @@ CATALOG: Final = (
 )  # fmt: skip
 
 
+def list_label(entry: str) -> str:
+    """Return the id of the known list with the URL *entry*, or else *entry* itself."""
+    return next((known.id for known in CATALOG if known.url == entry), entry)
+
+
 def list_entry(text: str) -> str:
     """Return the URL of the known list with the id *text*, or else *text* itself. Raises
     InputError for any other single word."""
     if text.replace("-", "").isalnum() and all(known.id != text.lower() for known in CATALOG):
         what = f'"{text[:80]}" is not a URL, a zone or an id from the catalog.'
-        raise InputError([Problem("", what, "BLOCKING catalog lists the ids.")])
+        raise InputError([Problem("", what, "LIST catalog lists the ids.")])
     return next((known.url for known in CATALOG if known.id == text.lower()), text)

@@ -40,48 +40,48 @@ async def show_catalog(call: Call) -> KnownLists:
 
 
 @action("POST /v1/blocking/pause", Changed, body=requests.BlockingPause, **_CHANGE)
-async def pause_blocking(call: Call) -> Answer:
+async def pause_blocking(call: Call[ViewOptions, requests.BlockingPause]) -> Answer:
     """Lift block lists and blocked names for a while. A pause of a view also lifts its schedule."""
     return await change_blocking(call, edits.pause)
 
 
 @action("POST /v1/blocking/resume", Changed, **_CHANGE)
-async def resume_blocking(call: Call) -> Answer:
+async def resume_blocking(call: Call[ViewOptions, None]) -> Answer:
     """End a pause now."""
     return await change_blocking(call, edits.resume)
 
 
 @action("POST /v1/blocking/block", Changed, body=requests.NameRule, **_CHANGE)
-async def block_names(call: Call) -> Answer:
+async def block_names(call: Call[ViewOptions, requests.NameRule]) -> Answer:
     """Block names, and remove the exceptions for the same names."""
     return await change_blocking(call, edits.block)
 
 
 @action("POST /v1/blocking/allow", Changed, body=requests.NameRule, **_CHANGE)
-async def allow_names(call: Call) -> Answer:
+async def allow_names(call: Call[ViewOptions, requests.NameRule]) -> Answer:
     """Exempt names from blocking."""
     return await change_blocking(call, edits.allow)
 
 
 @action("POST /v1/blocking/remove", Changed, body=requests.NameRemoval, **_CHANGE)
-async def remove_names(call: Call) -> Answer:
+async def remove_names(call: Call[ViewOptions, requests.NameRemoval]) -> Answer:
     """Remove blocked or allowed names, so that the lists decide about them again."""
     return await change_blocking(call, edits.remove_names)
 
 
 @action("POST /v1/blocking/lists", Changed, body=requests.ListChange, **_CHANGE)
-async def change_lists(call: Call) -> Answer:
+async def change_lists(call: Call[ViewOptions, requests.ListChange]) -> Answer:
     """Add or remove block lists or allow lists. Those of a view are additional."""
     return await change_blocking(call, edits.change_lists)
 
 
 @action("POST /v1/blocking/schedule", Changed, body=requests.ScheduleChange, **_CHANGE)
-async def change_schedule(call: Call) -> Answer:
+async def change_schedule(call: Call[ViewOptions, requests.ScheduleChange]) -> Answer:
     """Add or remove periods in the schedule of a view, such as a bedtime."""
     return await change_blocking(call, edits.change_schedule)
 
 
 @action("POST /v1/blocking/safe-search", Changed, body=requests.SafeSearch, **_CHANGE)
-async def set_safe_search(call: Call) -> Answer:
+async def set_safe_search(call: Call[ViewOptions, requests.SafeSearch]) -> Answer:
     """Turn safe search on or off."""
     return await change_blocking(call, edits.set_safe_search)

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
@@ -14,11 +14,14 @@ from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.messages import ViewOptions
 from dns_node.service.actions.results import options_of
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.store.rows import StoreSnapshot
+
+Body = TypeVar("Body")
 
 POLICY: Final = "recursion.policy"
 _RESOURCES: Final = tuple(
@@ -100,7 +103,9 @@ class Draft:
         return self._values[name]
 
 
-async def change_blocking(call: Call, edit: Callable[[Draft, str | None, Any], None]) -> Answer:
+async def change_blocking(
+    call: Call[ViewOptions, Body], edit: Callable[[Draft, str | None, Body], None]
+) -> Answer:
     """Make the change that *edit* drafts for the view and the body of *call*. It runs after this
     node has caught up, with the settings locked."""
     store = call.api.store

@@ -21,17 +21,25 @@ from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
-from dns_node.features.blocking.catalog import list_entry
+from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.draft import POLICY, Draft
 from dns_node.resolver.feeds.blocking_times import pause_end_s
 from dns_node.resolver.feeds.generated_zones import parse_entries, without_wildcard
 from dns_node.service.actions.errors import ActionError
-from dns_node.wire.names import ancestors, name_text
+from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 ALLOWED: Final = "allowed_names"
 BLOCKED: Final = "blocked_names"
 NAMES_NOTED: Final = 5
+_MISSING: Final = {
+    BLOCKED: ("blocked names", "BLOCK list shows them by view. If a list blocks it, use ALLOW."),
+    ALLOWED: ("allowed names", "ALLOW list shows them by view."),
+    "block_lists": ("block lists", "LIST shows them by view. For an allow list, add: allow"),
+    "allow_lists": ("allow lists", "LIST shows them by view."),
+    "schedule": ("periods", "BLOCKING shows them."),
+}
+"""For each key, the name of its items, and the hint for an item that is not there."""
 
 
 def pause(draft: Draft, view_name: str | None, wanted: requests.BlockingPause) -> None:
@@ -121,6 +129,10 @@ def _add_names(
     for entry in draft.get(view_name, key) or ():
         name, end_s = _parse_entry(entry)
         if end_s > draft.now_s and (name not in names or end_s >= until_s):
+            if name in names and isinstance(wanted, requests.NewNames):
+                what = f"The {key.replace('_', ' ')} of {_clients(view_name)} already have {entry}."
+                hint = "To shorten its time, remove it first." if wanted.duration_s else ""
+                raise ActionError.of(Code.CONFLICT, what, hint)
             kept.append(entry)
             missing.pop(name, None)
     draft.set(view_name, key, kept + [text + suffix for text in missing.values()])
@@ -182,6 +194,9 @@ def change_lists(draft: Draft, view_name: str | None, wanted: requests.ListChang
         if not _drop_list(draft, view_name, keys, entry):
             raise _missing(view_name, keys[0], _read(shape, entry))
     for entry in map(list_entry, wanted.add):
+        if isinstance(wanted, requests.NewLists):
+            _read(shape, entry)
+            _check_new_list(draft, view_name, keys, entry)
         _add_list(draft, view_name, keys, entry, shape)
     names = _names_of(view for view in draft.views if view.block_lists is not None)
     if names and wanted.add and view_name is None and not wanted.is_allow_list:
@@ -189,6 +204,20 @@ def change_lists(draft: Draft, view_name: str | None, wanted: requests.ListChang
             f"warning: these views have lists of their own, and don't use it: {names}. "
             "Repeat this for each view that should."
         )
+
+
+def _check_new_list(draft: Draft, view_name: str | None, keys: list[str], entry: str) -> None:
+    """Raise ActionError if *entry* is an unknown zone, or is in use and brings no password."""
+    present = (each for key in keys for each in draft.get(view_name, key) or ())
+    if hide_password(entry) == entry and any(is_same_list(entry, each) for each in present):
+        what = f"{list_label(entry)} is already in use for {_clients(view_name)}."
+        raise ActionError.of(Code.CONFLICT, what)
+    if is_zone(entry):
+        apex, external = parse_name(entry), {parse_name(zone.name) for zone in draft.policy.zones}
+        if apex not in external and draft.snapshot.zone(apex) is None:
+            what = f"{entry} is neither a URL nor a zone of this cluster."
+            hint = f"To block this domain, write BLOCK add {entry}"
+            raise ActionError.of(Code.NOT_FOUND, what, hint)
 
 
 def _add_list(
@@ -199,8 +228,8 @@ def _add_list(
     _read(shape, entry)
     for key in keys:
         entries = draft.get(view_name, key) or ()
-        if any(_is_same_list(entry, each) for each in entries):
-            replaced = [entry if _is_same_list(entry, each) else each for each in entries]
+        if any(is_same_list(entry, each) for each in entries):
+            replaced = [entry if is_same_list(entry, each) else each for each in entries]
             draft.set(view_name, key, replaced)
             return
     draft.set(view_name, keys[0], [*(draft.get(view_name, keys[0]) or ()), entry])
@@ -211,7 +240,7 @@ def _drop_list(draft: Draft, view_name: str | None, keys: list[str], entry: str)
     was_there = False
     for key in keys:
         entries = draft.get(view_name, key) or ()
-        kept = [each for each in entries if not _is_same_list(entry, each)]
+        kept = [each for each in entries if not is_same_list(entry, each)]
         if len(kept) < len(entries):
             # Without `block_lists`, a view would begin to follow the lists of the cluster.
             draft.set(view_name, key, kept if kept or key == "block_lists" else None)
@@ -219,7 +248,8 @@ def _drop_list(draft: Draft, view_name: str | None, keys: list[str], entry: str)
     return was_there
 
 
-def _is_same_list(one: str, other: str) -> bool:
+def is_same_list(one: str, other: str) -> bool:
+    """Return whether two entries name the same zone, or the same URL with any password."""
     if is_zone(one):
         return one.lower().rstrip(".") == other.lower().rstrip(".")
     return hide_password(one) == hide_password(other)
@@ -238,7 +268,7 @@ def change_schedule(draft: Draft, view_name: str | None, wanted: requests.Schedu
     for added in wanted.add:
         _require(
             added.block_all != bool(added.block_lists),
-            "A period blocks either all names, or those on some lists. Say which.",
+            "A period blocks either all names, or those on some lists. Give all, or the lists.",
         )
         value = {key: each for key, each in msgspec.to_builtins(added).items() if each}
         if added.block_lists:
@@ -288,9 +318,13 @@ def _require(given: object, what: str) -> None:
 
 
 def _missing(view_name: str | None, key: str, item: str) -> ActionError:
-    setting = f"{POLICY}.{key}" if view_name is None else f"{VIEWS}.{view_name}.{key}"
-    hint = "BLOCKING shows what is set for all clients, and for each view."
-    return ActionError.of(Code.NOT_FOUND, f"{setting} does not have {item}.", hint)
+    noun, hint = _MISSING[key.removeprefix("extra_")]
+    what = f"{list_label(item)} is not among the {noun} of {_clients(view_name)}."
+    return ActionError.of(Code.NOT_FOUND, what, hint)
+
+
+def _clients(view_name: str | None) -> str:
+    return "all clients" if view_name is None else f"the view {view_name}"
 
 
 def _names_of(views: Iterable[ViewSection]) -> str:

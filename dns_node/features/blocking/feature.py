@@ -1,8 +1,10 @@
 """Declares the components of the blocking feature."""
 
-from dns_node.features.blocking import controls, verbs, warnings
+from dns_node.features.blocking import controls, list_verbs, name_verbs, verbs, warnings
 from dns_node.features.blocking.actions import BlockLists
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.service.features import Feature
 
-FEATURE = Feature("blocking", (BlockLists, controls, verbs, warnings, PolicyFeeds))
+FEATURE = Feature(
+    "blocking", (BlockLists, controls, verbs, name_verbs, list_verbs, warnings, PolicyFeeds)
+)

@@ -26,6 +26,10 @@ class NameRule(Struct, forbid_unknown_fields=True):
     duration_s: Duration | None = None
 
 
+class NewNames(NameRule):
+    """A rule that is refused if one of its names has an entry that lasts at least as long."""
+
+
 class NameRemoval(Struct, forbid_unknown_fields=True):
     """The names to take off the *blocked* names, and off the *allowed* names."""
 
@@ -40,6 +44,10 @@ class ListChange(Struct, forbid_unknown_fields=True):
     add: Lists = []
     remove: Lists = []
     is_allow_list: bool = False
+
+
+class NewLists(ListChange):
+    """A change that is refused if it adds a list that is in use, or a zone that does not exist."""
 
 
 class SchedulePeriod(Struct, forbid_unknown_fields=True):

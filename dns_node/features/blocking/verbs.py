@@ -1,180 +1,128 @@
-"""The verbs BLOCK, ALLOW and BLOCKING."""
+"""The verb BLOCKING: the overview, pauses, safe search and schedules."""
 
-import re
-from collections.abc import Awaitable, Callable, Iterator
-from typing import Any, Final
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from functools import partial
+from itertools import chain
+from typing import Final, Literal
 
-from dns_node.config.schedules import DAYS
-from dns_node.dns.zone.record_line import TtlParseError, parse_ttl
-from dns_node.features.blocking import controls, requests
-from dns_node.features.blocking.catalog import CATALOG
+from dns_node.features.blocking import arguments, controls, requests
+from dns_node.features.blocking.catalog import list_label
 from dns_node.features.blocking.overview import BlockingGroup, BlockingOverview, NameEntry
+from dns_node.service.actions.arguments import View
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import form
 from dns_node.service.actions.messages import ViewOptions
-from dns_node.service.actions.options import NAMES, VIEW, bad_line, split_scope
-from dns_node.service.actions.tables import table
-from dns_node.service.actions.verb import Invocation, Verb, verb
-from dns_node.service.actions.words import scope_first
+from dns_node.service.actions.options import NAMES, bad_line
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 
 NAMES_SHOWN: Final = 20
 _SWITCHES: Final = {"on": True, "off": False, "default": None}
-_TIMES: Final = re.compile(r"([0-9:]+)-([0-9:]+)")
-_DAY: Final = f"(?:{'|'.join(DAYS)})"
-_DAYS: Final = re.compile(rf"{_DAY}(?:-{_DAY})?(?:,{_DAY}(?:-{_DAY})?)*", re.IGNORECASE)
-_IDS: Final = {known.url: known.id for known in CATALOG}
-_FORMS: Final = """\
-BLOCKING pause [TIME]         lift lists and blocked names, by default for 5m
-BLOCKING resume               end the pause
-BLOCKING catalog              list well-known block lists
-BLOCKING add|remove LIST...   a LIST is a URL, a zone, or an id from the catalog
-BLOCKING add|remove allow-list URL...
-BLOCKING safe-search on|off|default
-BLOCKING schedule add 21:00-07:00 [sun-thu | sat,sun] all|LIST...
-BLOCKING schedule remove 21:00-07:00 [DAYS]
-With view=NAME, each form is for the clients of that view; a schedule needs one."""
+
+BLOCKING: Final = Verb(
+    "BLOCKING",
+    "pause blocking, or set schedules and safe search",
+    "A change is for all clients, unless it names a view. In a schedule, HOURS are like "
+    "21:00-07:00, and DAYS like sun-thu or sat,sun. In place of lists, all blocks every name.\n\n"
+    "BLOCK and ALLOW are for single names, and LIST is for lists of names.",
+    rank=326,
+    topic=Topic.BLOCKING,
+)
 
 
-@verb(Verb(
-    "BLOCK [remove] name... [for time]", "block names, with all names below them",
-    "For all clients, or with view=NAME for those of one view. A time is like 30m or 2h.\n"
-    "BLOCK remove NAME takes the name off the blocked names. BLOCKING lists them.",
-    rank=322, is_write=True, options=NAMES, scope=(VIEW,),
-))  # fmt: skip
-def read_block(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of BLOCK. Raises InputError."""
-    return _read_names("BLOCK", text, controls.block_names, "blocked")
-
-
-@verb(Verb(
-    "ALLOW [remove] name... [for time]", "exempt names from blocking, with all names below them",
-    "For all clients, or with view=NAME for those of one view. A time is like 30m or 2h.\n"
-    "ALLOW remove NAME ends the exception. BLOCKING lists the exceptions.",
-    rank=324, is_write=True, options=NAMES, scope=(VIEW,),
-))  # fmt: skip
-def read_allow(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of ALLOW. Raises InputError."""
-    return _read_names("ALLOW", text, controls.allow_names, "allowed")
-
-
-def _read_names(
-    name: str, text: str, action: Callable[..., Awaitable[Any]], kind: str
+def change(
+    subject: str, action: Callable[..., Awaitable[object]], view: str | None, body: object = None
 ) -> Invocation:
-    query, words = _split_view(text)
-    duration_s = None
-    if len(words) > 2 and words[-2].lower() == "for":
-        words, duration_s = words[:-2], _read_duration(words[-1])
-    is_removal = bool(words) and words[0].lower() == "remove"
-    names = [each for word in words[is_removal:] for each in word.split(",") if each]
-    # A mistyped word of the command must not be taken for a top-level domain.
-    if not names or (is_removal and duration_s) or any(map(_is_bare_word, names)):
-        hint = "Write a name of one label with a final dot."
-        raise bad_line(f"usage: {name} [remove] name... [for time].", hint * bool(names))
-    if is_removal:
-        removal = requests.NameRemoval(**{kind: names})
-        return Invocation(controls.remove_names, query=query, body=removal, subject=name)
-    return Invocation(action, query=query, body=requests.NameRule(names, duration_s), subject=name)
+    """Return the invocation of *action* for the clients of *view*, or for all clients."""
+    return Invocation(action, query=ViewOptions(view=view), body=body, subject=subject)
 
 
-def _is_bare_word(name: str) -> bool:
-    return "." not in name or "=" in name
+def groups_for(found: BlockingOverview, view: str | None) -> Iterator[tuple[str, BlockingGroup]]:
+    """Yield the labelled groups of all clients and of *view*, or of every view if that is None.
+    Raises InputError for an unknown view."""
+    if view and not any(group.view == view for group in found.views):
+        raise bad_line(f"There is no view {view}.", "VIEW list shows them.")
+    yield "all clients", found.everybody
+    yield from ((f"view {each.view}", each) for each in found.views if view in (None, each.view))
 
 
-@verb(Verb(
-    "BLOCKING [pause | resume | catalog | add | remove | ...]",
-    "show or change what is blocked: pauses, lists, schedules, safe search", _FORMS,
-    rank=320, is_write=True, options=NAMES, scope=(VIEW,),
-    places="pause|resume|catalog|add|remove|safe-search|schedule",
-))  # fmt: skip
-def read_blocking(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of BLOCKING. Raises InputError."""
-    query, words = _split_view(text)
-
-    def change(action: Callable[..., Awaitable[Any]], body: Any = None) -> Invocation:
-        return Invocation(action, query=query, body=body, subject=f"BLOCKING {words[0].lower()}")
-
-    match [word.lower() for word in words]:
-        case []:
-            return Invocation(
-                controls.show_blocking, query=query, render=_render, read_only_form="BLOCKING"
-            )
-        case ["catalog"]:
-            form = "BLOCKING catalog"
-            return Invocation(controls.show_catalog, render=_render_catalog, read_only_form=form)
-        case ["pause"]:
-            return change(controls.pause_blocking, requests.BlockingPause())
-        case ["pause", time] | ["pause", "for", time]:
-            return change(controls.pause_blocking, requests.BlockingPause(_read_duration(time)))
-        case ["resume"]:
-            return change(controls.resume_blocking)
-        case ["safe-search", switch] if switch in _SWITCHES:
-            return change(controls.set_safe_search, requests.SafeSearch(_SWITCHES[switch]))
-        case ["add" | "remove" as edit, "allow-list", _, *_]:
-            lists = _list_change(edit, words[2:], is_allow_list=True)
-            return change(controls.change_lists, lists)
-        case ["add" | "remove" as edit, _, *_]:
-            return change(controls.change_lists, _list_change(edit, words[1:], is_allow_list=False))
-        case ["schedule", "add", _, *_]:
-            return change(controls.change_schedule, requests.ScheduleChange([_period(words[2:])]))
-        case ["schedule", "remove", _, *_]:
-            removal = requests.ScheduleChange(remove=[_period(words[2:])])
-            return change(controls.change_schedule, removal)
-    raise bad_line("BLOCKING has no such form.", "HELP BLOCKING lists the forms.")
+@form(
+    BLOCKING,
+    "",
+    "show all that is set, for all clients and for each view",
+    example="BLOCKING",
+    also=("show|list|status", "schedule [list]"),
+)
+def show_blocking(*, view: View | None = None) -> Invocation:
+    return Invocation(controls.show_blocking, render=partial(_render, view))
 
 
-def _split_view(text: str) -> tuple[ViewOptions, list[str]]:
-    scope, rest = split_scope(scope_first(text), VIEW)
-    return ViewOptions(view=scope.get(VIEW)), rest.split()
+@form(
+    BLOCKING,
+    "pause [for TIME]",
+    "lift lists and blocked names, by default for 5 minutes",
+    example="BLOCKING pause for 30m",
+    also=("pause TIME",),
+    writes=NAMES,
+)
+def pause(time: arguments.Duration = requests.PAUSE_S, *, view: View | None = None) -> Invocation:
+    return change("BLOCKING pause", controls.pause_blocking, view, requests.BlockingPause(time))
 
 
-def _list_change(edit: str, entries: list[str], *, is_allow_list: bool) -> requests.ListChange:
-    added, removed = (entries, []) if edit == "add" else ([], entries)
-    return requests.ListChange(added, removed, is_allow_list)
+@form(BLOCKING, "resume", "end the pause", example="BLOCKING resume", writes=NAMES)
+def resume(*, view: View | None = None) -> Invocation:
+    return change("BLOCKING resume", controls.resume_blocking, view)
 
 
-def _read_duration(text: str) -> int:
-    try:
-        duration_s = parse_ttl(text, requests.DURATION_S_MAX) if text[-1].isalpha() else 0
-    except TtlParseError:
-        duration_s = 0
-    if not duration_s:
-        raise bad_line(f'"{text[:40]}" is not a time like 30s, 5m or 1h30m, of a year at most.')
-    return duration_s
+@form(
+    BLOCKING,
+    "safe-search SWITCH",
+    "make search engines filter their results",
+    example="BLOCKING safe-search on view=kids",
+    writes=NAMES,
+)
+def set_safe_search(
+    switch: Literal["on", "off", "default"], *, view: View | None = None
+) -> Invocation:
+    wanted = requests.SafeSearch(_SWITCHES[switch])
+    return change("BLOCKING safe-search", controls.set_safe_search, view, wanted)
 
 
-def _period(words: list[str]) -> requests.SchedulePeriod:
-    """Parse ``FROM-TO [DAYS] [all | LIST...]``."""
-    times, rest = _TIMES.fullmatch(words[0]), words[1:]
-    if times is None:
-        raise bad_line("a period begins with its times, such as 21:00-07:00.")
-    days: list[str] = []
-    while rest and _DAYS.fullmatch(rest[0].rstrip(",")):
-        days += _days(rest.pop(0).rstrip(",").lower())
-    is_all = [word.lower() for word in rest] == ["all"]
-    days = list(dict.fromkeys(days))
-    return requests.SchedulePeriod(times[1], times[2], days, is_all, [] if is_all else rest)
+@form(
+    BLOCKING,
+    "schedule remove HOURS [DAYS...] [LIST...]",
+    "remove the periods that match",
+    example="BLOCKING schedule remove 21:00-07:00 view=kids",
+    also=("schedule delete|del|rm HOURS [DAYS...] [LIST...]",),
+    writes=NAMES,
+)
+@form(
+    BLOCKING,
+    "schedule add HOURS [DAYS...] LIST...",
+    "block all names, or those on some lists, at certain hours",
+    example="BLOCKING schedule add 21:00-07:00 sun-thu all view=kids",
+    also=("schedule add HOURS [DAYS...]",),
+    writes=NAMES,
+)
+def change_schedule(
+    hours: arguments.Hours,
+    days: Sequence[arguments.Days] = (),
+    list_: Sequence[arguments.ScheduledList] = (),
+    add: bool = False,
+    *,
+    view: View,
+) -> Invocation:
+    lists = [each for each in list_ if each != arguments.ALL]
+    each_day = list(dict.fromkeys(chain(*days)))
+    periods = [requests.SchedulePeriod(*hours, each_day, arguments.ALL in list_, lists)]
+    wanted = requests.ScheduleChange(periods) if add else requests.ScheduleChange(remove=periods)
+    return change("BLOCKING schedule", controls.change_schedule, view, wanted)
 
 
-def _days(text: str) -> Iterator[str]:
-    """Yield the days in a list like ``fri-mon,wed``."""
-    for part in text.split(","):
-        first, last = DAYS.index(part[:3]), DAYS.index(part[-3:])
-        yield from (DAYS[(first + n) % 7] for n in range((last - first) % 7 + 1))
-
-
-def _render_catalog(found: controls.KnownLists, call: Call) -> Iterator[str]:
-    rows = [(known.id, known.title, known.description) for known in found.lists]
-    return table(("ID", "LIST", "DESCRIPTION"), rows)
-
-
-def _render(found: BlockingOverview, call: Call) -> Iterator[str]:
-    wanted = call.query.view
-    if wanted and not any(group.view == wanted for group in found.views):
-        raise bad_line(f"There is no view {wanted}.", "VIEWS lists them.")
-    for group in (found.everybody, *found.views):
-        if group.view is None or wanted in (None, group.view):
-            yield "all clients" if group.view is None else f"view {group.view}"
-            lines = list(_group_lines(group, found.time_zone or "UTC"))
-            yield from (f"  {line}" for line in lines or ["nothing is set"])
+def _render(view: str | None, found: BlockingOverview, call: Call) -> Iterator[str]:
+    for label, group in groups_for(found, view):
+        yield label
+        lines = list(_group_lines(group, found.time_zone or "UTC"))
+        yield from (f"  {line}" for line in lines or ["nothing is set"])
 
 
 def _group_lines(group: BlockingGroup, time_zone: str) -> Iterator[str]:
@@ -182,7 +130,7 @@ def _group_lines(group: BlockingGroup, time_zone: str) -> Iterator[str]:
         yield f"paused until {group.paused_until}"
     if group.view is not None and not group.follows_lists:
         yield "does not use the block lists of all clients"
-    yield from (f"block list: {_IDS.get(entry, entry)}" for entry in group.block_lists)
+    yield from (f"block list: {list_label(entry)}" for entry in group.block_lists)
     yield from (f"allow list: {entry}" for entry in group.allow_lists)
     yield from _name_lines("blocked", group.blocked_names)
     yield from _name_lines("allowed", group.allowed_names)
@@ -190,7 +138,7 @@ def _group_lines(group: BlockingGroup, time_zone: str) -> Iterator[str]:
         yield f"safe search: {'on' if group.safe_search else 'off'}"
     for each in group.schedule:
         period = each.period
-        lists = " ".join(_IDS.get(entry, entry) for entry in period.block_lists)
+        lists = " ".join(list_label(entry) for entry in period.block_lists)
         state = ", in effect now" * each.is_active
         when = f"{period.start}-{period.end} {','.join(period.days)}"
         yield f"schedule: {when} {lists or 'all'} ({time_zone}{state})"
@@ -200,4 +148,4 @@ def _name_lines(kind: str, entries: list[NameEntry]) -> Iterator[str]:
     for entry in entries[-NAMES_SHOWN:]:
         yield f"{kind}: {entry.name}" + (f" until {entry.until}" if entry.until else "")
     if len(entries) > NAMES_SHOWN:
-        yield f"{kind}: {len(entries) - NAMES_SHOWN} earlier names, which SETTINGS lists"
+        yield f"{kind}: {len(entries) - NAMES_SHOWN} earlier names; see BLOCK list and ALLOW list"

@@ -44,7 +44,7 @@ def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[IneffectiveSe
         if (apex := parse_name(entry)) not in external and snapshot.zone(apex) is None:
             yield IneffectiveSetting(
                 f"the list {entry} blocks nothing, because the cluster has no such zone. To block "
-                'a name, add a rule with "ADD: NAME.blocked.rpz CNAME ." and list blocked.rpz.'
+                f"the domain itself, write BLOCK add {entry} and LIST remove {entry}"
             )
     for entry in sorted(_allowed_names(after) - _allowed_names(before)):
         if parse_allowed_name(entry)[1] * 1000 <= row.at_ms:

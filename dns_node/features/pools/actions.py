@@ -3,7 +3,6 @@
 from typing import Annotated
 
 from msgspec import Meta, Struct
-from msgspec.structs import replace
 
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.diagnostics.refusal_codes import Code
@@ -67,7 +66,7 @@ class PoolActions:
         return state.describe_pools(pools, await self._monitor.ask_voters() if is_checked else {})
 
     @action("GET /v1/pools", PoolStates, right=Access.FILTERED, query=PoolsQuery, is_survey=True)
-    async def list_pools(self, call: Call) -> PoolStates:
+    async def list_pools(self, call: Call[PoolsQuery]) -> PoolStates:
         """List the pools, with the state of each member as each node sees it."""
         apex = read_parameter("zone", parse_name, call.query.zone)
         found = await call.api.store.plan(
@@ -94,7 +93,7 @@ class PoolActions:
         body=Pool,
         may_create=True,
     )
-    async def put_pool(self, call: Call) -> Changed:
+    async def put_pool(self, call: Call[ChangeOptions, Pool]) -> Changed:
         """Create or replace a pool.  The pool replaces the A and AAAA records at its name."""
 
         def edit(before: Pool | None) -> Pool:
@@ -103,13 +102,12 @@ class PoolActions:
                 raise ActionError.of(
                     Code.PRECONDITION_FAILED, f"The pool {call.path['name']} exists already.", hint
                 )
-            pool: Pool = call.body
-            return pool
+            return call.body
 
         return await self._make(call, edit)
 
     @action("DELETE /v1/pools/{name}", Changed, right=Access.BY_CHANGE, query=ChangeOptions)
-    async def delete_pool(self, call: Call) -> Changed:
+    async def delete_pool(self, call: Call[ChangeOptions]) -> Changed:
         """Remove a pool.  The addresses that it currently serves remain as regular records."""
         return await self._make(call, lambda _: None)
 
@@ -120,7 +118,7 @@ class PoolActions:
         query=ChangeOptions,
         body=PauseOrder,
     )
-    async def pause(self, call: Call) -> Changed:
+    async def pause(self, call: Call[ChangeOptions, PauseOrder]) -> Changed:
         """Take members out of the answers for maintenance, or stop the checks of the whole pool."""
         return await self._make(call, pausing(call.body.members, True))
 
@@ -131,14 +129,17 @@ class PoolActions:
         query=ChangeOptions,
         body=PauseOrder,
     )
-    async def resume(self, call: Call) -> Changed:
+    async def resume(self, call: Call[ChangeOptions, PauseOrder]) -> Changed:
         """Resume paused members, or the whole pool.  Resumed members are served again once they are
         up."""
         return await self._make(call, pausing(call.body.members, False))
 
     @action(right=Access.BY_CHANGE)
-    async def apply_edit(self, call: Call) -> Answer:
+    async def apply_edit(self, call: Call[ChangeOptions, PoolEdit]) -> Answer:
         """Apply the `PoolEdit` in the call's body to the pool named in the path."""
+        return await self._apply(call, call.body)
+
+    async def _apply(self, call: Call[ChangeOptions], edit: PoolEdit) -> Answer:
         options = options_of(call, call.query)
         return await change_pool(
             call.api,
@@ -146,12 +147,12 @@ class PoolActions:
             self._monitor.find_owners,
             call.actor,
             call.name("name"),
-            call.body,
+            edit,
             options,
         )
 
-    async def _make(self, call: Call, edit: PoolEdit) -> Changed:
+    async def _make(self, call: Call[ChangeOptions], edit: PoolEdit) -> Changed:
         try:
-            return changed(await self.apply_edit(replace(call, body=edit)))
+            return changed(await self._apply(call, edit))
         except NoPoolError as error:
             raise ActionError(Code.NOT_FOUND, *items_of(error.problems)) from None

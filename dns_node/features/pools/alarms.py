@@ -33,13 +33,13 @@ def find_alarms(
         what = (
             f"the pool {name} can't publish its addresses: {why} Correct that, or remove the pool"
         )
-        yield f"pool {name} records", AlarmText(f"{what}: POOL {name} remove", what)
+        yield f"pool {name} records", AlarmText(f"{what}: POOL remove {name}", what)
     evaluated = verdicts_on(name, pool, verdicts)
     if down := _listed(
         (a, verdict.reason) for a, verdict in evaluated.items() if not verdict.is_up
     ):
         what = f"the pool {name} has members down: {down}."
-        yield f"pool {name} down", AlarmText.with_hints(what, console=f"See POOL {name}")
+        yield f"pool {name} down", AlarmText.with_hints(what, console=f"See POOL show {name}")
     if dead := " and ".join(find_dead_families(pool, evaluated)):
         what = f"all {dead} members of the pool {name} are down, so all of them are served."
         if any(member.view for member in pool.members):

@@ -37,6 +37,7 @@ from dns_node.features.pools.state import PoolStates
 from dns_node.features.pools.stored import StoredPool, find_obstacle, find_pool, read_view_nodes
 from dns_node.features.pools.votes import Verdict, health_of, target_of, verdicts_on
 from dns_node.service.changes.answer import Answer, Refused
+from dns_node.service.changes.overlay_wording import describe_check, describe_member
 from dns_node.service.changes.request import Actor, Edits, Options
 from dns_node.service.changes.resources import Resource
 from dns_node.store.geo_copy import GeoCopy
@@ -176,7 +177,7 @@ def _risk(stored: StoredPool, pool: Pool, verdicts: Mapping[str, Verdict]) -> Pr
         what = f"only members that are down would be left to serve: {', '.join(left)}."
         return Problem("", what, "Add force if that is intended.")
     what = f"only members that have not passed the check yet would be served: {', '.join(left)}."
-    hint = f"Keep a working member until POOL {stored.name} shows another one up, or add force."
+    hint = f"Keep a working member until another is up in POOL show {stored.name}, or add force."
     return Problem("", what, hint)
 
 
@@ -186,9 +187,7 @@ def _complete(api: "NodeApi", before: Pool | None, pool: Pool) -> Pool:
     known = {each.name for each in api.settings.views}
     known |= {each.view for each in before.members} if before else set()
     if lost := sorted({each.view for each in pool.members if each.view} - known):
-        raise _error(
-            f"there is no view {', '.join(lost)}.", "Views are defined in the setting views."
-        )
+        raise _error(f"there is no view {', '.join(lost)}.", "VIEW list shows them.")
     if not any(each.locate and each.location is None for each in pool.members):
         return pool
     geo = GeoCopy(Path(api.launch.node.data_dir))
@@ -215,6 +214,11 @@ def _creation_notes(pool: Pool, node: Node) -> Iterator[str]:
 def _change_notes(before: Pool, pool: Pool) -> Iterator[str]:
     if gone := [each.address for each in before.members if pool.member(each.address) is None]:
         yield f"these are no longer members: {', '.join(gone)}"
+    for old in before.members:
+        if (new := pool.member(old.address)) and replace(new, paused=old.paused) != old:
+            yield f"the member was: {describe_member(old)}"
+    if (pool.check, pool.ttl) != (before.check, before.ttl):
+        yield f"the pool had: {describe_check(before.check)} ttl={before.ttl}"
     if pool == before and (paused := [each.address for each in pool.members if each.paused]):
         yield f"these members stay paused until they are resumed by address: {', '.join(paused)}"
 

@@ -313,6 +313,6 @@ class PoolMonitor:
             found["pool reports"] = AlarmText.with_hints(
                 "most voters don't report on their checks, so the members of pools stay as they "
                 "are.",
-                console="POOL with the name of a pool shows why.",
+                console="POOL show NAME says why.",
             )
         return found

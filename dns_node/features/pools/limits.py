@@ -159,4 +159,4 @@ def describe_full_load(pools: Iterable[Pool]) -> str:
         f"{CHECKED_MAX} members, {load.checks_per_s:.1f} of {CHECKS_PER_S_MAX} checks a second. "
         "Choose longer intervals, or let several names share a pool"
     )
-    return AlarmText(f"{what}; POOLS lists them.", what)
+    return AlarmText(f"{what}; POOL list shows them.", what)

@@ -23,7 +23,7 @@ from dns_node.service.actions.action import Right, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed
-from dns_node.service.actions.results import Result
+from dns_node.service.actions.results import Result, options_of, submit
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import Edits
 from dns_node.transports.query_log import extended_error_text
@@ -273,7 +273,7 @@ class PolicyReport(Result):
         ])  # fmt: skip
 
 
-def _right_after(validate: Callable[[Call], object]) -> Right:
+def _right_after(validate: Callable[..., object]) -> Right:
     """Return a permission check that first calls *validate* on the request, and then requires the
     right `resolver`. Invalid arguments are thus reported before a missing right."""
 
@@ -284,8 +284,8 @@ def _right_after(validate: Callable[[Call], object]) -> Right:
     return right
 
 
-def _explain_request(call: Call) -> Explain:
-    question: Question = call.query
+def _explain_request(call: Call[Question]) -> Explain:
+    question = call.query
     name, rrtype = _name(question.name), _type(question.type)
     if (question.address, question.view, question.device).count(None) < 2:
         raise ActionError.of(
@@ -295,8 +295,8 @@ def _explain_request(call: Call) -> Explain:
     return Explain(name, rrtype, question.fresh, address, question.view, question.device)
 
 
-def _flush_request(call: Call) -> FlushCache:
-    wanted: Flush = call.body
+def _flush_request(call: Call[object, Flush]) -> FlushCache:
+    wanted = call.body
     given = [key for key in ("name", "type") if getattr(wanted, key) is not None]
     if given != {"all": [], "type": ["type"]}.get(wanted.what, ["name"]):
         what = "name and subtree need only a name, type needs only a type, all needs neither."
@@ -316,7 +316,7 @@ def _anchor(call: Call) -> str:
     query=Question,
     is_survey=True,
 )
-async def explain(call: Call) -> Explanation:
+async def explain(call: Call[Question]) -> Explanation:
     """Trace how this node answers a DNS query, step by step."""
     replies = await _ask(call, _explain_request(call), WHY_TIMEOUT_S, only=0)
     reply = replies[min(replies)]
@@ -355,6 +355,8 @@ async def show_cache(call: Call) -> CacheReport:
 @action(right=RIGHT)
 async def dump_cache(call: Call) -> int:
     """Write the caches to the data directory; return the size of the files in octets."""
+    if await _is_dry_run(call):
+        return 0
     replies = await _ask(call, ManageCache("dump"), CACHE_TIMEOUT_S)
     return sum(int(reply["octets"]) for reply in replies.values())
 
@@ -362,7 +364,8 @@ async def dump_cache(call: Call) -> int:
 @action(right=RIGHT)
 async def load_cache(call: Call) -> None:
     """Read the caches from the data directory."""
-    await _ask(call, ManageCache("load"), CACHE_TIMEOUT_S)
+    if not await _is_dry_run(call):
+        await _ask(call, ManageCache("load"), CACHE_TIMEOUT_S)
 
 
 @action("GET /v1/resolver/upstreams", Upstreams, right=RIGHT, is_survey=True)
@@ -400,7 +403,7 @@ async def update_lists(call: Call) -> Answer:
     The reply does not wait for the downloads. A node that is down checks when it is back.
     """
     request = PutSetting(UPDATE_LISTS, str(call.api.store.now_ms()))
-    return await call.api.store.change(call.actor, Edits((request,)))
+    return await submit(call, Edits((request,)))
 
 
 async def _ask(
@@ -411,6 +414,14 @@ async def _ask(
     return _checked(await call.api.ask_workers(request, timeout_s, only))
 
 
+async def _is_dry_run(call: Call) -> bool:
+    """Return whether *call*, a change of the caches, is a dry run. Raises ActionError if it is, and
+    the workers could not make the change."""
+    if is_dry_run := options_of(call).is_dry_run:
+        await _ask(call, ManageCache("show"), CACHE_TIMEOUT_S)
+    return is_dry_run
+
+
 class OrderActions:
     """Actions that flush caches and change negative trust anchors on all nodes."""
 
@@ -418,8 +429,10 @@ class OrderActions:
         self._orders = orders
 
     @action("POST /v1/resolver/flush", Flushed, right=_right_after(_flush_request), body=Flush)
-    async def flush(self, call: Call) -> Flushed:
+    async def flush(self, call: Call[object, Flush]) -> Flushed:
         """Remove entries from the caches."""
+        if await _is_dry_run(call):
+            return Flushed(0)
         replies, why_alone = await self._order(call, _flush_request(call))
         return Flushed(sum(int(reply["removed"]) for reply in replies.values()), why_alone or None)
 
@@ -429,9 +442,12 @@ class OrderActions:
         right=_right_after(_anchor),
         body=NewAnchor,
     )
-    async def put_anchor(self, call: Call) -> AnchorAdded:
+    async def put_anchor(self, call: Call[object, NewAnchor]) -> AnchorAdded:
         """Temporarily disable DNSSEC validation at and below a name."""
         name, until_s = _anchor(call), time.time() + call.body.valid_s
+        if options_of(call).is_dry_run:
+            await _ask(call, ManageAnchors("list"))  # It fails if validation is off.
+            return AnchorAdded(Anchor(name, until_s), "")
         _, why_alone = await self._order(call, ManageAnchors("add", name, until_s))
         return AnchorAdded(Anchor(name, until_s), why_alone)
 
@@ -441,8 +457,13 @@ class OrderActions:
     async def delete_anchor(self, call: Call) -> AnchorRemoved:
         """Remove a negative trust anchor, and return the remaining anchors."""
         name = _anchor(call)
-        replies, why_alone = await self._order(call, ManageAnchors("remove", name))
-        if all(reply.get("is_unknown") for reply in replies.values()):
+        if options_of(call).is_dry_run:
+            anchors, why_alone = (await list_anchors(call)).anchors, ""
+            is_unknown = all(each.name != name for each in anchors)
+        else:
+            replies, why_alone = await self._order(call, ManageAnchors("remove", name))
+            is_unknown = all(reply.get("is_unknown") for reply in replies.values())
+        if is_unknown:
             raise ActionError.of(Code.NOT_FOUND, f"There is no negative trust anchor at {name}")
         return AnchorRemoved(await call.api.ask_workers(ManageAnchors("list")), why_alone)
 

@@ -56,7 +56,7 @@ class TriedServers(Struct):
     body=Trial,
     is_survey=True,
 )
-async def try_upstreams(call: Call) -> TriedServers:
+async def try_upstreams(call: Call[object, Trial]) -> TriedServers:
     """Send one test query to each server, and report the results. Changes nothing."""
     from twisted.internet import reactor
 

@@ -131,7 +131,7 @@ def _describe(plan: Plan, apex: WireName) -> ReverseState:
     query=ChangeOptions,
     body=ReverseChange,
 )
-async def put_reverse_records(call: Call) -> Answer:
+async def put_reverse_records(call: Call[ChangeOptions, ReverseChange]) -> Answer:
     """Turn reverse records on or off for a zone. The PTR records change in the same revision. This
     also needs the right to update PTR records in all zones."""
     apex, store, wanted = call.name("zone"), call.api.store, call.body

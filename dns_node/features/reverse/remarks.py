@@ -30,7 +30,7 @@ def compose_remarks(
         for name in sorted(names)
         if _is_readable(plan, name, may_read) and (obstacle := plan.explain(name, address))
     )
-    yield from _shortened(missing, "more addresses got no PTR record; REVERSE ZONE lists them")
+    yield from _shortened(missing, "more addresses got no PTR record; REVERSE show ZONE lists them")
 
 
 def _shortened(lines: Iterable[str], rest: str) -> Iterator[str]:

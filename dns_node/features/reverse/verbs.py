@@ -1,48 +1,89 @@
 """The verb REVERSE."""
 
-from collections.abc import Iterable, Iterator
-from typing import Final
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Annotated, Final
 
 from dns_node.diagnostics.printable import counted
 from dns_node.features.reverse import actions
+from dns_node.service.actions.arguments import read_name, zone_names
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.tables import table
-from dns_node.service.actions.verb import Invocation, Verb, verb
-from dns_node.service.actions.words import read_name
-
-_FORMS: Final = """\
-REVERSE                       list the zones whose addresses get PTR records
-REVERSE ZONE                  show which of its addresses have none, and why
-REVERSE ZONE on [NETWORK...]  keep PTR records for its addresses, or for those in the networks
-REVERSE ZONE off [keep]       remove these PTR records; with keep, they become ordinary ones
-PTR records go only into reverse zones that exist here. Those that somebody has set stay."""
+from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.wire.names import reverse_name
 
 
-@verb(Verb(
-    "REVERSE [zone [on [network...] | off [keep]]]",
-    "keep PTR records for the addresses of a zone", _FORMS,
-    rank=122, is_write=True, options=NAMES, places="zone on|off",
-))  # fmt: skip
-def read_reverse(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of REVERSE. Raises InputError."""
-    if not (words := text.split()):
-        return Invocation(actions.list_reverse_sources, render=_list, read_only_form="REVERSE")
-    read_name(words[0])
-    path = {"zone": words[0]}
-    match " ".join(words[1:]).lower().replace(",", " ").split():
-        case []:
-            show = actions.show_reverse_records
-            return Invocation(show, path, render=_show, read_only_form="REVERSE zone")
-        case ["on", *networks]:
-            change = actions.ReverseChange(True, networks)
-        case ["off"]:
-            change = actions.ReverseChange(False)
-        case ["off", "keep"]:
-            change = actions.ReverseChange(False, keep=True)
-        case _:
-            raise bad_line("REVERSE has no such form.", "HELP REVERSE lists the forms.")
-    return Invocation(actions.put_reverse_records, path, body=change)
+def _read_zone(text: str) -> str:
+    if name := reverse_name(text):
+        hint = f"To look it up, write WHY {text}; to give it a name, write ADD: {name} PTR NAME"
+        raise bad_line(f"{text} is an address, but REVERSE takes a zone like example.com.", hint)
+    if reverse_name(text.partition("/")[0]):
+        hint = f"To keep PTR records for a zone's addresses in it: REVERSE ZONE on {text[:50]}"
+        raise bad_line(f"{text[:50]} is a network, not a zone.", hint)
+    read_name(text)
+    return text
+
+
+ForwardZone = Annotated[str, Kind("ZONE", _read_zone, zone_names)]
+Network = Annotated[str, Kind("NETWORK", str.lower)]
+
+REVERSE: Final = Verb(
+    "REVERSE",
+    "keep PTR records for the addresses of a zone",
+    "ZONE is the zone that has the A and AAAA records. PTR records go only into reverse zones that "
+    "exist here. PTR records that were set by hand stay.",
+    rank=122,
+    topic=Topic.ZONES,
+)
+
+
+@form(
+    REVERSE,
+    "list",
+    "list the zones whose addresses get PTR records",
+    example="REVERSE list",
+    also=("", "ls"),
+)
+def list_zones() -> Invocation:
+    return Invocation(actions.list_reverse_sources, render=_list)
+
+
+@form(
+    REVERSE,
+    "show ZONE",
+    "show which addresses have no PTR record, and why",
+    example="REVERSE show example.com",
+    also=("ZONE",),
+)
+def show_zone(zone: ForwardZone) -> Invocation:
+    return Invocation(actions.show_reverse_records, {"zone": zone}, render=_show)
+
+
+@form(
+    REVERSE,
+    "ZONE on [NETWORK...]",
+    "keep PTR records for all addresses, or those in the networks",
+    example="REVERSE example.com on 192.0.2.0/24",
+    also=("on|add ZONE [NETWORK...]",),
+    writes=NAMES,
+)
+def turn_on(zone: ForwardZone, network: Sequence[Network] = ()) -> Invocation:
+    change = actions.ReverseChange(True, " ".join(network).replace(",", " ").split())
+    return Invocation(actions.put_reverse_records, {"zone": zone}, body=change)
+
+
+@form(
+    REVERSE,
+    "ZONE off [keep]",
+    "remove these PTR records, or keep them as ordinary ones",
+    example="REVERSE example.com off",
+    also=("off|remove ZONE [keep]",),
+    writes=NAMES,
+)
+def turn_off(zone: ForwardZone, keep: bool = False) -> Invocation:
+    change = actions.ReverseChange(False, keep=keep)
+    return Invocation(actions.put_reverse_records, {"zone": zone}, body=change)
 
 
 def _list(found: actions.ReverseSources, call: Call) -> Iterable[str]:

@@ -119,7 +119,7 @@ class StatisticsActions:
         is_survey=True,
         may_lag=True,
     )
-    async def show_traffic(self, call: Call) -> Traffic:
+    async def show_traffic(self, call: Call[TrafficQuery]) -> Traffic:
         """Return the traffic of up to 30 days, and its top clients, names and upstream servers.
 
         The top lists are included only if the account has the right `resolver`, which reading the

@@ -1,40 +1,79 @@
 """The verb QUERIES, which searches the cluster's query log."""
 
 from collections.abc import Iterator
-from typing import Final
+from typing import Annotated, Final
 
-import msgspec
-
-from dns_node.features.statistics.query_log import Filter, Queries, QueryActions, missing_text
+from dns_node.features.statistics.query_log import (
+    NAME_LENGTH_MAX,
+    Filter,
+    Queries,
+    QueryActions,
+    missing_text,
+)
 from dns_node.features.statistics.spreadsheet import printable
+from dns_node.service.actions.arguments import View, owner_names
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import Completing, Kind, form
 from dns_node.service.actions.options import bad_line
-from dns_node.service.actions.verb import Invocation, Verb, verb
-from dns_node.service.actions.words import split_quoted
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 
-_KEYS: Final = ("client", "name", "result", "view", "since", "until", "node", "after")
+_RESULTS: Final = ("blocked", "noerror", "nxdomain", "servfail", "refused")
 
 
-@verb(Verb(
-    "QUERIES [KEY=VALUE ...]", "search the query log of all nodes",
-    "The keys are client (an address, a network or a device's name), name (any part of it),\n"
-    "result (blocked, or an rcode), view, node, since and until (a time like 2027-01-31T18:00Z,\n"
-    "or an age like 12h). Put a value with spaces in double quotes.\n"
-    "To turn the log on: SETTINGS logging.keep_queries true",
-    rank=295, may_lag=True,
-))  # fmt: skip
-def read_queries(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of QUERIES."""
-    given: dict[str, str] = {}
-    for word in split_quoted(text):
-        key, _, value = word.partition("=")
-        if key.lower() not in _KEYS or not value or key.lower() in given:
-            raise bad_line(f"write KEY=VALUE, with each key at most once: {', '.join(_KEYS)}.")
-        given[key.lower()] = value
-    try:
-        wanted = msgspec.convert(given | {"stored": True}, Filter)
-    except msgspec.ValidationError:
-        raise bad_line("the name is too long.") from None
+def _node_ids(context: Completing) -> list[str]:
+    return [member.node for member in context.api.members()]
+
+
+def _device_names(context: Completing) -> list[str]:
+    return [device.name for device in context.api.settings.devices]
+
+
+Client = Annotated[str, Kind("ADDRESS")]
+Device = Annotated[str, Kind("NAME", complete=_device_names)]
+NamePart = Annotated[str, Kind("TEXT", complete=owner_names)]
+Result = Annotated[str, Kind("RESULT", complete=lambda _: _RESULTS)]
+Time = Annotated[str, Kind("TIME", complete=lambda _: ("10m", "1h", "1d"))]
+Node = Annotated[str, Kind("ID", complete=_node_ids)]
+Cursor = Annotated[str, Kind("CURSOR")]
+
+QUERIES: Final = Verb(
+    "QUERIES",
+    "search the query log of all nodes",
+    "The client is an address or a network. Any part of a name matches. The result is blocked, or "
+    "an rcode. A time is like 2027-01-31T18:00Z, or an age like 12h.\n\n"
+    "The log is kept only if the setting logging.keep_queries is true.",
+    rank=295,
+    topic=Topic.RESOLVER,
+    may_lag=True,
+)
+
+
+@form(
+    QUERIES,
+    "",
+    "list the matching queries, newest first",
+    example="QUERIES result=blocked since=1h",
+    also=("list",),
+)
+def search_queries(
+    *,
+    client: Client | None = None,
+    device: Device | None = None,
+    name: NamePart | None = None,
+    result: Result | None = None,
+    view: View | None = None,
+    since: Time | None = None,
+    until: Time | None = None,
+    node: Node | None = None,
+    after: Cursor | None = None,
+) -> Invocation:
+    if "" in (client, device, name, result, since, until, node, after):
+        raise bad_line("a value is missing after an equals sign.")
+    if client and device:
+        raise bad_line("give only one of client= and device=.")
+    if name and len(name) > NAME_LENGTH_MAX:
+        raise bad_line("the name is too long.")
+    wanted = Filter(client or device, name, result, view, True, since, until, node, after)
     return Invocation(QueryActions.list_queries, query=wanted, render=_render)
 
 

@@ -42,6 +42,7 @@ _COLUMNS: Final = (
     "time", "node", "client", "device", "mac", "view", "transport", "name", "type", "result",
     "rcode", "answers", "blocked_by", "reason",
 )  # fmt: skip
+NAME_LENGTH_MAX: Final = 1024
 _UNITS_S: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 _RCODES: Final = [dns.rcode.to_text(dns.rcode.Rcode.make(number)) for number in range(11)]
 _FAILURES: Final = {
@@ -103,7 +104,7 @@ class Filter(Struct, frozen=True, forbid_unknown_fields=True):
     `12h`."""
 
     client: str | None = None
-    name: Annotated[str, Meta(max_length=1024)] | None = None
+    name: Annotated[str, Meta(max_length=NAME_LENGTH_MAX)] | None = None
     result: str | None = None
     view: str | None = None
     stored: bool = False
@@ -122,9 +123,9 @@ class QueryActions:
     @action(
         "GET /v1/queries", Queries, right=Need("read"), query=Filter, is_survey=True, may_lag=True
     )
-    async def list_queries(self, call: Call) -> Queries:
+    async def list_queries(self, call: Call[Filter]) -> Queries:
         """Search the query log of all nodes, or sample this node's live queries for one second."""
-        given: Filter = call.query
+        given = call.query
         if given.stored or given.since or given.until or given.node or given.after:
             # Like the caches, the log reveals past client queries, so the same right applies.
             call.require(Need("resolver"))
@@ -152,7 +153,7 @@ class QueryActions:
         is_survey=True,
         may_lag=True,
     )
-    async def export_queries(self, call: Call) -> WithHeaders:
+    async def export_queries(self, call: Call[Filter]) -> WithHeaders:
         """Export all matching queries of the log as CSV. A node that could not be searched gets a
         row of its own, with the result `MISSING`."""
         search = msgspec.structs.replace(await self._read_search(call), limit=EXPORTED_AT_ONCE)
@@ -179,8 +180,8 @@ class QueryActions:
             row = {"node": node, "result": "MISSING", "reason": missing_text(node, problem)}
             yield compose_csv([[row.get(column) for column in _COLUMNS]])
 
-    async def _read_filter(self, call: Call) -> QueryFilter:
-        given: Filter = call.query
+    async def _read_filter(self, call: Call[Filter]) -> QueryFilter:
+        given = call.query
         name = _name_part(given.name or "") or None
         result, client = _result(given.result), (given.client or "").strip()
         network = _network(client)
@@ -202,12 +203,12 @@ class QueryActions:
             raise ActionError.of(Code.INVALID, what, "Enter more of the name.")
         return found
 
-    async def _read_search(self, call: Call) -> Search:
+    async def _read_search(self, call: Call[Filter]) -> Search:
         now_s = call.api.store.now_ms() / 1000
         since, until = _time(call.query.since, now_s), _time(call.query.until, now_s)
         return Search("", await self._read_filter(call), since, until)
 
-    async def _search(self, call: Call, search: Search, after: str | None) -> Queries:
+    async def _search(self, call: Call[Filter], search: Search, after: str | None) -> Queries:
         own, node = call.api.node_id, call.query.node
         cursor: Cursor = dict.fromkeys([own, *(member.node for member in call.api.members())])
         if node is not None and node not in cursor:

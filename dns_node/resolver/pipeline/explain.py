@@ -3,13 +3,14 @@
 import os
 import textwrap
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 import dns.message
 import dns.rcode
 from msgspec.structs import replace
 
+from dns_node.config.block_lists import is_zone
 from dns_node.config.schedules import compose_instant
 from dns_node.config.views_section import all_block_lists
 from dns_node.config.worker_settings import WorkerSettings
@@ -211,7 +212,7 @@ class _Explanation:
                         "recursion.policy.rewrite_signed is false"
                     )
             self._lines += _allow_list_lines(step, self._asking.settings.config)
-            self._lines += _verdict_lines(step)
+            self._lines += _verdict_lines(step, self._asking.settings.config)
             if isinstance(step, Answered) and step.outcome.rcode == dns.rcode.SERVFAIL:
                 self._lines += self._cause_lines()
             failure = None
@@ -299,14 +300,31 @@ def _cost_lines(resolution: Resolution) -> Iterator[str]:
     )
 
 
-def _verdict_lines(verdict: Decision) -> Iterator[str]:
+def describe_rule(rule: str, urls: Mapping[str, str]) -> str:
+    """Return *rule* with the URL of its list in place of the name of the list's policy zone. *urls*
+    maps the names of policy zones to URLs."""
+    for name, url in urls.items():
+        for suffix in (f".{name}", f" of {name}"):
+            if rule.endswith(suffix):
+                return f"{rule.removesuffix(suffix)} of {url}"
+    return rule
+
+
+def _list_urls(config: WorkerSettings) -> dict[str, str]:
+    entries = all_block_lists(config.recursion, config.views)
+    blocking = {list_name(entry): entry for entry in entries if not is_zone(entry)}
+    return blocking | allow_lists(config.recursion, config.views)
+
+
+def _verdict_lines(verdict: Decision, config: WorkerSettings) -> Iterator[str]:
+    rule = describe_rule(verdict.rule, _list_urls(config))
     if not isinstance(verdict, Answered):
         what = type(verdict).__name__.lower()
-        yield f"policy: rule {verdict.rule}: {what}"
+        yield f"policy: rule {rule}: {what}"
         return
     outcome = verdict.outcome
     if verdict.rule:
-        yield f"policy: rule {verdict.rule}"
+        yield f"policy: rule {rule}"
     rcode = dns.rcode.to_text(dns.rcode.Rcode.make(outcome.rcode))
     security = Security(outcome.security).name.lower()
     stale = ", stale" if outcome.is_stale else ""

@@ -9,10 +9,10 @@ from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.file_formats import read_zone_file
 from dns_node.dns.zone.file_zone import find_file_zone
 from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget
-from dns_node.features.pools.pool_line import read_pool
 from dns_node.wire.names import parse_name, relative_text
 from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrtypes import NS, SOA
+from tests.interfaces.fake_node import VERBS
 
 APEX = parse_name("example.com")
 SOA_DATA = "ns-1.awsdns-01.example. h.example.net. 1 7200 900 1209600 300"
@@ -191,8 +191,8 @@ def test_the_suggested_pool_keeps_the_ratio_of_weights():
     items = [{"weight": 0.75, "rrdatas": ["192.0.2.1"]}, {"weight": 0.25, "rrdatas": ["192.0.2.2"]}]
     (zone,) = read_zone_file("export", text=f"{GOOGLE}  wrr: {json.dumps({'items': items})}")
     (command,) = (line.partition("POOL ")[2] for line in zone.warnings if "POOL " in line)
-    members = read_pool(command).members
-    assert members["192.0.2.1"]["weight"] == 3 * members["192.0.2.2"]["weight"]
+    pool = VERBS.parse(f"POOL {command}").invocation.body(None)
+    assert pool.member("192.0.2.1").weight == 3 * pool.member("192.0.2.2").weight
 
 
 REFUSED = {

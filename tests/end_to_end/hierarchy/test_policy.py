@@ -166,7 +166,7 @@ def test_the_console_tells_of_policy_zones_and_of_the_rule_that_was_followed(
 ) -> None:
     line, _ = node.say(0, "POLICY").lines
     assert line.startswith("rpz.example.  serial 1, 11 rules (client-ip 1, qname 7, ip 1, ")
-    assert re.search(r"; followed: .*nxdomain [1-9]", line)
+    assert re.search(r"; matches: .*nxdomain [1-9]", line)
     said = "\n".join(node.say(0, "WHY mail.signed.north").lines)
     assert "policy: rule mail.signed.north.rpz.example." in said
 

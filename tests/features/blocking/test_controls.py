@@ -149,9 +149,33 @@ def test_a_view_follows_the_cluster_in_safe_search_again(home: Home) -> None:
     assert home.group("kids")["safe_search"] is None
 
 
+@pytest.mark.parametrize(
+    ("verb", "item"),
+    [("BLOCK", "a.example"), ("ALLOW", "a.example"), ("LIST", "adult"), ("LIST allow", "social")],
+)
+def test_an_item_is_added_once_listed_and_removed(home: Home, verb: str, item: str) -> None:
+    def is_listed(view_name: str) -> bool:
+        return item in str(ask(home.console, f"{verb.split()[0]} list view={view_name}").lines)
+
+    home.do(f"{verb} add {item} view=kids --dry-run", f"{verb} add {item} view=kids")
+    assert ask(home.console, f"{verb} add {item} view=kids").exit_status == 1
+    assert is_listed("kids") and not is_listed("guests")
+    home.do(f"{verb} delete {item} view=kids")
+    assert not is_listed("kids")
+
+
+def test_show_finds_the_entries_that_cover_a_name(home: Home) -> None:
+    home.do("BLOCK add a.example *.b.example")
+    home.do("BLOCK show A.example", "BLOCK show www.a.example", "BLOCK show www.b.example")
+    for line in ("BLOCK show b.example", "BLOCK show aa.example", "ALLOW show a.example"):
+        assert ask(home.console, line).exit_status == 1
+
+
 REFUSED = (
-    "BLOCK", "BLOCK remove", "BLOCK a.example for", "BLOCK a.example for 5", "BLOCK a..example",
-    "BLOCK https://a.example/page", "ALLOW ||a.example^", "ALLOW 192.0.2.1", "BLOCK add a.example",
+    "BLOCK ,", "BLOCK remove", "BLOCK a.example for", "BLOCK a.example for 5", "BLOCK a..example",
+    "BLOCK https://a.example/page", "ALLOW ||a.example^", "ALLOW 192.0.2.1", "BLOCK a.example 2h",
+    "BLOCK a.example kids", "BLOCK a.example for 2 hours", "BLOCK add", "LIST add ads.example",
+    "LIST add ftp://me:sesame@a.example/", "LIST remove adult", "BLOCK list view=nobody",
     "ALLOW a.example veiw=kids", "BLOCK a.example view=nobody", "BLOCK remove a.example",
     "BLOCKING pause 0m", "BLOCKING pause 9999w", "BLOCKING stop", "BLOCKING view=nobody",
     "BLOCKING add unknown", "BLOCKING remove adult view=kids", "BLOCKING add allow-list a.rpz",

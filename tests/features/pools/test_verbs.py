@@ -44,6 +44,18 @@ def test_what_a_line_does_not_mention_stays(pool):
     assert pool("").answered == (ONE, SIX)
 
 
+def test_add_only_creates_and_set_only_changes(pool, console):
+    for line, status in (
+        (f"add {WWW} {SIX}", 1), (f"new {WWW} {SIX}", 1), (f"set new.example.com {SIX}", 1),
+        (f"add new.example.com {SIX}", 0), ("show new.example.com", 0),
+        ("delete new.example.com", 0), ("show new.example.com", 1),
+        (f"set {WWW} {SIX} --ttl 7 priority=2", 0), (f"remove {WWW} {TWO}", 0),
+    ):  # fmt: skip
+        assert ask(console, f"POOL {line}").exit_status == status, line
+    found = pool("").pool
+    assert (found.members, found.ttl) == ((PoolMember(ONE, 3), PoolMember(SIX, priority=2)), 7)
+
+
 def test_giving_one_member_another_weight_keeps_the_others(pool):
     assert [each.weight for each in pool(f"{TWO} weight=2").pool.members] == [3, 2]
     assert [each.weight for each in pool(f"{ONE} weight=none").pool.members] == [0, 2]
@@ -146,9 +158,9 @@ def test_pools_are_listed_and_their_changes_are_in_the_history(pool, console):
 
 
 def test_tab_offers_pools_orders_and_members(pool, node):
-    assert complete(VERBS, node, "POOL ", "console") == [f"{WWW} "]
-    assert complete(VERBS, node, f"POOL {WWW} pa", "console") == ["pause "]
-    assert complete(VERBS, node, f"POOL {WWW} pause ", "console") == [f"{ONE} ", f"{TWO} "]
+    assert complete(VERBS, node, "POOL show ", "console") == [f"{WWW} "]
+    assert complete(VERBS, node, "POOL pa", "console") == ["pause "]
+    assert complete(VERBS, node, f"POOL pause {WWW} 1", "console") == [f"{ONE} ", f"{TWO} "]
 
 
 def test_the_index_follows_pools_that_are_hidden_dropped_and_brought_back(pool, console, node):

@@ -2,14 +2,18 @@
 
 import asyncio
 import time
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from dns_node.config.shared_settings import in_force
 from dns_node.interfaces.console.session import Session
 from dns_node.resolver.feeds.list_feed import ListFeed
 from dns_node.resolver.feeds.list_sources import NO_ADDRESS
+from dns_node.resolver.feeds.policy_settings import list_name
 from dns_node.resolver.feeds.policy_tables import policy_directory
+from dns_node.resolver.pipeline.explain import describe_rule
 from dns_node.service.actions.replies import REFUSED, UNKNOWN
 from tests.interfaces.fake_node import FakeNode
 
@@ -131,8 +135,41 @@ def test_policy_zones_are_shown_with_what_all_workers_followed(
     }
     assert say(console, "POLICY")[1] == [
         "rpz.example.  serial 7, 3 rules (qname 2, nsip 1), 4 left out (the log says why); "
-        "followed: drop 2, nxdomain 4",
-        "new.  was never loaded; only watched, matched: never",
+        "matches: drop 2, nxdomain 4",
+        "new.  was never loaded; only watched, no matches yet",
     ]
     node.workers.replies = {0: {"zones": []}}
     assert say(console, "POLICY")[1] == ["there are no policy zones"]
+
+
+def test_a_dry_run_only_reads_from_the_workers(node, console):
+    node.workers.replies = {0: {"anchors": [["a.example.", time.time() + 60]]}}
+    before = node.store.shared_snapshot().revision()
+    for line in (
+        "FLUSH all", "CACHE dump", "CACHE load", "NTA add b.example for 1h", "NTA rm a.example",
+        "LIST update",
+    ):  # fmt: skip
+        assert say(console, f"{line} --dry-run")[0] == 0
+    assert say(console, "NTA remove b.example dry-run")[0] == REFUSED
+    assert {asked["what"] for asked in node.workers.asked} == {"show", "list"}
+    assert node.store.shared_snapshot().revision() == before
+
+
+def test_why_takes_the_client_in_every_spelling(node, console):
+    node.workers.replies = {0: {"lines": []}}
+    for option in ("client=", "from=", "--client "):
+        assert say(console, f"WHY a.example {option}192.0.2.7")[0] == 0
+        assert "192.0.2.7" in node.workers.asked.pop().values()
+
+
+def test_a_list_is_named_by_its_url(node, console):
+    url = "https://lists.example/hosts.txt"
+    name = list_name(url)
+    settings = in_force(node.settings, {"recursion.policy.block_lists": f'["{url}"]'})
+    node.launch = replace(node.launch, settings=settings)
+    zone = {"name": name, "serial": None, "is_applied": True, "rules": {}, "hits": {}}
+    node.workers.replies = {0: {"zones": [zone]}}
+    lines = [*say(console, "POLICY")[1], *say(console, f"LIST show {url}")[1]]
+    lines += (describe_rule(rule, {name: url}) for rule in (f"a.example.{name}", f"/a/ of {name}"))
+    assert [url in line and name not in line for line in lines] == [True] * 4
+    assert say(console, "LIST show adguard")[0] == REFUSED

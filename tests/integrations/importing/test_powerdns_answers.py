@@ -7,7 +7,6 @@ from hypothesis import strategies as st
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.pool import Pool, PoolMember
 from dns_node.dns.zone.pool_checks import PoolCheck
-from dns_node.features.pools.pool_line import edit_pool, read_pool
 from dns_node.integrations.importing.groups import find_groups
 from dns_node.integrations.importing.model.clients import Addresses, Clients
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherView, Version
@@ -17,6 +16,7 @@ from dns_node.integrations.importing.powerdns.views import join_variants
 from dns_node.integrations.importing.zone_plan import find_files, plan_zone, read_zone
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
+from tests.interfaces.fake_node import VERBS
 
 APEX, WWW = parse_name("a.example"), parse_name("www.a.example")
 HEAD = "$TTL 60\n@ SOA ns. h. 1 2 3 4 5\n@ NS ns.\n"
@@ -42,8 +42,8 @@ def test_lists_of_lists_are_priorities_and_options_make_the_check():
     url = "https://a.example/up#follow-redirects"
     pool = Pool(tuple(members), PoolCheck(0, url, (202,), '"up"', 10, 3), 60)
     assert found.pools == ((WWW, pool),) and len(warnings) == 1
-    line = read_pool(pool_line("www.a.example.", pool).removeprefix("POOL "))
-    assert edit_pool(line, Pool((PoolMember("192.0.2.1", 9, view="v"),), PoolCheck(22))) == pool
+    edit = VERBS.parse(pool_line("www.a.example.", pool)).invocation.body
+    assert edit(Pool((PoolMember("192.0.2.1", 9, view="v"),), PoolCheck(22))) == pool
 
 
 def test_both_families_share_a_pool_only_if_they_are_checked_alike():

@@ -1,0 +1,110 @@
+"""The kinds of arguments of the verbs about blocking."""
+
+import re
+from collections.abc import Iterator
+from typing import Annotated, Final
+
+from dns_node.config.schedules import DAYS
+from dns_node.config.views_section import all_block_lists
+from dns_node.dns.zone.record_line import TtlParseError, parse_ttl
+from dns_node.features.blocking.catalog import CATALOG, list_entry, list_label
+from dns_node.features.blocking.requests import DURATION_S_MAX
+from dns_node.resolver.feeds.policy_settings import allow_lists
+from dns_node.service.actions.grammar import Completing, Kind
+from dns_node.service.actions.options import bad_line
+
+ALL: Final = "all"
+_TIMES: Final = re.compile(r"([0-9:]+)-([0-9:]+)")
+_DAY: Final = f"(?:{'|'.join(DAYS)})"
+_DAYS: Final = re.compile(rf"{_DAY}(?:-{_DAY})?(?:,{_DAY}(?:-{_DAY})?)*", re.IGNORECASE)
+
+
+def _read_names(text: str) -> list[str]:
+    """Return the names in *text*, which commas may separate. Each needs a dot, so that a mistyped
+    word of the command is not taken for a top-level domain."""
+    names = text.replace(",", " ").split()
+    for name in names:
+        if "." not in name or "=" in name:
+            raise bad_line(f'"{name[:40]}" is not a domain name.', _hint_for(name[:40].lower()))
+    return names
+
+
+def _hint_for(word: str) -> str:
+    if re.fullmatch(r"([0-9]+[smhdw])+", word):
+        return f"For a time, write: for {word}"
+    if word[0].isdigit() or word == "until":
+        return "A time is written like: for 2h"
+    if word in ("add", "remove", "delete", "show"):
+        return f"Write {word} before the names."
+    if word in ("pause", "resume", "on", "off"):
+        return "BLOCKING pause lifts blocking for a while, and BLOCKING resume ends the pause."
+    if any(word == known.id for known in CATALOG):
+        return f"To use the block list, write: LIST add {word}"
+    if word in ("view", "in", "for") or not word.replace("-", "").isalnum():
+        return ""
+    return f'Write a whole name like {word}.com, view={word} for a view, or "{word}." for a TLD.'
+
+
+def _read_duration(text: str) -> int:
+    if text.isdigit():
+        number = text[:9]
+        hint = f"Write the time as one word, such as {number}m, {number}h or {number}d."
+        raise bad_line(f'"{number}" is not a time.', hint)
+    try:
+        duration_s = parse_ttl(text, DURATION_S_MAX) if text[-1:].isalpha() else 0
+    except TtlParseError:
+        duration_s = 0
+    if not duration_s:
+        raise bad_line(f'"{text[:40]}" is not a time like 30s, 5m or 1h30m, of a year at most.')
+    return duration_s
+
+
+def _read_hours(text: str) -> tuple[str, str]:
+    if (times := _TIMES.fullmatch(text)) is None:
+        raise bad_line(f'"{text[:40]}" is not a span of hours like 21:00-07:00.')
+    return times[1], times[2]
+
+
+def _read_days(text: str) -> list[str]:
+    """Return the days in a list like ``fri-mon,wed``."""
+    if not _DAYS.fullmatch(text := text.rstrip(",").lower()):
+        hint = "Write days like mon-fri or sat,sun, and then all, or ids from LIST catalog."
+        raise bad_line(f'"{text[:40]}" is neither days nor a list.', hint)
+    spans = ((DAYS.index(part[:3]), DAYS.index(part[-3:])) for part in text.split(","))
+    return [DAYS[(first + n) % 7] for first, last in spans for n in range((last - first) % 7 + 1)]
+
+
+def _read_scheduled(text: str) -> str:
+    return ALL if text.lower() == ALL else list_entry(text)
+
+
+def _stored_names(key: str) -> Kind:
+    """Return the kind of names that are completed from the setting *key*."""
+
+    def complete(context: Completing) -> Iterator[str]:
+        settings = context.api.settings
+        for section in (settings.recursion.policy, *settings.views):
+            names = (entry.split()[0] for entry in getattr(section, key))
+            yield from (name if "." in name else f"{name}." for name in names)
+
+    return Kind("NAME", _read_names, complete)
+
+
+def _known_lists(context: Completing) -> list[str]:
+    return [known.id for known in CATALOG]
+
+
+def _used_lists(context: Completing) -> Iterator[str]:
+    sections = context.api.settings.recursion, context.api.settings.views
+    return map(list_label, (*all_block_lists(*sections), *allow_lists(*sections).values()))
+
+
+Names = Annotated[list[str], Kind("NAME", _read_names)]
+BlockedNames = Annotated[list[str], _stored_names("blocked_names")]
+AllowedNames = Annotated[list[str], _stored_names("allowed_names")]
+Duration = Annotated[int, Kind("TIME", _read_duration, lambda _: ("5m", "30m", "2h", "1d"))]
+Hours = Annotated[tuple[str, str], Kind("HOURS", _read_hours)]
+Days = Annotated[list[str], Kind("DAYS", _read_days, lambda _: (*DAYS, "mon-fri", "sat,sun"))]
+NewList = Annotated[str, Kind("LIST", complete=_known_lists)]
+UsedList = Annotated[str, Kind("LIST", complete=_used_lists)]
+ScheduledList = Annotated[str, Kind("LIST", _read_scheduled, lambda at: [ALL, *_known_lists(at)])]

@@ -1,0 +1,187 @@
+"""The verbs LIST and POLICY: subscriptions to lists, and the state of all policy zones."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from typing import Any, Final
+
+from dns_node.features.blocking import arguments, controls, requests
+from dns_node.features.blocking.catalog import list_entry, list_label
+from dns_node.features.blocking.edits import is_same_list
+from dns_node.features.blocking.overview import BlockingGroup, BlockingOverview
+from dns_node.features.blocking.verbs import BLOCKING, change, groups_for
+from dns_node.features.resolver.actions import PolicyReport, show_policy, update_lists
+from dns_node.features.resolver.verbs import explain_workers
+from dns_node.service.actions.arguments import View
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import form
+from dns_node.service.actions.options import NAMES
+from dns_node.service.actions.replies import REFUSED, VerbReply
+from dns_node.service.actions.tables import table
+from dns_node.service.actions.verb import Invocation, Topic, Verb
+
+LIST: Final = Verb(
+    "LIST",
+    "subscribe to block lists and allow lists",
+    "A list is a URL, an id from the catalog, or a policy zone of this cluster. It blocks its "
+    "names, or with the word allow, exempts them. It is for all clients, unless you name a view."
+    "\n\nZONE list shows the zones, and SHOW their records.",
+    rank=325,
+    topic=Topic.BLOCKING,
+)
+POLICY: Final = Verb(
+    "POLICY",
+    "show the state of all lists and policy zones",
+    "They are shown in order of precedence. Matches are counted on this node since it started.",
+    rank=330,
+    topic=Topic.BLOCKING,
+    asks_workers=True,
+)
+
+
+@form(LIST, "list", "list the subscriptions", example="LIST list", also=("", "ls"))
+def list_lists(*, view: View | None = None) -> Invocation:
+    return Invocation(controls.show_blocking, render=partial(_render_lists, view))
+
+
+@form(LIST, "show LIST", "show a list's rules, matches and problems", example="LIST show adguard")
+def show_list(list_: arguments.UsedList) -> Invocation:
+    wanted = list_entry(list_)
+
+    def render(report: PolicyReport, call: Call) -> list[str] | VerbReply:
+        lines = [line for entry, line in _states(report) if is_same_list(wanted, entry)]
+        return lines or VerbReply(("this list is not in use; LIST shows those that are",), REFUSED)
+
+    explain = partial(explain_workers, "LIST")
+    return Invocation(show_policy, render=render, explain=explain, is_text_only=True)
+
+
+@form(
+    LIST,
+    "add LIST...",
+    "subscribe to lists",
+    example=("LIST add hagezi-normal", "LIST add https://example.com/good.txt allow view=kids"),
+    also=("create|new LIST...",),
+    writes=NAMES,
+)
+def add_lists(
+    list_: Sequence[arguments.NewList], *, allow: bool = False, view: View | None = None
+) -> Invocation:
+    return change("LIST add", controls.change_lists, view, requests.NewLists([*list_], [], allow))
+
+
+@form(
+    LIST,
+    "remove LIST...",
+    "stop using lists",
+    example="LIST remove hagezi-normal",
+    also=("delete|del|rm LIST...",),
+    writes=NAMES,
+)
+def remove_lists(
+    list_: Sequence[arguments.UsedList], *, allow: bool = False, view: View | None = None
+) -> Invocation:
+    wanted = requests.ListChange([], [*list_], allow)
+    return change("LIST remove", controls.change_lists, view, wanted)
+
+
+@form(BLOCKING, "add [allow-list] LIST...", also=("remove [allow-list] LIST...",), writes=NAMES)
+def change_lists(
+    list_: Sequence[arguments.NewList],
+    add: bool = False,
+    allow_list: bool = False,
+    *,
+    view: View | None = None,
+) -> Invocation:
+    added, removed = ([*list_], []) if add else ([], [*list_])
+    wanted = requests.ListChange(added, removed, allow_list)
+    return change(f"BLOCKING {'add' if add else 'remove'}", controls.change_lists, view, wanted)
+
+
+@form(LIST, "catalog", "list well-known block lists, with their ids", example="LIST catalog")
+def show_catalog() -> Invocation:
+    return Invocation(controls.show_catalog, render=_render_catalog)
+
+
+@form(BLOCKING, "catalog")
+def show_catalog_for(*, view: View | None = None) -> Invocation:
+    """Every form of BLOCKING takes a view, but the catalog is the same for all."""
+    return show_catalog()
+
+
+@form(POLICY, "update", writes=NAMES)
+@form(LIST, "update", "make all nodes check the lists now", example="LIST update", writes=NAMES)
+def check_lists() -> Invocation:
+    return Invocation(update_lists)
+
+
+@form(POLICY, "", "count the rules and matches of each list", example="POLICY", also=("list",))
+def list_policy_zones() -> Invocation:
+    def render(report: PolicyReport, call: Call) -> list[str]:
+        return [line for _, line in _states(report)] or ["there are no policy zones"]
+
+    return Invocation(show_policy, render=render, explain=partial(explain_workers, "POLICY"))
+
+
+def _render_catalog(found: controls.KnownLists, call: Call) -> Iterator[str]:
+    rows = [(known.id, known.title, known.description) for known in found.lists]
+    return table(("ID", "LIST", "DESCRIPTION"), rows)
+
+
+def _render_lists(view: str | None, found: BlockingOverview, call: Call) -> Iterator[str]:
+    groups = list(groups_for(found, view))
+    rows = [
+        (list_label(entry), kind, label)
+        for label, group in groups
+        for entry, kind in _lists_of(group)
+    ]
+    if not rows:
+        yield "no block lists or allow lists; LIST catalog shows some to add"
+        return
+    yield from table(("LIST", "KIND", "FOR"), rows)
+    for label, group in groups:
+        if group.view and not group.follows_lists:
+            yield f"{label} does not use the block lists of all clients"
+
+
+def _lists_of(group: BlockingGroup) -> Iterator[tuple[str, str]]:
+    yield from ((entry, "block") for entry in group.block_lists)
+    yield from ((entry, "allow") for entry in group.allow_lists)
+    for period in (each.period for each in group.schedule):
+        yield from ((entry, f"block {period.start}-{period.end}") for entry in period.block_lists)
+
+
+def _states(report: PolicyReport) -> Iterator[tuple[str, str]]:
+    """Yield the URL or else the name of each policy zone, and a line about its state."""
+    for row, zone in zip(report.zones, report.document().zones, strict=True):
+        entry = zone.url if zone.url and "://" in zone.url else zone.name
+        rules = "allow list, " * zone.is_allow_list + _rules(row, has_serial=entry == zone.name)
+        problem = f"; can't be updated: {zone.problem}" if zone.problem else ""
+        yield entry, f"{list_label(entry)}  {rules}; {_matches(row)}{_users(row)}{problem}"
+
+
+def _matches(row: Mapping[str, Any]) -> str:
+    hits = ", ".join(f"{action} {count}" for action, count in sorted(row["hits"].items()))
+    matches = f"matches: {hits}" if hits else "no matches yet"
+    return matches if row["is_applied"] else f"only watched, {matches}"
+
+
+def _rules(row: Mapping[str, Any], *, has_serial: bool) -> str:
+    if row["serial"] is None:
+        return "was never loaded"
+    counts = {trigger: number for trigger, number in row["rules"].items() if number}
+    kinds = f" ({', '.join(f'{trigger} {number}' for trigger, number in counts.items())})"
+    serial = f"serial {row['serial']}, " * has_serial
+    rules = f"{serial}{sum(counts.values())} rules{kinds * bool(counts)}"
+    if not row["left_out"]:
+        return rules
+    # Workers of the previous release send no example.
+    example = row.get("example") or "the log says why"
+    return f"{rules}, {row['left_out']} left out ({example})"
+
+
+def _users(row: Mapping[str, Any]) -> str:
+    """Return the views to which a policy zone applies, as text; '' on a node without views."""
+    if "views" not in row:
+        return ""
+    users = ["clients in no view"] * row["is_default"] + [f"view {name}" for name in row["views"]]
+    return f"; for {', '.join(users)}" if users else "; not in use now"
