@@ -26,7 +26,8 @@ class NodeEvent(enum.Enum):
     SETTINGS_CHANGED = enum.auto()
     """Cluster settings or secrets changed in the store. Runs before the change is acknowledged."""
     REREAD_CONFIGURATION = enum.auto()
-    """The user asked for a reload.  Each hook returns lines of text for the user."""
+    """The user asked for a reload.  Each hook returns lines of text for the user, or raises
+    InputError if the configuration is invalid."""
     WORKER_ENDED = enum.auto()
     """The supervisor reported the end of a worker."""
 

@@ -6,23 +6,18 @@ from typing import Any, Final
 
 from msgspec import Struct, structs
 
-from dns_node.cluster.operations.conditions import SettingIs
-from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
+from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.devices_section import DEVICES, Devices, DeviceSection
-from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import find_setting, in_force, is_in_file, read_shared
+from dns_node.config.shared_settings import find_setting, in_force, read_shared
+from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
-from dns_node.service.actions.results import options_of
+from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
-from dns_node.store.rows import StoreSnapshot
 
 _IGNORED: Final = "logging.ignored_clients"
 _SETTINGS: Final = (DEVICES, VIEWS, _IGNORED)
@@ -74,6 +69,22 @@ async def show_devices(call: Call) -> DeviceList:
     ])  # fmt: skip
 
 
+@action(right=Need("read"))
+async def show_device(call: Call) -> Device:
+    """Show one device."""
+    name = call.path["device"].strip()
+    for device in (await show_devices(call)).devices:
+        if device.name.lower() == name.lower():
+            return device
+    raise _missing(name)
+
+
+@action(right=Need("settings"))
+async def add_device(call: Call[object, DeviceChange]) -> Answer:
+    """Name a device, unless the name is taken."""
+    return await _change(call, lambda draft: draft.put(call.body, is_new_only=True))
+
+
 @action(
     "PUT /v1/devices/{device}",
     Changed,
@@ -82,7 +93,7 @@ async def show_devices(call: Call) -> DeviceList:
     body=DeviceChange,
     may_create=True,
 )
-async def put_device(call: Call) -> Answer:
+async def put_device(call: Call[object, DeviceChange]) -> Answer:
     """Name a device, change it, or move it into a view."""
     return await _change(call, lambda draft: draft.put(call.body, is_new_only=call.is_new_only))
 
@@ -94,26 +105,23 @@ async def delete_device(call: Call) -> Answer:
 
 
 async def _change(call: Call, edit: Callable[["_Draft"], None]) -> Answer:
-    store = call.api.store
+    name = call.path["device"]
+    return await edit_settings(call, _SETTINGS, lambda values: edit(_Draft(values, name)))
 
-    async def plan() -> Edits:
-        draft = _Draft(store.shared_snapshot(), call.api.settings, call.path["device"])
-        edit(draft)
-        return draft.edits()
 
-    resources = tuple(map(Resource.setting, _SETTINGS))
-    return await store.change_as_planned(call.actor, resources, plan, options_of(call, call.query))
+def _missing(name: str) -> ActionError:
+    what = f"There is no device {name[:64]}."
+    return ActionError.of(Code.NOT_FOUND, what, "DEVICE list shows them.")
 
 
 class _Draft:
-    """The settings of *snapshot* while the device called *name* is being edited."""
+    """The settings in *values* while the device called *name* is being edited."""
 
-    def __init__(self, snapshot: StoreSnapshot, settings: Settings, name: str):
-        self._settings, self._name = settings, name.strip()
-        self._stored = {each: snapshot.setting(each) for each in _SETTINGS}
-        self._values = {each: self._parse(each) for each in _SETTINGS}
-        self._require_stored(DEVICES)
-        self._before = Devices(read_shared(DEVICES, self._stored[DEVICES]))
+    def __init__(self, values: SettingsDraft, name: str):
+        self._values, self._name = values, name.strip()
+        values.require_stored(DEVICES)
+        values[DEVICES] = list(values[DEVICES])
+        self._before = Devices(read_shared(DEVICES, values.snapshot.setting(DEVICES)))
         self._device = self._before.with_name(name)
         entries = (each for each in self._values[DEVICES] if self._is_its_name(each["name"]))
         self._entry: dict[str, Any] | None = next(entries, None)
@@ -122,10 +130,15 @@ class _Draft:
         """Apply *change*, and create the device if it is new. Raises ActionError."""
         if self._entry is not None and is_new_only:
             what = f"There is a device {self._name} already."
-            raise ActionError.of(Code.PRECONDITION_FAILED, what, "Choose another name.")
+            raise ActionError.of(
+                Code.PRECONDITION_FAILED, what, "Change it, or choose another name."
+            )
         if self._entry is None:
             if change.name is not None and not self._is_its_name(change.name):
-                raise self._missing()
+                raise _missing(self._name)
+            if not (change.addresses or change.macs or change.ids):
+                hint = "A new one needs an address, a MAC address or an id."
+                raise InputError([Problem("", f"There is no device {self._name[:64]}.", hint)])
             self._values[DEVICES].append(entry := {"name": self._name})
         else:
             entry = self._entry
@@ -148,25 +161,15 @@ class _Draft:
     def remove(self) -> None:
         """Remove the device. Raises ActionError."""
         if self._device is None:
-            raise self._missing()
+            raise _missing(self._name)
         self._values[DEVICES].remove(self._entry)
         self._replace_ignored([*self._device.addresses, *self._device.macs])
-        if not is_in_file(self._settings, VIEWS):
+        if not self._values.is_in_file(VIEWS):
             self._move(self._device, "")
-
-    def edits(self) -> Edits:
-        """Return the change, on condition that the settings are still the same. Raises InputError
-        for an invalid value."""
-        operations = tuple(
-            PutSetting(name, parse_setting(find_setting(name), json.dumps(value)))
-            for name, value in self._values.items()
-            if name == DEVICES or value != self._parse(name)
-        )
-        return Edits(operations, tuple(SettingIs(*each) for each in self._stored.items()))
 
     def _move(self, device: DeviceSection, view_name: str) -> None:
         """List *device* in the view *view_name* and in no other view."""
-        self._require_stored(VIEWS)
+        self._values.require_stored(VIEWS)
         views, after = self._values[VIEWS], Devices([device])
         if view_name and all(view["name"] != view_name for view in views):
             hint = f"The setting views has {', '.join(view['name'] for view in views) or 'none'}."
@@ -177,12 +180,13 @@ class _Draft:
             wanted = [device.name] if view["name"] == view_name else []
             if its != wanted:
                 view["devices"] = [each for each in items if each not in its] + wanted
+                self._values[VIEWS] = views
 
     def _follow(self, device: DeviceSection) -> None:
         """Keep the changed *device* in its view, which may list a former name or identifier."""
         after = Devices([device])
-        views = self._settings.views if is_in_file(self._settings, VIEWS) else None
-        for view in read_shared(VIEWS, self._stored[VIEWS]) if views is None else views:
+        views = self._values.settings.views if self._values.is_in_file(VIEWS) else None
+        for view in read_shared(VIEWS, json.dumps(self._values[VIEWS])) if views is None else views:
             if items := list(filter(self._is_listed_by, view.devices)):
                 if not all(map(after.named, items)):
                     self._move(device, view.name)
@@ -200,15 +204,3 @@ class _Draft:
 
     def _is_its_name(self, name: str) -> bool:
         return name.strip().lower() == self._name.lower()
-
-    def _missing(self) -> ActionError:
-        what = f"There is no device {self._name[:64]}."
-        return ActionError.of(Code.NOT_FOUND, what, "DEVICE lists them.")
-
-    def _parse(self, name: str) -> Any:
-        return json.loads(shown_value(find_setting(name), self._stored[name]))
-
-    def _require_stored(self, name: str) -> None:
-        if is_in_file(self._settings, name):
-            what = f"The configuration file of this node has {name}, and takes precedence."
-            raise ActionError.of(Code.CONFLICT, what, "Change it there, or remove it from there.")

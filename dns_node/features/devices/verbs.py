@@ -1,75 +1,128 @@
-"""The verb DEVICE."""
+"""DEVICE: names clients, and puts them into views."""
 
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Annotated, Final
 
 from dns_node.config.devices_section import parse_address, parse_mac
+from dns_node.config.shared_settings import in_force
 from dns_node.features.devices import actions
-from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.options import NAMES, VIEW, bad_line, split_scope
+from dns_node.service.actions.arguments import View
+from dns_node.service.actions.grammar import Completing, Kind, form
+from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.tables import table
-from dns_node.service.actions.verb import Invocation, Verb, verb
-from dns_node.service.actions.words import split_quoted
-
-_FORMS: Final = """\
-DEVICE                          list the devices
-DEVICE set NAME ITEM...         name a device, or change it
-DEVICE rename NAME NEW-NAME
-DEVICE remove NAME
-An ITEM is an IP address, a MAC address, id=ID, view=VIEW, no-view, roaming or no-roaming.
-Addresses and ids replace all that the device had. Put a name with spaces in double quotes."""
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 
 
-@verb(Verb(
-    "DEVICE [set name item... | rename name new | remove name]",
-    "name clients, and put them into views", _FORMS,
-    rank=125, is_write=True, options=NAMES, scope=(VIEW,), places="set|rename|remove",
-))  # fmt: skip
-def read_device(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of DEVICE. Raises InputError."""
-    scope, rest = split_scope(text, VIEW)
-    form, *words = split_quoted(rest) or [""]
-    path = {"device": words[0]} if words else {}
-    match form.lower(), words, [f"{VIEW}={name}" for name in scope.values()]:
-        case "", [], []:
-            return Invocation(actions.show_devices, render=_render, read_only_form="DEVICE")
-        case "set", [_, *items], views if items or views:
-            return Invocation(actions.put_device, path, body=_read_items([*items, *views]))
-        case "rename", [_, name], []:
-            return Invocation(actions.put_device, path, body=actions.DeviceChange(name))
-        case "remove", [_], []:
-            return Invocation(actions.delete_device, path)
-    raise bad_line("DEVICE has no such form.", "HELP DEVICE lists the forms.")
+def device_names(context: Completing) -> Iterator[str]:
+    """Complete the name of a device."""
+    settings = in_force(context.api.settings, dict(context.snapshot.settings()))
+    return (each.name for each in settings.devices)
 
 
-def _read_items(items: list[str]) -> actions.DeviceChange:
-    change, addresses, macs, ids = actions.DeviceChange(), [], [], []
-    for item in map(str.lower, items):
-        key, _, value = item.partition("=")
-        if parse_address(item):
-            addresses.append(item)
-        elif parse_mac(item):
-            macs.append(item)
-        elif key == "id" and value:
-            ids.append(value)
-        elif item in ("roaming", "no-roaming"):
-            change.roaming = item == "roaming"
-        elif item == "no-view" or (key == VIEW and value):
-            if change.view is not None:
-                raise bad_line("a device belongs to one view.")
-            change.view = value
-        else:
-            what = f'"{item[:64]}" is not an IP address, a MAC address or id=ID.'
-            raise bad_line(what, "Put a name with spaces in double quotes.")
-    if addresses or macs or ids:
-        change.addresses, change.macs, change.ids = addresses, macs, ids
-    return change
+def _read_address(text: str) -> str:
+    if not parse_address(text.lower()) and not parse_mac(text.lower()):
+        what = f'"{text[:64]}" is not an IP address or a MAC address.'
+        if "/" in text:
+            raise bad_line(what, "For a whole network, write VIEW add NAME NETWORK.")
+        raise bad_line(what, "The name comes first, in double quotes if it has spaces. "
+                       "For a view or an id, write view=NAME or id=ID.")  # fmt: skip
+    return text.lower()
 
 
-def _render(found: actions.DeviceList, call: Call) -> Iterable[str]:
-    rows = [(each.name, each.view or "-", _items_text(each)) for each in found.devices]
+DeviceName = Annotated[str, Kind("NAME", complete=device_names)]
+NewName = Annotated[str, Kind("NAME")]
+Address = Annotated[str, Kind("ADDRESS", _read_address)]
+DeviceId = Annotated[str, Kind("ID", str.lower)]
+
+DEVICE: Final = Verb(
+    "DEVICE",
+    "name clients, and put them into views",
+    "A device is known by its IP addresses, its MAC addresses, or the ids that it sends with "
+    "encrypted DNS. With roaming, its ids count at any address. Put a name with spaces in double "
+    "quotes.\n\n"
+    "The addresses and ids in DEVICE set replace all that the device had.",
+    rank=125,
+    topic=Topic.BLOCKING,
+)
+
+
+@form(DEVICE, "list", "list the devices", example="DEVICE list", also=("", "ls"))
+def list_devices() -> Invocation:
+    return Invocation(actions.show_devices, render=lambda found, call: _table(found.devices))
+
+
+@form(DEVICE, "show NAME", "show one device", example="DEVICE show Tablet")
+def show_device(name: DeviceName) -> Invocation:
+    return Invocation(
+        actions.show_device, {"device": name}, render=lambda found, call: _table([found])
+    )
+
+
+@form(
+    DEVICE, "add NAME [ADDRESS...]", "name a device",
+    example="DEVICE add Tablet 192.0.2.20 view=kids",
+    also=("create|new NAME [ADDRESS...]",), writes=NAMES,
+)  # fmt: skip
+def add_device(
+    name: NewName, address: Sequence[Address] = (), *,
+    id_: Sequence[DeviceId] = (), view: View | None = None, roaming: bool = False,
+) -> Invocation:  # fmt: skip
+    if not address and not id_:
+        hint = "Write it like: DEVICE add Tablet 192.0.2.20"
+        raise bad_line("a device needs a name, and an address or id=ID.", hint)
+    change = _known_by(address, id_)
+    change.view, change.roaming = view, roaming
+    return Invocation(actions.add_device, {"device": name}, body=change)
+
+
+@form(
+    DEVICE, "remove NAME", "remove a device, also from its view", example="DEVICE remove Tablet",
+    also=("delete|del|rm NAME",), writes=NAMES,
+)  # fmt: skip
+def remove_device(name: DeviceName) -> Invocation:
+    return Invocation(actions.delete_device, {"device": name})
+
+
+@form(
+    DEVICE, "set NAME [ADDRESS...]", "change a device's addresses, ids or view",
+    example="DEVICE set Tablet view=kids", writes=NAMES,
+)  # fmt: skip
+def set_device(
+    name: DeviceName, address: Sequence[Address] = (), *,
+    id_: Sequence[DeviceId] = (), view: View | None = None, no_view: bool = False,
+    roaming: bool = False, no_roaming: bool = False,
+) -> Invocation:  # fmt: skip
+    if view and no_view:
+        raise bad_line("view= and no-view contradict each other.")
+    if roaming and no_roaming:
+        raise bad_line("roaming and no-roaming contradict each other.")
+    change = _known_by(address, id_)
+    change.view = "" if no_view else view
+    change.roaming = roaming if roaming or no_roaming else None
+    if change == actions.DeviceChange():
+        raise bad_line("there is nothing to set.", "Give an address, id=ID or view=NAME.")
+    return Invocation(actions.put_device, {"device": name}, body=change)
+
+
+@form(
+    DEVICE, "rename NAME NEW", "rename a device; it stays in its view",
+    example='DEVICE rename Tablet "Old tablet"', writes=NAMES,
+)  # fmt: skip
+def rename_device(name: DeviceName, new: NewName) -> Invocation:
+    return Invocation(actions.put_device, {"device": name}, body=actions.DeviceChange(new))
+
+
+def _known_by(addresses: Sequence[str], ids: Sequence[str]) -> actions.DeviceChange:
+    if not addresses and not ids:
+        return actions.DeviceChange()
+    macs = [each for each in addresses if not parse_address(each)]
+    return actions.DeviceChange(None, list(filter(parse_address, addresses)), macs, list(ids))
+
+
+def _table(devices: Iterable[actions.Device]) -> Iterable[str]:
+    rows = [(each.name, each.view or "-", _items_text(each)) for each in devices]
     if not rows:
-        return ["no devices; name one with DEVICE set NAME ADDRESS"]
+        return ["no devices; name one with DEVICE add NAME ADDRESS"]
     return table(("DEVICE", "VIEW", "KNOWN BY"), rows)
 
 

@@ -1,19 +1,20 @@
 """Actions on the settings of the whole cluster."""
 
 import json
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from msgspec import Raw, Struct
+from msgspec import Raw, Struct, structs
 
-from dns_node.cluster.operations.conditions import SettingIs
-from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config import schema
-from dns_node.config.cluster_settings import PRIVATE, VIEWS, parse_setting, shown_value
-from dns_node.config.shared_settings import find_setting, is_in_file
-from dns_node.diagnostics.errors import InputError
+from dns_node.config.cluster_settings import PRIVATE, VIEWS, shown_value
+from dns_node.config.setting_origin import find_override
+from dns_node.config.shared_settings import find_setting
+from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.records.edits import EditReader
+from dns_node.features.settings.arguments import is_within
 from dns_node.features.settings.list_edits import (
     FOLLOWED,
     TRANSFER_RULES,
@@ -24,15 +25,19 @@ from dns_node.features.settings.list_edits import (
     edit_list,
     edit_view,
     edit_views,
+    find_view,
+    is_replacement,
 )
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import from_answer
 from dns_node.service.actions.messages import Changed, ChangeOptions, SetSetting
-from dns_node.service.actions.results import Result, options_of, submit, submit_change
-from dns_node.service.changes.answer import Answer, Refused
+from dns_node.service.actions.results import Change, Result, submit, submit_change
+from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings, stored_value
+from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
+from dns_node.service.node import NodeApi
 from dns_node.service.reading import SettingState, list_settings
 from dns_node.store.rows import StoreSnapshot
 
@@ -65,7 +70,7 @@ class NewValue(Struct, forbid_unknown_fields=True):
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """Selects the settings to list: the one called *name*, or all if *name* is None.
+    """Selects the settings to list: the setting or section *name*, or all if it is None.
     *is_changed_only* omits settings that have their default value."""
 
     name: str | None = None
@@ -90,11 +95,13 @@ class SettingList(Result):
 
 
 @action("GET /v1/settings", Settings, right=Need("read"))
-async def show_settings(call: Call) -> SettingList:
+async def show_settings(call: Call[object, Selection | None]) -> SettingList:
     """List the settings of the whole cluster."""
-    wanted: Selection = call.body or Selection()
+    wanted = call.body or Selection()
     with call.api.store.snapshot() as snapshot:
-        found = list_settings(snapshot, call.api.settings, wanted.name)
+        found = list_settings(snapshot, call.api.settings)
+    if wanted.name is not None:
+        found = [each for each in found if is_within(each.setting.name, wanted.name)]
     return SettingList(found, wanted.is_changed_only, call.may(Need("settings")))
 
 
@@ -117,51 +124,81 @@ def describe_setting(state: SettingState, may_see_all: bool) -> Setting:
     query=ChangeOptions,
     body=NewValue,
 )
-async def put_setting(call: Call) -> Answer:
+async def put_setting(call: Call[ChangeOptions, NewValue]) -> Answer:
     """Change a setting of the whole cluster."""
     edit = SetSetting(call.path["name"], call.body.value)
     operation = EditReader(call.api.settings.default_ttl_s).operation(edit)
     return await submit(call, Edits((operation,)))
 
 
+@dataclass(frozen=True, slots=True)
+class BareItems:
+    """The *items* of a whole list that was typed without brackets. The user may have meant
+    *adding_line*."""
+
+    items: list[Any]
+    adding_line: str
+
+    def warnings(self, before: object) -> list[str]:
+        """Return a warning if the items replace all of the list *before*."""
+        if not isinstance(before, list) or not is_replacement(before, self.items):
+            return []
+        hint = f"The line that adds to it instead is: {self.adding_line}"
+        return [f"warning: this replaces the whole list. {hint}"]
+
+
 @action(right=Access.BY_CHANGE)
-async def change_setting(call: Call) -> Answer:
+async def change_setting(call: Call[BareItems | None, Change]) -> Answer:
     """Submit the setting `Change` in the call's body."""
-    return await submit_change(call)
+    warnings = []
+    if call.query is not None:
+        with suppress(StoreError), call.api.store.snapshot() as snapshot:
+            warnings = call.query.warnings(json.loads(snapshot.setting(call.path["name"]) or "[]"))
+    answer = await submit_change(call)
+    if isinstance(answer, Done):
+        return structs.replace(answer, notes=(*answer.notes, *warnings))
+    return answer
 
 
 @action(right=Need("settings"))
-async def edit_setting(call: Call) -> Answer:
-    """Edit part of a setting that is a list. The edit is applied to the current value, so
-    concurrent changes are not lost."""
-    name, store = call.path["name"], call.api.store
-    setting = find_setting(name)
+async def edit_setting(call: Call[BareItems | None, EditList | EditView]) -> Answer:
+    """Edit part of a setting that is a list."""
+    name = call.path["name"]
+    return await change_list(call, name, lambda draft: apply_edit(call, draft, name))
 
-    async def plan() -> Edits | Refused:
-        snapshot = store.shared_snapshot()
+
+async def change_list(call: Call, name: str, edit: Callable[[SettingsDraft], Edited]) -> Answer:
+    """Give the setting *name* the list that *edit* returns. Its InputError becomes a refusal."""
+
+    def assign(draft: SettingsDraft) -> None:
         try:
-            after, notes = _edited(snapshot, call.api.settings, name, call.body)
+            draft[name], draft.notes = edit(draft)
         except InputError as error:
-            return Refused(Code.CONFLICT, error.problems)
-        change = PutSetting(name, parse_setting(setting, json.dumps(after)))
-        return Edits((change,), (SettingIs(name, snapshot.setting(name)),), notes=tuple(notes))
+            raise from_answer(Refused(Code.CONFLICT, error.problems)) from None
 
-    resources = (Resource.setting(name),)
-    return await store.change_as_planned(call.actor, resources, plan, options_of(call))
+    return await edit_settings(call, (name,), assign)
 
 
-def _edited(
-    snapshot: StoreSnapshot, settings: schema.Settings, name: str, edit: EditList | EditView
+def value_in_force(api: NodeApi, snapshot: StoreSnapshot, name: str) -> Any:
+    """Return the JSON value that the setting *name* has on this node."""
+    own = find_override(api.launch, find_setting(name))
+    return stored_value(snapshot, name) if own is None else own.value
+
+
+def apply_edit(
+    call: Call[BareItems | None, EditList | EditView], draft: SettingsDraft, name: str
 ) -> Edited:
-    def items_of(name: str) -> list[Any]:
-        return json.loads(shown_value(find_setting(name), snapshot.setting(name))) or []
-
+    """Return the list setting *name* after the edit in the body of *call*. Raises InputError."""
+    items, edit = draft[name] or [], call.body
     if isinstance(edit, EditView):
-        followed = {key: items_of(other) for key, other in FOLLOWED.items()}
-        if is_in_file(settings, FOLLOWED["block_lists"]):
-            followed["block_lists"] = list(settings.recursion.policy.block_lists)
-        return edit_view(items_of(name), edit, followed)
-    items = items_of(name)
+        followed = {
+            key: value_in_force(call.api, draft.snapshot, other) for key, other in FOLLOWED.items()
+        }
+        if draft.is_in_file(FOLLOWED["block_lists"]):
+            followed["block_lists"] = list(draft.settings.recursion.policy.block_lists)
+        after, notes = edit_view(items, edit, followed)
+        before = (followed | items[find_view(items, edit.view_name)]).get(edit.key)
+        return after, notes + (call.query.warnings(before) if call.query else [])
     if name == VIEWS:
         return edit_views(items, edit)
     if name == TRANSFER_RULES and edit.is_added:

@@ -15,7 +15,7 @@ from dns_node.config.shared_settings import (
 )
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem
+from dns_node.diagnostics.errors import DnsNodeError, Problem
 from dns_node.diagnostics.printable import printable
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.resolver.orders import ResolverOrders
@@ -56,12 +56,9 @@ class SettingsManager:
 
     @on(NodeEvent.REREAD_CONFIGURATION)
     def reload(self) -> Sequence[str]:
-        """Reread the configuration file, and return messages for the user.  An invalid file changes
-        nothing."""
-        try:
-            new, changes = reread(self._api.launch)
-        except InputError as error:
-            return [f"the configuration stays as it was: {line}" for line in str(error).split("\n")]
+        """Reread the configuration file, and return messages for the user.  Raises InputError
+        for an invalid file, which changes nothing."""
+        new, changes = reread(self._api.launch)
         left = self._apply(with_shared(new, self._shared))
         self._note_unreadable(self._shared)
         lines = [f"changed: {change}" for change in changes.live]

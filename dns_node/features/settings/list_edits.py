@@ -2,7 +2,6 @@
 
 import dataclasses
 import json
-import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
@@ -12,7 +11,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.list_passwords import hide_password
 from dns_node.config.shared_settings import read_shared
 from dns_node.config.spellings import ascii_pattern
-from dns_node.config.typed_values import Shape, read_loosely, shown_json
+from dns_node.config.typed_values import shown_json
 from dns_node.config.view_checks import find_place
 from dns_node.config.views_section import ViewSection
 from dns_node.service.actions.options import bad_line
@@ -23,9 +22,8 @@ Edited = tuple[list[Any], list[str]]
 TRANSFER_RULES: Final = "transfers.rules"
 FOLLOWED: Final = {"block_lists": "recursion.policy.block_lists", "routes": "recursion.routes"}
 """Maps a view's keys to the global settings that it inherits when those keys are not set."""
-_SHAPES: Final = {field.name: field.metadata["shape"] for field in dataclasses.fields(ViewSection)}
+VIEW_KEYS: Final = {field.name: field.metadata for field in dataclasses.fields(ViewSection)}
 _NAMING_KEYS: Final = ("name", "zone", "suffix", "hostname")
-_EDIT: Final = re.compile(r"(add|remove)(?:\s+(.+))?", re.DOTALL | re.IGNORECASE)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -47,28 +45,18 @@ class EditView:
     value: Any
 
 
-def read_list_edit(name: str, shape: Shape, text: str) -> EditList | None:
-    """Read ``add items`` or ``remove items`` for the setting *name*; None for other text.
-    Raises InputError if there are no items."""
-    edit = _EDIT.fullmatch(text) if shape.is_list else None
-    if edit is None:
-        return None
-    if edit[2] is None:
-        raise bad_line(f"{edit[1]} needs an item.", f"Expected {shape.expected}.")
-    return EditList(name, tuple(read_loosely(edit[2], shape) or ()), edit[1].lower() == "add")
+def item_name(item: object) -> str:
+    """Return the text by which an *item* of a list can be removed; '' if there is none."""
+    if isinstance(item, dict):
+        return next((str(item[key]) for key in _NAMING_KEYS if key in item), "")
+    return str(item)
 
 
-def read_view_edit(path: str, text: str) -> EditView:
-    """Parse *text*, the value or list edit for the *path* ``views.name.key``.  Raises
-    InputError."""
-    view_name, _, key = path.lower().removeprefix(f"{VIEWS}.").partition(".")
-    if key not in _SHAPES:
-        hint = f"Write views.NAME.KEY, with one of: {', '.join(_SHAPES)}."
-        raise bad_line(f"{path[:80]} is not a key of a view.", hint)
-    if text.lower() == "default":
-        return EditView(view_name, key, None)
-    edit = read_list_edit(key, _SHAPES[key], text)
-    return EditView(view_name, key, edit or read_loosely(text, _SHAPES[key]))
+def is_replacement(before: Sequence[Any], after: Sequence[Any]) -> bool:
+    """Return whether the list *after* keeps none of the items *before*, other than ``any``, to
+    which nobody means to add."""
+    old = {_normalized(item) for item in before} - {"any"}
+    return bool(old and after) and old.isdisjoint(map(_normalized, after))
 
 
 def edit_list(items: Sequence[Any], edit: EditList) -> list[Any]:
@@ -125,7 +113,9 @@ def edit_views(views: Sequence[Any], edit: EditList) -> Edited:
     """Return *views* after *edit*.  Views can be removed by name.  A new view is placed before any
     wider view that would shadow it.  Raises InputError."""
     if not edit.is_added:
-        items = (views[_find(views, one)] if isinstance(one, str) else one for one in edit.items)
+        items = (
+            views[find_view(views, one)] if isinstance(one, str) else one for one in edit.items
+        )
         return edit_list(views, dataclasses.replace(edit, items=tuple(items))), []
     found, notes = list(views), list[str]()
     for new in edit_list(views, edit)[len(views) :]:
@@ -140,7 +130,7 @@ def edit_view(views: Sequence[Any], edit: EditView, followed: Mapping[str, Any])
     *followed* has the inherited values for the keys in `FOLLOWED`.  A list edit starts from these,
     so that adding one block list to a view does not drop the inherited ones.
     """
-    number, value, notes = _find(views, edit.view_name), edit.value, []
+    number, value, notes = find_view(views, edit.view_name), edit.value, []
     view = views[number]
     if isinstance(value, EditList):
         items = view.get(edit.key)
@@ -152,13 +142,16 @@ def edit_view(views: Sequence[Any], edit: EditView, followed: Mapping[str, Any])
             )
         value = edit_list(items or (), value)
     if edit.key == "name" and value != edit.view_name:
+        if value in map(item_name, views):
+            raise bad_line(f"There is a view {value} already.", "Choose another name.")
         notes.append(f"the view {edit.view_name} is now called {value}, and keeps its records")
     changed = {key: each for key, each in (view | {edit.key: value}).items() if each is not None}
     found, more = _placed([*views[:number], changed, *views[number + 1 :]], number)
     return found, notes + more
 
 
-def _find(views: Sequence[Any], view_name: str) -> int:
+def find_view(views: Sequence[Any], view_name: str) -> int:
+    """Return the index of the view *view_name* in *views*. Raises InputError."""
     names = [each.get("name") if isinstance(each, dict) else None for each in views]
     if view_name.lower() not in names:
         known = ", ".join(map(str, names)) or "none"

@@ -3,91 +3,228 @@
 Its output is valid input, so a list of the settings is also an export.
 """
 
+import json
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from typing import Annotated, Final
 
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
-from dns_node.config.shared_settings import find_setting, is_in_file
+from dns_node.config.cluster_settings import DEFAULT, PRIVATE, VIEWS, parse_setting, shown_value
+from dns_node.config.setting_origin import config_path, find_override
+from dns_node.config.shared_settings import ALL, is_in_file
+from dns_node.config.typed_values import read_loosely
 from dns_node.features.settings import actions
-from dns_node.features.settings.list_edits import read_list_edit, read_view_edit
+from dns_node.features.settings.arguments import (
+    FILE_KEYS,
+    NewItems,
+    PresentItems,
+    Target,
+    Value,
+    is_within,
+    key_names,
+    read_key,
+    read_target,
+    target_names,
+)
+from dns_node.features.settings.list_edits import EditList, EditView
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import Kind, Remainder, form
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.replies import DONE, VerbReply, reply_to
 from dns_node.service.actions.results import Change, options_of
-from dns_node.service.actions.verb import Invocation, Verb, verb
+from dns_node.service.actions.tokens import Word, raw_text
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import FORCE
 from dns_node.service.reading import SettingState
 
-USAGE = "SETTINGS [all | name [value | default | add item | remove item]]"
-_GUARDED = re.compile(
-    r'\s*(?:(?:force|dry-run|[a-z-]+=(?:"[^"]*"|[^\s"]*))\s+){0,8}views\b', re.IGNORECASE
+GUARDED: Final = (*NAMES, FORCE)
+"""The options of a change of `views`. In the value of another setting, ``force`` is a word."""
+_ASSIGNMENT: Final = re.compile(r"([^\s=]+)=\s*(.+)", re.DOTALL)
+_ECHO_CHARACTERS_MAX: Final = 200
+
+
+def _read_name(text: str, *, is_guarded: bool = False) -> str:
+    if (read_key(text) == VIEWS) != is_guarded:
+        raise bad_line(f"{text[:80]} belongs to another form of SETTINGS.")
+    return text
+
+
+def _read_assignment(words: Sequence[Word], *, is_guarded: bool = False) -> tuple[str, str]:
+    match = _ASSIGNMENT.fullmatch(raw_text(words))
+    if match is None or is_within(match[1].lower(), VIEWS) != is_guarded:
+        raise bad_line(f'"{words[0].text[:80]}" is not a setting.', "SETTINGS all lists them.")
+    return match[1], match[2]
+
+
+Key = Annotated[str, Kind("NAME", read_key, key_names)]
+AnyName = Annotated[str, Kind("NAME", complete=target_names)]
+Unguarded = Annotated[str, Kind("NAME", _read_name, target_names)]
+Guarded = Annotated[str, Kind("NAME", partial(_read_name, is_guarded=True))]
+Assignment = Annotated[tuple[str, str], Remainder(_read_assignment)]
+GuardedAssignment = Annotated[
+    tuple[str, str], Remainder(partial(_read_assignment, is_guarded=True))
+]
+
+SETTINGS: Final = Verb(
+    "SETTINGS",
+    "list or change the settings of the whole cluster",
+    "A change applies on every node at once; HISTORY shows it, and UNDO reverses it. On a node "
+    "whose configuration file has the key, the file wins.\n\n"
+    "A value is a word, a number or JSON. Separate the items of a list with commas. For views, "
+    "routes and devices, VIEW, ROUTE and DEVICE need no JSON.\n\n"
+    "The list of changed settings is also an export: give its lines to the console of this or "
+    "another cluster.",
+    rank=360,
+    topic=Topic.CLUSTER,
+    is_collected=True,
 )
-_LINE = re.compile(r"([^\s=]+)(?:\s*=\s*|\s+|$)(.*)", re.DOTALL)
 
 
-def is_guarded(text: str) -> bool:
-    """Return whether *text* changes `views`, the only setting for which ``force`` is an option.
-    For other settings, ``force`` may be a value."""
-    return _GUARDED.match(text) is not None
+@form(
+    SETTINGS,
+    "list",
+    "list the settings that were changed",
+    example="SETTINGS list",
+    also=("", "ls"),
+)
+def list_changed() -> Invocation:
+    wanted = actions.Selection(is_changed_only=True)
+    return Invocation(actions.show_settings, body=wanted, render=_render_list)
 
 
-@verb(Verb(
-    USAGE, "list or change the settings of the whole cluster",
-    "Without a name it lists those that were changed. That is also an export: give its\n"
-    "lines to the console of this or another cluster. Nearly all keys of the configuration\n"
-    "that change live can be set, and apply on every node at once; HISTORY shows it, UNDO\n"
-    "reverses it. On a node whose file has the key, the file wins. A change of views\n"
-    "that makes a private zone public, or moves a key that may update, needs force.\n"
-    "For one view: SETTINGS views remove NAME, or SETTINGS views.NAME.KEY and a value.",
-    rank=360, is_write=True, options=(*NAMES, FORCE), may_force=is_guarded, is_collected=True,
-))  # fmt: skip
-def read_settings(text: str, default_ttl_s: int) -> Invocation:
-    """Parse the arguments of SETTINGS. Raises InputError if they are invalid.
-
-    No argument lists the changed settings, ``all`` lists every setting, and ``name`` shows one.
-    ``name value`` or ``name=value`` changes a setting; ``name add item`` and ``name remove item``
-    edit a list. A key of a view is named ``views.name.key``.
-    """
-    text = text.strip()
-    if text.lower() in ("", "all"):
-        return _show(actions.Selection(is_changed_only=not text))
-    match = _LINE.fullmatch(text)
-    if match is None:
-        raise bad_line(f"usage: {USAGE}.")
-    is_of_view = match[1].lower().startswith(f"{VIEWS}.")
-    setting = find_setting(VIEWS if is_of_view else match[1])
-    if not match[2]:
-        return _show(actions.Selection(setting.name))
-    path, subject = {"name": setting.name}, f"setting {setting.name}"
-    edit = (
-        read_view_edit(match[1], match[2])
-        if is_of_view
-        else read_list_edit(setting.name, setting.shape, match[2])
-    )
-    if edit is not None:
-        return Invocation(
-            actions.edit_setting, path, body=edit, render=_render_change, is_text_only=True
-        )
-    change = Change(PutSetting(setting.name, parse_setting(setting, match[2])), subject)
-    return Invocation(actions.change_setting, path, body=change, render=_render_change)
+@form(SETTINGS, "all", "list all settings", example="SETTINGS all", also=("list|ls|show all",))
+def list_all() -> Invocation:
+    return Invocation(actions.show_settings, body=actions.Selection(), render=_render_list)
 
 
-def _show(wanted: actions.Selection) -> Invocation:
+@form(
+    SETTINGS, "NAME", "explain a setting, or all settings of a section",
+    example=("SETTINGS recursion.mode", "SETTINGS access"),
+    also=("show|get|list NAME", "NAME show|list"),
+)  # fmt: skip
+def show_key(name: Key) -> Invocation:
     return Invocation(
         actions.show_settings,
-        body=wanted,
-        render=_render_list,
-        read_only_form="SETTINGS without a value",
+        body=actions.Selection(name),
+        render=partial(_render_key, name),
+        is_text_only=not any(is_within(each, name) for each in ALL),
     )
+
+
+@form(
+    SETTINGS, "NAME VALUE", "change a setting; the value default resets it",
+    example=("SETTINGS default_ttl_s 600", "SETTINGS default_ttl_s default"),
+    also=("set NAME VALUE",), writes=NAMES,
+)  # fmt: skip
+def set_value(name: Unguarded, value: Value) -> Invocation:
+    target, value = read_target(name), value.strip().removeprefix("=").lstrip()
+    if not value:
+        raise bad_line("the value is missing.", f"Expected {target.shape.expected}.")
+    bare = find_bare_items(target, value, f"SETTINGS {target}")
+    if target.key:
+        return _edit(target, read_view_value(target, value), bare)
+    _refuse_view_names(target, bare.items if bare else ())
+    put = PutSetting(target.setting, parse_setting(ALL[target.setting], value))
+    path, change = {"name": target.setting}, Change(put, f"setting {target}")
+    return Invocation(actions.change_setting, path, bare, change, render=_render_change)
+
+
+@form(SETTINGS, "NAME VALUE", also=("set NAME VALUE",), writes=GUARDED)
+def set_views(name: Guarded, value: Value) -> Invocation:
+    return set_value(name, value)
+
+
+@form(SETTINGS, "ASSIGNMENT", writes=NAMES)
+def assign_value(assignment: Assignment) -> Invocation:
+    return set_value(*assignment)
+
+
+@form(SETTINGS, "ASSIGNMENT", writes=GUARDED)
+def assign_views(assignment: GuardedAssignment) -> Invocation:
+    return assign_value(assignment)
+
+
+@form(SETTINGS, "reset|unset NAME", writes=GUARDED)
+def reset_value(name: AnyName) -> Invocation:
+    return set_value(name, DEFAULT)
+
+
+@form(
+    SETTINGS, "NAME add ITEMS", "add to a setting that is a list",
+    example="SETTINGS access.recursion add 192.0.2.0/24", also=("add NAME ITEMS",), writes=GUARDED,
+)  # fmt: skip
+def add_items(name: AnyName, items: NewItems) -> Invocation:
+    target = read_target(name)
+    return _edit(target, read_list_edit(target, items, is_added=True))
+
+
+@form(
+    SETTINGS, "NAME remove ITEMS", "remove from a setting that is a list",
+    example="SETTINGS access.recursion remove 192.0.2.0/24",
+    also=("NAME delete|del|rm ITEMS", "remove|delete|del|rm NAME ITEMS"), writes=GUARDED,
+)  # fmt: skip
+def remove_items(name: AnyName, items: PresentItems) -> Invocation:
+    target = read_target(name)
+    return _edit(target, read_list_edit(target, items, is_added=False))
+
+
+def read_list_edit(target: Target, text: str, *, is_added: bool) -> EditList | EditView:
+    """Return the edit that adds or removes the items in *text*. Raises InputError."""
+    if not target.shape.is_list:
+        hint = f"Give only its value: {target.shape.expected}."
+        raise bad_line(f"{target.key or target} is not a list.", hint)
+    items = tuple(read_loosely(text, target.shape) or ())
+    _refuse_view_names(target, items if is_added else ())
+    edit = EditList(target.key or target.setting, items, is_added)
+    return EditView(target.view_name, target.key, edit) if target.key else edit
+
+
+def read_view_value(target: Target, text: str) -> EditView:
+    """Return the edit that gives one key of a view the value in *text*."""
+    value = None if text.lower() == DEFAULT else read_loosely(text, target.shape)
+    return EditView(target.view_name, target.key, value)
+
+
+def find_bare_items(target: Target, text: str, command: str) -> actions.BareItems | None:
+    """Return the items in *text*, which follows *command*, if it is a list without brackets."""
+    if not target.shape.is_list or text.startswith("[") or text.lower() == DEFAULT:
+        return None
+    shown = text if len(text) <= _ECHO_CHARACTERS_MAX and "@" not in text else "ITEMS"
+    return actions.BareItems(read_loosely(text, target.shape) or [], f"{command} add {shown}")
+
+
+def _refuse_view_names(target: Target, items: Sequence[object]) -> None:
+    first = items[0] if items and target == Target(VIEWS) else None
+    if isinstance(first, str) and first[:1].isalnum():
+        hint = f"To create a view, write: VIEW add {first[:80]}"
+        raise bad_line("the items of the setting views are JSON objects.", hint)
+
+
+def _edit(
+    target: Target, edit: EditList | EditView, bare: actions.BareItems | None = None
+) -> Invocation:
+    path, subject = {"name": target.setting}, f"setting {target.setting}"
+    return Invocation(
+        actions.edit_setting, path, bare, edit, subject, _render_change, is_text_only=True
+    )
+
+
+def _render_key(name: str, found: actions.SettingList, call: Call) -> Iterator[str]:
+    for state in found.states:
+        yield from _lines(state, call)
+    file_keys = [each for each in FILE_KEYS if is_within(each, name)]
+    if file_keys:
+        file = config_path(call.api.launch) or "this node has none"
+        yield f"# Only in the configuration file ({file}):"
+        yield from (f"# {key}: {FILE_KEYS[key]}" for key in file_keys)
+        yield "# After you change the file, RELOAD applies it or says that it takes a restart."
 
 
 def _render_list(found: actions.SettingList, call: Call) -> Iterable[str]:
-    if call.body.name is not None:
-        return _lines(found.states[0])
     shown = [each for each in found.states if not found.is_changed_only or each.stored is not None]
     return list(map(_line, shown)) or [
         "# All settings have their defaults; SETTINGS all lists them."
@@ -105,13 +242,15 @@ def _render_change(answer: Answer, call: Call) -> VerbReply:
     return replace(reply, lines=(what, *reply.lines))
 
 
-def _lines(state: SettingState) -> Iterator[str]:
+def _lines(state: SettingState, call: Call) -> Iterator[str]:
     setting = state.setting
     default = shown_value(setting, None)
     yield f"# {setting.document}"
     yield f"# Expected: {setting.shape.expected}. Default: {default}."
     if state.is_in_file:
-        yield "# This node's configuration file has the key too, and takes precedence here."
+        own = None if setting.name in PRIVATE else find_override(call.api.launch, setting)
+        end = f": {json.dumps(own.value)}" if own else "."
+        yield f"# This node's configuration file has the key too, and takes precedence here{end}"
     yield _line(state)
 
 

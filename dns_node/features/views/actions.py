@@ -1,12 +1,11 @@
 """HTTP actions on views: groups of clients that see their own version of some zones."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from msgspec import Struct
 
 from dns_node.cluster.operations.needs import plain
-from dns_node.diagnostics.printable import counted
 from dns_node.features.views.changes import clear_view
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
@@ -15,13 +14,11 @@ from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import Result, options_of
 from dns_node.service.actions.rights import in_some_zone
-from dns_node.service.actions.verb import Verb
 from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import ViewSummary, list_views
 from dns_node.wire.names import name_text, parse_name
 
 READ = Need("read")
-ITEMS_NAMED = 20
 
 
 class DifferingZone(Struct):
@@ -76,44 +73,10 @@ class ViewList(Result):
         return self.visible
 
 
-def _render_views(found: ViewList, call: Call) -> list[str]:
-    lines = [line for summary in found.summaries for line in _view_lines(summary)]
-    return lines or ["no views; define them in the setting views"]
-
-
-def _view_lines(summary: ViewSummary) -> Iterator[str]:
-    section = summary.section
-    yield summary.name
-    if section is None:
-        yield f"  not in the setting views: DROP view={summary.name} removes its records"
-    else:
-        yield from _listed("networks", section.networks)
-        yield from _listed("devices", section.devices)
-        yield from _listed("countries", section.countries)
-        yield from _listed("continents", section.continents)
-        yield from _listed("keys", section.keys)
-        yield from _listed("private zones", section.zones)
-    zones = [f"{name_text(apex)} ({counted(n, 'name')})" for apex, n in summary.zones.items()]
-    yield from _listed("differs in", zones)
-
-
-def _listed(what: str, items: Sequence[str]) -> Iterator[str]:
-    more = len(items) - ITEMS_NAMED
-    if items:
-        yield f"  {what}: {', '.join(items[:ITEMS_NAMED])}" + (f" and {more} more" * (more > 0))
-
-
 @action(
     "GET /v1/views",
     Views,
     right=in_some_zone("read", "update"),
-    verb=Verb(
-        "VIEWS",
-        "list the views",
-        "With their clients, their private zones, and the zones from which they differ.",
-        rank=120,
-        render=_render_views,
-    ),
     is_search=True,
 )
 async def show_views(call: Call) -> ViewList:
@@ -142,7 +105,7 @@ def _describe(call: Call, summary: ViewSummary) -> View:
 
 
 @action("DELETE /v1/views/{view}/records", Changed, right=Access.BY_CHANGE, query=ClearQuery)
-async def delete_differences(call: Call) -> Answer:
+async def delete_differences(call: Call[ClearQuery, object]) -> Answer:
     """Remove a view's own records and unhide the records that it hides, in one zone or in all."""
     apex = read_parameter("zone", parse_name, call.query.zone)
     api, options = call.api, options_of(call, call.query)

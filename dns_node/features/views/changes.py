@@ -16,6 +16,7 @@ from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import Actor, Edits, Options
 from dns_node.service.changes.resources import Resource
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.known_views import check_view, find_sections, view_notes, view_overlays
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName
@@ -24,6 +25,7 @@ from dns_node.wire.rrset import WireName
 async def load_view(
     store: ReplicatedStore, settings: Settings, actor: Actor, options: Options,
     apex: WireName, view_name: str, wanted: Nodes,
+    note_progress: ProgressCallback = ignore_progress,
 ) -> Answer:  # fmt: skip
     """Give the view called *view_name* exactly the records in *wanted*, in the zone at *apex*.
     Raises StoreError while the store is closed."""
@@ -32,7 +34,7 @@ async def load_view(
         check_view(find_sections(snapshot, settings), view_name)
         return fill_view(snapshot, apex, view_name, wanted)
 
-    return await _change(store, actor, options, apex, plan)
+    return await _change(store, actor, options, apex, plan, note_progress)
 
 
 async def clear_view(
@@ -69,6 +71,7 @@ async def _change(
     options: Options,
     apex: WireName | None,
     plan: Callable[[LmdbReader], Edits],
+    note_progress: ProgressCallback = ignore_progress,
 ) -> Answer:
     # The plan reveals which names exist, so the right to change only some of them is not enough.
     need = Need("update", None if apex is None else plain(apex))
@@ -78,7 +81,7 @@ async def _change(
     zones = () if apex is None else (Resource.zone(apex),)
     try:
         return await store.change_as_planned(
-            actor, zones, partial(store.plan, actor.name, plan), options
+            actor, zones, partial(store.plan, actor.name, plan), options, note_progress
         )
     except InputError as error:
         return Refused(Code.CONFLICT, error.problems)

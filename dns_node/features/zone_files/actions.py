@@ -47,7 +47,7 @@ def _read_names(body: NewZone) -> tuple[WireName, tuple[str, ...]]:
     return apex, tuple(name_text(each) for each in dict.fromkeys(named) if each)
 
 
-def _to_create_zone(call: Call) -> list[Need]:
+def _to_create_zone(call: Call[object, NewZone]) -> list[Need]:
     return [Need("create", plain(_read_names(call.body)[0]))]
 
 
@@ -65,9 +65,9 @@ class ZoneUploads:
         body=NewZone,
         is_long=True,
     )
-    async def create_zone(self, call: Call) -> Changed:
+    async def create_zone(self, call: Call[ChangeOptions, NewZone]) -> Changed:
         """Create a zone, from a zone file or a template."""
-        body: NewZone = call.body
+        body = call.body
         apex, servers = _read_names(body)
         if body.file is not None and body.template is not None:
             item = ProblemItem(
@@ -92,7 +92,12 @@ class ZoneUploads:
         return made
 
     async def _load_delegated(
-        self, call: Call, apex: WireName, text: str | BinaryIO, pointer: str, **more: Any
+        self,
+        call: Call[ChangeOptions | None, object],
+        apex: WireName,
+        text: str | BinaryIO,
+        pointer: str,
+        **more: Any,
     ) -> Changed:
         """Like `load_zone`, and delegate the zone from the zone above it in the same change."""
         answer: Answer | None = None
@@ -118,7 +123,7 @@ class ZoneUploads:
         is_long=True,
         may_create=True,
     )
-    async def import_zone(self, call: Call) -> Changed:
+    async def import_zone(self, call: Call[ViewOptions, BinaryIO]) -> Changed:
         """Replace a zone's contents with a zone file of up to 256 MiB, creating the zone if
         necessary.
 
@@ -136,7 +141,12 @@ class ZoneUploads:
             return await self.load_zone(call, apex, call.body, "", beside=Edits((), conditions))
 
     async def load_zone(
-        self, call: Call, apex: WireName, text: str | BinaryIO, pointer: str, **more: Any
+        self,
+        call: Call[ChangeOptions | None, object],
+        apex: WireName,
+        text: str | BinaryIO,
+        pointer: str,
+        **more: Any,
     ) -> Changed:
         """Replace the contents of the zone *apex* with the zone file *text*. Problems are reported
         at the JSON *pointer*; *more* is passed to `ManagedFiles.load_text`."""
@@ -152,7 +162,9 @@ class ZoneUploads:
         return reply
 
 
-def _fill_template(call: Call, apex: WireName, servers: tuple[str, ...]) -> tuple[str, list[str]]:
+def _fill_template(
+    call: Call[object, NewZone], apex: WireName, servers: tuple[str, ...]
+) -> tuple[str, list[str]]:
     """Return the zone file generated from the request's template and the optional name *servers*,
     and notes for the reply."""
     settings, name = call.api.settings, call.body.template

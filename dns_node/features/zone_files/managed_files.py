@@ -21,7 +21,7 @@ from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.nodes import ZoneFile
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import NeedsForce, Problem
+from dns_node.diagnostics.errors import InputError, NeedsForce, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Panel, upload_path
@@ -56,7 +56,7 @@ class ManagedFiles:
     """Loads and reloads the zone files of *node_id* through *store*.
 
     *files* are the files from the configuration and the command line, which `reload` reads.
-    *reread()* reloads the configuration and returns messages for the user.
+    *reread()* reloads the configuration and returns messages for the user, or raises InputError.
     """
 
     def __init__(
@@ -98,7 +98,12 @@ class ManagedFiles:
         return report
 
     async def load_view(
-        self, path: str, view_name: str, options: Options, actor: Actor
+        self,
+        path: str,
+        view_name: str,
+        options: Options,
+        actor: Actor,
+        note_progress: ProgressCallback = ignore_progress,
     ) -> LoadReport:
         """Replace the records that the view *view_name* sees in a zone with the zone file at
         *path*. Raises StoreError while the store is closed."""
@@ -106,7 +111,7 @@ class ManagedFiles:
         options = structs.replace(options, reason=options.reason or f"zone file {path}")
         settings = self._settings()
         return await load_view_file(
-            self._store, settings, actor, options, file, settings.zone_dir, view_name
+            self._store, settings, actor, options, file, settings.zone_dir, view_name, note_progress
         )
 
     async def load_text(
@@ -151,8 +156,9 @@ class ManagedFiles:
             file = ZoneFile(str(path), name_text(origin))
             if view_name:
                 report = await load_view_file(
-                    self._store, self._settings(), actor, options, file, str(path.parent), view_name
-                )
+                    self._store, self._settings(), actor, options, file, str(path.parent),
+                    view_name, note_progress,
+                )  # fmt: skip
             else:
                 report = await self._load(
                     (file,), "replace", options, actor, is_asked=True, zone_dir=str(path.parent),
@@ -180,8 +186,14 @@ class ManagedFiles:
         closed."""
         if path is not None:
             return await self.load(path, None, options, actor, note_progress)
-        settings = () if options.is_dry_run else tuple(self._reread())
-        return replace(await self.load_listed(options, actor, note_progress), settings=settings)
+        settings: tuple[str, ...] = ()
+        problems: tuple[Problem, ...] = ()
+        try:
+            settings = () if options.is_dry_run else tuple(self._reread())
+        except InputError as error:
+            problems = tuple(error.problems)
+        report = await self.load_listed(options, actor, note_progress)
+        return replace(report, settings=settings, configuration_problems=problems)
 
     async def load_listed(
         self,

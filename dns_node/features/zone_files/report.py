@@ -16,6 +16,7 @@ class LoadReport:
     - *answers*: the answers to the proposed changes, each for one zone or a batch of zones.
     - *loaded*: the number of zones in the successful answers.
     - *settings*: messages about changed configuration keys.
+    - *configuration_problems*: why the configuration file was not applied.
     - *files*: for each file that did not fully load, the reason; '' for a file that the user named
       and that loaded.
     - *refusal*: the last answer that refused a change.
@@ -30,6 +31,7 @@ class LoadReport:
     refusal: Refused | None = field(default=None, compare=False)
     loaded: int = field(default=0, compare=False)
     extent: Extent | None = field(default=None, compare=False)
+    configuration_problems: tuple[Problem, ...] = ()
 
 
 @dataclass(slots=True)

@@ -1,16 +1,18 @@
 """The LOAD and RELOAD commands: read zone files and report the results."""
 
 import os
-import re
 from collections import deque
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import Annotated, Final, Literal, get_args
 
 import msgspec
 from msgspec import structs
 
-from dns_node.diagnostics.errors import NeedsForce, NeedsReplace, StoreError
+from dns_node.config.reload import reread
+from dns_node.diagnostics.errors import InputError, NeedsForce, NeedsReplace, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.delegations.state import offer_delegation
 from dns_node.features.zone_files.managed_files import ManagedFiles
@@ -18,12 +20,12 @@ from dns_node.features.zone_files.report import LoadReport
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages, results
 from dns_node.service.actions.action import action
+from dns_node.service.actions.arguments import View, file_names
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError, items_of
+from dns_node.service.actions.grammar import Kind, Remainder, form
 from dns_node.service.actions.options import (
-    VIEW,
     bad_line,
-    split_scope,
 )
 from dns_node.service.actions.replies import (
     DONE,
@@ -38,7 +40,8 @@ from dns_node.service.actions.results import (
     changed,
     options_of,
 )
-from dns_node.service.actions.verb import Invocation, Verb
+from dns_node.service.actions.tokens import Word, raw_text
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.request import FORCE, NO_OPTIONS, Options
 from dns_node.service.slices import Slices
@@ -73,11 +76,11 @@ class LoadResult(Result):
     report: LoadReport
 
     def document(self) -> Loaded:
-        """Return the API result. Raises ActionError if there were problems and nothing was
-        loaded."""
+        """Return the API result. Raises ActionError if the configuration is invalid, or if there
+        were problems and nothing was loaded."""
         report = self.report
         changes, problems, codes = [], [], set()
-        for problem in report.problems:
+        for problem in (*report.configuration_problems, *report.problems):
             problems += items_of([problem], _POINTERS.get(type(problem), ""))
         for answer in report.answers:
             try:
@@ -85,50 +88,26 @@ class LoadResult(Result):
             except ActionError as error:
                 problems += error.problems
                 codes.add(error.code)
-        if problems and not changes:
+        if report.configuration_problems or (problems and not changes):
+            if changes:
+                problems.append(messages.ProblemItem("The changed zone files were loaded."))
             retryable = (code for code in (Code.OUTCOME_UNKNOWN, Code.UNAVAILABLE) if code in codes)
             raise ActionError(next(retryable, Code.CONFLICT), *problems)
         notes = [*report.settings, *map(str, report.warnings)]
         return Loaded(changes, notes, problems, results.describe_extent(report.extent))
 
 
-def read_load(text: str, default_ttl_s: int) -> Invocation:
-    """Parse ``file [merge|replace]``. The file name may contain spaces, with or without quotes."""
-    usage = "LOAD file [merge|replace]"
-    scope, text = split_scope(text, VIEW)
-    path, mode = text.strip(), None
-    match = re.fullmatch(r"(.*\S)\s+(merge|replace)", path, re.IGNORECASE | re.DOTALL)
-    if match:
-        path, mode = match[1], match[2].lower()
-    if scope and mode == "merge":
-        raise bad_line(
-            "a file can't be merged into a view; it replaces the view's records in that zone."
-        )
-    wanted = Load(_path(path, usage), mode, scope.get(VIEW, ""))
-    return Invocation(body=wanted, render=partial(_render_load, f"LOAD {wanted.path}"))
-
-
-def read_reload(text: str, default_ttl_s: int) -> Invocation:
-    """Parse ``[file]`` of RELOAD. The path, or None without one, becomes the body of the
-    request."""
-    return Invocation(body=_path(text.strip(), "RELOAD [file]") if text.strip() else None)
-
-
-def _path(text: str, usage: str) -> str:
-    if len(text) >= 2 and text[0] == text[-1] and text[0] in "\"'":
-        text = text[1:-1]
-    if not text or "\0" in text:
-        raise bad_line(f"usage: {usage}.")
-    return text
-
-
 async def _render(subject: str, result: LoadResult, call: Call) -> VerbReply:
     return await reply_to_load(result.report, subject, options_of(call))
 
 
-async def _render_load(subject: str, result: LoadResult, call: Call) -> VerbReply:
+async def _render_load(subject: str, result: LoadResult, call: Call[object, Load]) -> VerbReply:
     """Return the reply to LOAD. For a single zone that lacks a delegation, it offers one."""
     reply, answers = await _render(subject, result, call), result.report.answers
+    path = call.body.path
+    if result.report.problems and " " in path and not os.path.exists(_resolve(call, path)):
+        hint = f'"{path}" was read as one file name. Write LOAD FILE [merge|replace] [view=NAME].'
+        return structs.replace(reply, lines=(*reply.lines[:-1], hint, reply.lines[-1]))
     done = answers[0] if len(answers) == 1 and not options_of(call).is_dry_run else None
     if not isinstance(done, Done) or len(done.zones) != 1:
         return reply
@@ -144,53 +123,107 @@ class FileVerbs:
     def __init__(self, files: ManagedFiles):
         self._files = files
 
-    @action(
-        right=Need("all"),
-        verb=Verb(
-            "LOAD file [merge|replace]",
-            "load a zone file",
-            "A file for a zone that does not exist yet creates it. For one that exists: merge "
-            "adds\nthe file's records to it, replace makes the zone exactly the file.\n"
-            "With view=NAME, the view gets exactly the file; only its differences are stored.",
-            rank=90,
-            read=read_load,
-            is_write=True,
-            options=("wait", "if-revision", "dry-run", "reason", FORCE),
-            scope=(VIEW,),
-            may_lag=True,
-            places="file merge|replace",
-        ),
-    )
-    async def load(self, call: Call) -> LoadResult:
+    @action(right=Need("all"))
+    async def load(self, call: Call[object, Load]) -> LoadResult:
         """Load one zone file."""
-        wanted: Load = call.body
+        wanted = call.body
         path, options = _resolve(call, wanted.path), _measuring(call)
         if wanted.view_name:
-            report = await self._files.load_view(path, wanted.view_name, options, call.actor)
+            report = await self._files.load_view(
+                path, wanted.view_name, options, call.actor, call.progress
+            )
         else:
             report = await self._files.load(path, wanted.mode, options, call.actor, call.progress)
         return LoadResult(report)
 
-    @action(
-        right=Need("all"),
-        verb=Verb(
-            "RELOAD [file]",
-            "read the configuration and its zone files again",
-            "Proposes exactly what changed in each file since it was last read, removed lines too.",
-            rank=100,
-            read=read_reload,
-            render=partial(_render, "RELOAD"),
-            is_write=True,
-            options=("wait", "dry-run", "reason", FORCE),
-            may_lag=True,
-        ),
-    )
-    async def reload(self, call: Call) -> LoadResult:
+    @action(right=Need("all"))
+    async def reload(self, call: Call[object, str | None]) -> LoadResult:
         """Read one of the managed zone files again, or all of them."""
         path = None if call.body is None else _resolve(call, call.body)
-        return LoadResult(
-            await self._files.reload(path, _measuring(call), call.actor, call.progress)
+        report = await self._files.reload(path, _measuring(call), call.actor, call.progress)
+        if path is None and options_of(call).is_dry_run:
+            report = _with_preview(report, call)
+        return LoadResult(report)
+
+
+def _with_preview(report: LoadReport, call: Call) -> LoadReport:
+    """Return *report* with the effects that reading the configuration again would have."""
+    try:
+        _, changes = reread(call.api.launch)
+    except InputError as error:
+        return replace(report, configuration_problems=tuple(error.problems))
+    live = (f"would change: {each}" for each in changes.live)
+    restart = (f"takes a restart: {each}" for each in changes.restart)
+    return replace(report, settings=(*live, *restart))
+
+
+def _read_path(text: str) -> str:
+    if len(text) >= 2 and text[0] == text[-1] and text[0] in "\"'":
+        text = text[1:-1]
+    if not text or "\0" in text:
+        raise bad_line("the file name is empty or invalid.")
+    return text
+
+
+Mode = Literal["merge", "replace"]
+FileName = Annotated[str, Kind("FILE", _read_path, file_names)]
+Unquoted = Annotated[Sequence[Word], Remainder(tuple)]
+"""A file name with spaces, which needs no quotes."""
+
+_RELOADING: Final = ("wait", "dry-run", "reason", FORCE)
+_LOADING: Final = (*_RELOADING, "if-revision")
+
+LOAD: Final = Verb(
+    "LOAD",
+    "load a zone file",
+    "A file for a zone that does not exist yet creates it. For one that exists, merge adds the "
+    "file's records to it, and replace makes the zone exactly the file.\n\n"
+    "With view=NAME, the view gets exactly the file; only its differences are stored.",
+    rank=90,
+    topic=Topic.ZONES,
+    may_lag=True,
+)
+RELOAD: Final = Verb(
+    "RELOAD",
+    "read the configuration and its zone files again",
+    "Applies exactly what changed in each file since it was last read, including removed lines. "
+    "A file with mistakes changes nothing.",
+    rank=100,
+    topic=Topic.ZONES,
+    may_lag=True,
+)
+
+
+@form(
+    LOAD, "FILE [MODE]", "load a zone file from the node's machine",
+    example=("LOAD example.com.zone", "LOAD example.com.zone replace"), writes=_LOADING,
+)  # fmt: skip
+def load_file(file: FileName, mode: Mode | None = None, *, view: View = "") -> Invocation:
+    if view and mode == "merge":
+        raise bad_line(
+            "a file can't be merged into a view; it replaces the view's records in that zone."
         )
+    render = partial(_render_load, f"LOAD {file}")
+    return Invocation(FileVerbs.load, body=Load(file, mode, view), render=render)
+
+
+@form(LOAD, "FILE", writes=_LOADING)
+def load_unquoted(file: Unquoted, *, view: View = "") -> Invocation:
+    mode = next((each for each in get_args(Mode) if each == file[-1].raw.lower()), None)
+    return load_file(_read_path(raw_text(file[:-1] if mode else file)), mode, view=view)
+
+
+@form(
+    RELOAD, "[FILE]", "read all files again, or only one zone file",
+    example=("RELOAD", "RELOAD example.com.zone"), writes=_RELOADING,
+)  # fmt: skip
+def reload_files(file: FileName | None = None) -> Invocation:
+    return Invocation(FileVerbs.reload, body=file, render=partial(_render, "RELOAD"))
+
+
+@form(RELOAD, "FILE", writes=_RELOADING)
+def reload_unquoted(file: Unquoted) -> Invocation:
+    return reload_files(_read_path(raw_text(file)))
 
 
 def _resolve(call: Call, path: str) -> str:
@@ -218,6 +251,7 @@ async def reply_to_load(
             answer = msgspec.structs.replace(answer, extent=None)  # The report has the total.
         replies.append(_reply_to_import(answer, subject, options))
     lines = [
+        *(f"the configuration stays as it was: {each}" for each in report.configuration_problems),
         *report.settings,
         *(f"warning: {warning}" for warning in report.warnings),
         *map(str, report.problems),
@@ -225,14 +259,22 @@ async def reply_to_load(
         *(line for reply in replies for line in reply.lines),
     ]
     statuses = [reply.exit_status for reply in replies]
-    if report.problems:
-        changed = "only some zones were loaded" if DONE in statuses else "nothing changed"
-        lines.append(f"REFUSED {subject}: {changed}. The reasons are above.")
+    if report.problems or report.configuration_problems:
+        outcome = _partial_outcome(report, DONE in statuses, options)
+        lines.append(f"REFUSED {subject}: {outcome}. The reasons are above.")
         statuses.append(REFUSED)
     elif not replies:
         what = "no zone file has changed" if report.settings else "nothing to change"
         lines.append(f"OK {what}")
     return VerbReply(tuple(lines), worst(statuses))
+
+
+def _partial_outcome(report: LoadReport, has_loaded: bool, options: Options) -> str:
+    if options.is_dry_run:
+        return "nothing changed"
+    if has_loaded:
+        return "only some zones were loaded" if report.problems else "only zone files were loaded"
+    return "only the configuration was loaded" if report.settings else "nothing changed"
 
 
 def _reply_to_import(answer: Answer, subject: str, options: Options) -> VerbReply:

@@ -15,6 +15,7 @@ from dns_node.features.zone_files.report import Findings, LoadReport
 from dns_node.native_module import find_module
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import Actor, Options
+from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import parse_name
 
@@ -22,6 +23,7 @@ from dns_node.wire.names import parse_name
 async def load_view_file(
     store: ReplicatedStore, settings: Settings, actor: Actor, options: Options,
     file: ZoneFile, zone_dir: str | None, view_name: str,
+    note_progress: ProgressCallback = ignore_progress,
 ) -> LoadReport:  # fmt: skip
     """Replace the records that the view *view_name* sees in a zone with those in *file*, whose
     includes are in *zone_dir*. The file is not tracked for reloading. Raises StoreError while the
@@ -31,7 +33,9 @@ async def load_view_file(
     except InputError as error:
         return LoadReport(problems=tuple(error.problems))
     findings = Findings([Problem("", line) for line in zone.warnings])
-    answer = await load_view(store, settings, actor, options, zone.origin, view_name, zone.nodes)
+    answer = await load_view(
+        store, settings, actor, options, zone.origin, view_name, zone.nodes, note_progress
+    )
     findings.add_answer(file.file, answer)
     return findings.report()
 

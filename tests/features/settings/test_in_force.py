@@ -86,3 +86,13 @@ def test_the_log_level_can_be_set_for_the_cluster_but_no_log_file(node, caplog):
     keeper_of(node).follow()
     assert not logging.getLogger("dns_node").isEnabledFor(logging.WARNING)
     assert ask(session_at(node), "SETTINGS logging.query_log queries.log").exit_status == 1
+
+
+def test_a_change_is_logged_once(node, caplog):
+    caplog.set_level(logging.INFO)
+    keeper = keeper_of(node)
+    for line in ("SETTINGS default_ttl_s 60", "SETTINGS workers 3"):
+        assert ask(session_at(node), line).exit_status == 0
+        keeper.follow()
+        keeper.follow()
+    assert sum("default_ttl_s" in each for each in caplog.messages) == 1

@@ -1,0 +1,83 @@
+"""The editor for stored settings. An edit is applied to their current values, so that concurrent
+changes are not lost."""
+
+import json
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from dns_node.cluster.operations.conditions import SettingIs
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.config.cluster_settings import parse_setting, shown_value
+from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import find_setting, is_in_file
+from dns_node.diagnostics.refusal_codes import Code
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.messages import ChangeOptions
+from dns_node.service.actions.results import options_of
+from dns_node.service.changes.answer import Answer
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.resources import Resource
+from dns_node.store.rows import StoreSnapshot
+
+
+def stored_value(snapshot: StoreSnapshot, name: str) -> Any:
+    """Return the cluster's JSON value of the setting *name*, which may be its default."""
+    return json.loads(shown_value(find_setting(name), snapshot.setting(name)))
+
+
+class SettingsDraft:
+    """The settings of *snapshot*, as JSON values by name, while they are being edited. Only those
+    that are assigned are stored. *settings* are the node's own. The reply shows `notes`."""
+
+    def __init__(self, snapshot: StoreSnapshot, settings: Settings):
+        self.snapshot, self.settings = snapshot, settings
+        self.notes: list[str] = []
+        self._values: dict[str, Any] = {}
+        self._written: set[str] = set()
+
+    def __getitem__(self, name: str) -> Any:
+        if name not in self._values:
+            self._values[name] = stored_value(self.snapshot, name)
+        return self._values[name]
+
+    def __setitem__(self, name: str, value: object) -> None:
+        self._values[name] = value
+        self._written.add(name)
+
+    def is_in_file(self, name: str) -> bool:
+        """Return whether this node's configuration file overrides the setting *name*."""
+        return is_in_file(self.settings, name)
+
+    def require_stored(self, name: str) -> None:
+        """Raise ActionError if a change of the setting *name* would have no effect on this node."""
+        if self.is_in_file(name):
+            what = f"The configuration file of this node has {name}, and takes precedence."
+            raise ActionError.of(Code.CONFLICT, what, "Change it there, or remove it from there.")
+
+    def edits(self) -> Edits:
+        """Return the change, on condition that all settings that were read are still the same.
+        Raises InputError for an invalid value."""
+        operations = tuple(
+            PutSetting(name, parse_setting(find_setting(name), json.dumps(self._values[name])))
+            for name in sorted(self._written)
+        )
+        conditions = tuple(SettingIs(name, self.snapshot.setting(name)) for name in self._values)
+        return Edits(operations, conditions, notes=tuple(self.notes))
+
+
+async def edit_settings(
+    call: Call[object, object], names: Iterable[str], edit: Callable[[SettingsDraft], None]
+) -> Answer:
+    """Make the change that *edit* drafts. It runs after this node has caught up, with the settings
+    *names* locked; its exceptions propagate."""
+    store = call.api.store
+
+    async def plan() -> Edits:
+        draft = SettingsDraft(store.shared_snapshot(), call.api.settings)
+        edit(draft)
+        return draft.edits()
+
+    options = options_of(call, call.query if isinstance(call.query, ChangeOptions) else None)
+    resources = tuple(map(Resource.setting, names))
+    return await store.change_as_planned(call.actor, resources, plan, options)
