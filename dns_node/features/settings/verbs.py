@@ -47,6 +47,11 @@ _ASSIGNMENT: Final = re.compile(r"([^\s=]+)=\s*(.+)", re.DOTALL)
 _ECHO_CHARACTERS_MAX: Final = 200
 
 
+def _read_any_name(text: str) -> str:
+    read_key(text)  # The handler says why a section or a key of the file can't be changed.
+    return text
+
+
 def _read_name(text: str, *, is_guarded: bool = False) -> str:
     if (read_key(text) == VIEWS) != is_guarded:
         raise bad_line(f"{text[:80]} belongs to another form of SETTINGS.")
@@ -61,7 +66,7 @@ def _read_assignment(words: Sequence[Word], *, is_guarded: bool = False) -> tupl
 
 
 Key = Annotated[str, Kind("NAME", read_key, key_names)]
-AnyName = Annotated[str, Kind("NAME", complete=target_names)]
+AnyName = Annotated[str, Kind("NAME", _read_any_name, target_names)]
 Unguarded = Annotated[str, Kind("NAME", _read_name, target_names)]
 Guarded = Annotated[str, Kind("NAME", partial(_read_name, is_guarded=True))]
 Assignment = Annotated[tuple[str, str], Remainder(_read_assignment)]
