@@ -10,7 +10,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
+from dns_node.dns.zone.snapshot import NodeReader, ZoneHeader
 from dns_node.wire.names import NAME_OCTETS_MAX, is_subdomain, parent
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import ANY, CNAME, DNAME, DS, NS, NSEC, NSEC3, RRSIG
@@ -68,7 +68,7 @@ FindResult = Match | Alias | Referral | DNameFound | NoData | NxDomain
 
 
 def find(
-    snapshot: ZoneSnapshot, apex: WireName, header: ZoneHeader, qname: WireName, qtype: int
+    snapshot: NodeReader, apex: WireName, header: ZoneHeader, qname: WireName, qtype: int
 ) -> FindResult:
     """Look up *qname* and *qtype* in the zone at *apex*; *qname* must be at or below *apex*.
 
@@ -105,7 +105,7 @@ def find(
 
 
 def find_cut(
-    snapshot: ZoneSnapshot, apex: WireName, header: ZoneHeader, owner: WireName
+    snapshot: NodeReader, apex: WireName, header: ZoneHeader, owner: WireName
 ) -> WireName | None:
     """Return the topmost zone cut at or above *owner* in the zone, or None when there is none."""
     if not header.cuts:
@@ -129,7 +129,7 @@ def names_below(apex: WireName, owner: WireName) -> Iterator[WireName]:
 
 
 def _find_cut_or_dname(
-    snapshot: ZoneSnapshot, apex: WireName, zone_id: int, qname: WireName, qtype: int
+    snapshot: NodeReader, apex: WireName, zone_id: int, qname: WireName, qtype: int
 ) -> Referral | DNameFound | None:
     apex_node = snapshot.node(zone_id, apex)
     if apex_node is not None and DNAME in apex_node:
@@ -177,7 +177,7 @@ def _match_type(node: Node, qtype: int, wildcard: WireName | None) -> Match | Al
 
 
 def _closest_encloser(
-    snapshot: ZoneSnapshot,
+    snapshot: NodeReader,
     apex: WireName,
     zone_id: int,
     qname: WireName,

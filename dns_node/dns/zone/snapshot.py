@@ -100,7 +100,24 @@ class SourceHeader(msgspec.Struct, frozen=True):
     undone: bytes = b""
 
 
-class ZoneSnapshot(Protocol):
+class NodeReader(Protocol):
+    """The reads that a lookup within one zone needs."""
+
+    def node(self, zone_id: int, owner: WireName) -> Node | None:
+        """Return the RRsets at *owner*, None when it has no records (for example an empty
+        non-terminal)."""
+        ...
+
+    def successor(self, zone_id: int, owner: WireName) -> WireName | None:
+        """Return the first owner name with records after *owner* in canonical order."""
+        ...
+
+    def predecessor(self, zone_id: int, owner: WireName) -> WireName | None:
+        """Return the last owner name with records before *owner* in canonical order."""
+        ...
+
+
+class ZoneSnapshot(NodeReader, Protocol):
     """A consistent snapshot of the store at one revision.  Lookups return None for missing
     items."""
 
@@ -114,19 +131,6 @@ class ZoneSnapshot(Protocol):
 
     def enclosing_zone(self, owner: WireName) -> tuple[WireName, ZoneHeader] | None:
         """Return the zone with the longest apex that is *owner* or an ancestor of it."""
-        ...
-
-    def node(self, zone_id: int, owner: WireName) -> Node | None:
-        """Return the RRsets at *owner*, None when it has no records (for example an empty
-        non-terminal)."""
-        ...
-
-    def successor(self, zone_id: int, owner: WireName) -> WireName | None:
-        """Return the first owner name with records after *owner* in canonical order."""
-        ...
-
-    def predecessor(self, zone_id: int, owner: WireName) -> WireName | None:
-        """Return the last owner name with records before *owner* in canonical order."""
         ...
 
     def walk(self, zone_id: int) -> Iterator[tuple[WireName, Node]]:

@@ -1,11 +1,9 @@
-"""Runs the check of one zone, and offers it as the verb CHECK and over HTTP."""
+"""Runs the check of one zone, and offers it as an action."""
 
 from collections import Counter
-from collections.abc import Iterator
 from typing import Any, Final
 
 from dns_node.cluster.event import Event
-from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import BlockList, OwnCatalog, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
@@ -27,9 +25,7 @@ from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.actions.replies import DONE, REFUSED, UNKNOWN, VerbReply
 from dns_node.service.actions.rights import to_read_zone
-from dns_node.service.actions.verb import Verb
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 from dns_node.wire.rrset import WireName
@@ -37,34 +33,10 @@ from dns_node.wire.rrset import WireName
 RUNNING_MAX: Final = 8
 RUNNING_PER_ACCOUNT_MAX: Final = 2
 
-_DETAILS: Final = """\
-Compares the parent's NS, glue and DS records with the zone, asks each name server, and follows
-CNAME, DNAME, ALIAS, NS, MX, SRV and SPF records. It also finds invalid host names and missing final
-dots. It changes nothing. The exit status is 1 if there are mistakes, and otherwise 2 if something
-could not be checked."""
-_EXIT_STATUSES: Final = {"fine": DONE, "mistakes": REFUSED, "incomplete": UNKNOWN}
-
 
 def has_host_names(header: ZoneHeader) -> bool:
     """Return whether a zone can be checked, which block lists and the catalog zone can't."""
     return not isinstance(owner_of(header), BlockList | OwnCatalog)
-
-
-def _render(report: ZoneCheck, call: Call) -> VerbReply:
-    return VerbReply(tuple(_lines(report)), _EXIT_STATUSES[report.verdict])
-
-
-def _lines(report: ZoneCheck) -> Iterator[str]:
-    for each in report.findings:
-        yield f"{each.severity}: {each.text}"
-        yield f"  {each.hint}"
-    counts = report.counts
-    if omitted := sum(counts.values()) - len(report.findings):
-        yield f"and {counted(omitted, 'more finding')} of these kinds"
-    found = f"{counted(counts['error'], 'error')}, {counted(counts['warning'], 'warning')}"
-    found = found if report.verdict == "mistakes" else "no mistakes found"
-    more = f", {counts['unchecked']:,} not checked" if counts["unchecked"] else ""
-    yield f"OK checked {report.zone} {found}{more}"
 
 
 class ZoneChecker:
@@ -76,13 +48,7 @@ class ZoneChecker:
         self.checked: Event[[WireName, list[Finding]]] = Event()
         """Emitted with the apex and all findings of a check that a user asked for."""
 
-    @action(
-        "POST /v1/zones/{zone}/check", ZoneCheck, right=to_read_zone,
-        verb=Verb(
-            "CHECK zone", "check a zone's delegation, name servers and records", _DETAILS,
-            rank=375, render=_render, places="zone",
-        ),
-    )  # fmt: skip
+    @action("POST /v1/zones/{zone}/check", ZoneCheck, right=to_read_zone)
     async def check_zone(self, call: Call) -> ZoneCheck:
         """Check whether the Internet can reach the zone, and look for mistakes in its records.
         Changes nothing, and may take 40 seconds."""
@@ -111,7 +77,7 @@ class ZoneChecker:
             header, visibility = snapshot.zone(apex), find_visibility(snapshot, settings)
         if header is None:
             what = f"There is no zone {host_text(apex)}."
-            raise ActionError.of(Code.NOT_FOUND, what, "ZONES lists the zones.")
+            raise ActionError.of(Code.NOT_FOUND, what, "ZONE list shows the zones.")
         if not has_host_names(header):
             what = f"{host_text(apex)} is a block list or a catalog, which resolvers don't look up."
             raise ActionError.of(Code.INVALID, what)

@@ -5,6 +5,7 @@ cluster if the Internet gets it from the same name servers; asking those servers
 records of this node's view. All other names are resolved.
 """
 
+import abc
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
@@ -22,7 +23,7 @@ from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.known_views import find_visibility
 from dns_node.service.slices import Slices
 from dns_node.wire.codes import NXDOMAIN
-from dns_node.wire.names import ROOT, ancestors, is_subdomain, parse_name
+from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, ancestors, is_subdomain, parse_name
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, NS, SOA, A
 
@@ -70,20 +71,16 @@ def zones_around(snapshot: ZoneSnapshot, apex: WireName, visible: ZoneVisibility
     return visible.zones_for(snapshot, views[0]) if views else snapshot
 
 
-class Lookups:
-    """The lookups of one check of the zone at *apex*. *internet* is None if that zone is internal;
-    then only its own names are found."""
+class BaseLookups(abc.ABC):
+    """The lookups that the rules for records need."""
 
-    def __init__(
-        self, store: ReplicatedStore, settings: Settings, apex: WireName, internet: Internet | None
-    ):
-        self._store, self._settings, self._apex, self._internet = store, settings, apex, internet
-        routes = [*settings.recursion.routes]
-        routes += [route for view in settings.views for route in view.routes or ()]
-        self._routed = {parse_name(route.suffix) for route in routes} - {ROOT}
-        self._is_served_here = {apex: True}
-        self._published = set(ancestors(apex))
-        self._slices = Slices()
+    @abc.abstractmethod
+    async def step(self, name: WireName, rrtype: int, *, validates: bool) -> Found:
+        """Look up *name*, but don't follow an alias. Raises UncheckedError."""
+
+    @abc.abstractmethod
+    def node_at(self, apex: WireName, owner: WireName) -> Node:
+        """Return the RRsets at *owner* in the zone at *apex*, also below a delegation."""
 
     async def follow(self, name: WireName, rrtype: int, *, validates: bool = True) -> Found:
         """Look up *name*, and follow its aliases. Raises UncheckedError."""
@@ -106,6 +103,22 @@ class Lookups:
         found = await self.follow(name, A, validates=False)
         more = await self.follow(name, AAAA, validates=False) if found.exists else found
         return list(map(address_text, found.rdatas + more.rdatas)), found
+
+
+class Lookups(BaseLookups):
+    """The lookups of one check of the zone at *apex*. *internet* is None if that zone is internal;
+    then only its own names are found."""
+
+    def __init__(
+        self, store: ReplicatedStore, settings: Settings, apex: WireName, internet: Internet | None
+    ):
+        self._store, self._settings, self._apex, self._internet = store, settings, apex, internet
+        routes = [*settings.recursion.routes]
+        routes += [route for view in settings.views for route in view.routes or ()]
+        self._routed = {parse_name(route.suffix) for route in routes} - {ROOT}
+        self._is_served_here = {apex: True}
+        self._published = set(ancestors(apex))
+        self._slices = Slices()
 
     async def step(self, name: WireName, rrtype: int, *, validates: bool) -> Found:
         """Look up *name*, but don't follow an alias. Raises UncheckedError."""
@@ -169,13 +182,21 @@ class Lookups:
             zones = zones_around(snapshot, self._apex, find_visibility(snapshot, self._settings))
             header = zones.zone(apex)
             result = header and find.find(zones, apex, header, name, rrtype)
-        match result:
-            case find.Match(rrset):
-                return Found(rrset.rdatas)
-            case find.Alias(target=target) | find.DNameFound(target=target):
-                return Found(alias=target) if target else Found(exists=False)
-            case find.NoData():
-                return Found()
-            case find.NxDomain():
-                return Found(exists=False)
-        return None
+        return found_in(result, name)
+
+
+def found_in(result: find.FindResult | None, name: WireName) -> Found | None:
+    """Return what a zone's *result* says about *name*, or None if the zone has no answer."""
+    match result:
+        case find.Match(rrset):
+            return Found(rrset.rdatas)
+        case find.Alias(target=target):
+            return Found(alias=target)
+        case find.DNameFound(owner=owner, target=target):
+            alias = name[: -len(owner)] + target
+            return Found(alias=alias) if len(alias) <= NAME_OCTETS_MAX else Found(exists=False)
+        case find.NoData():
+            return Found()
+        case find.NxDomain():
+            return Found(exists=False)
+    return None

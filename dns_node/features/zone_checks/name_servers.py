@@ -15,7 +15,7 @@ from dns_node.features.zone_checks.findings import (
     host_text,
 )
 from dns_node.features.zone_checks.internet import Internet, NoReplyError, gather, is_public
-from dns_node.features.zone_checks.lookups import Lookups
+from dns_node.features.zone_checks.lookups import Found, Lookups
 from dns_node.features.zone_checks.parent_zone import Delegation, rdatas_in
 from dns_node.features.zone_checks.spelling import with_final_dot_hint
 from dns_node.wire.codes import AA, NOERROR
@@ -91,17 +91,7 @@ class NameServers:
             kind = FindingKind.SERVER_UNCHECKED
             self.findings.append(error.as_finding(kind, "servers", name, subject))
             return
-        if not self.addresses[name]:
-            kind, text = FindingKind.SERVER_WITHOUT_ADDRESS, f"{subject} {found.why_empty}."
-            hint = "Give it an A or AAAA record, or correct the NS records."
-            hint = with_final_dot_hint(hint, name, self._apex)
-        elif found.alias is not None:
-            kind = FindingKind.TARGET_IS_ALIAS
-            text = f"{subject} is an alias, which many resolvers don't follow."
-            hint = f"Put {host_text(found.alias)} into the NS records instead."
-        else:
-            return
-        self.findings.append(finding(kind, "servers", name, text, hint))
+        self.findings += check_server_name(self._apex, name, self.addresses[name], found)
 
     def _note_limit(self, name: WireName, limit: str) -> None:
         error = UncheckedError(f"a check asks at most {limit}", "Ask the others with dig.")
@@ -181,3 +171,21 @@ class NameServers:
         signatures = rdatas_in(reply.answer, self._apex, RRSIG)
         covering = tuple(each for each in signatures if covered_type(each) == rrtype)
         return RRset(rrtype, 0, rdatas_in(reply.answer, self._apex, rrtype), covering)
+
+
+def check_server_name(
+    apex: WireName, name: WireName, addresses: list[str], found: Found
+) -> list[Finding]:
+    """Return a finding if the zone's name server *name* has no *addresses*, or is an alias."""
+    subject = f"The name server {host_text(name)}"
+    if not addresses:
+        kind, text = FindingKind.SERVER_WITHOUT_ADDRESS, f"{subject} {found.why_empty}."
+        hint = "Give it an A or AAAA record, or correct the NS records."
+        hint = with_final_dot_hint(hint, name, apex)
+    elif found.alias is not None:
+        kind = FindingKind.TARGET_IS_ALIAS
+        text = f"{subject} is an alias, which many resolvers don't follow."
+        hint = f"Put {host_text(found.alias)} into the NS records instead."
+    else:
+        return []
+    return [finding(kind, "servers", name, text, hint)]

@@ -12,7 +12,7 @@ from dns_node.features.zone_checks.findings import (
     host_text,
 )
 from dns_node.features.zone_checks.internet import gather
-from dns_node.features.zone_checks.lookups import Lookups
+from dns_node.features.zone_checks.lookups import BaseLookups
 from dns_node.features.zone_checks.spelling import (
     check_final_dot,
     check_spelling,
@@ -39,7 +39,7 @@ _NULL_MX: Final = b"\0\0" + ROOT
 _REVERSE: Final = parse_name("in-addr.arpa.")
 
 
-async def check_records(apex: WireName, contents: Contents, lookups: Lookups) -> list[Finding]:
+async def check_records(apex: WireName, contents: Contents, lookups: BaseLookups) -> list[Finding]:
     """Return the findings for the *contents* of the zone at *apex*."""
     results: dict[int, list[Finding]] = {}
     waiting, slices, targets = enumerate(contents.rrsets), Slices(), 0
@@ -51,7 +51,7 @@ async def check_records(apex: WireName, contents: Contents, lookups: Lookups) ->
             if targets > TARGETS_MAX:
                 return
             await slices.rest()
-            results[number] = await _check_rrset(apex, owner, rrset, lookups)
+            results[number] = await check_rrset(apex, owner, rrset, lookups)
 
     await gather(work() for _ in range(CONCURRENCY))
     findings = [each for number in sorted(results) for each in results[number]]
@@ -66,9 +66,11 @@ async def check_records(apex: WireName, contents: Contents, lookups: Lookups) ->
     return findings
 
 
-async def _check_rrset(
-    apex: WireName, owner: WireName, rrset: RRset, lookups: Lookups
+async def check_rrset(
+    apex: WireName, owner: WireName, rrset: RRset, lookups: BaseLookups
 ) -> list[Finding]:
+    """Return the findings for the *rrset* at *owner* in the zone at *apex*."""
+
     async def look_up(name: WireName, rrtype: int) -> Sequence[bytes]:
         return (await lookups.follow(name, rrtype)).rdatas
 
@@ -82,7 +84,7 @@ async def _check_rrset(
 
 
 async def _check_target(
-    apex: WireName, owner: WireName, rrset: RRset, target: WireName, lookups: Lookups
+    apex: WireName, owner: WireName, rrset: RRset, target: WireName, lookups: BaseLookups
 ) -> list[Finding]:
     rrtype = rrset.rrtype
     if target == ROOT:  # There is no such service (RFC 2782, RFC 7505).
@@ -97,7 +99,9 @@ async def _check_target(
         return [error.as_finding(kind, "targets", owner, subject_of(owner, rrtype))]
 
 
-def _check_glue(apex: WireName, cut: WireName, server: WireName, lookups: Lookups) -> list[Finding]:
+def _check_glue(
+    apex: WireName, cut: WireName, server: WireName, lookups: BaseLookups
+) -> list[Finding]:
     """Check a name *server* within the delegated zone, which resolvers find only by its glue."""
     if not {A, AAAA}.isdisjoint(lookups.node_at(apex, server)):
         return []
@@ -116,7 +120,7 @@ def _check_null_mx(owner: WireName, rrset: RRset) -> list[Finding]:
 
 
 async def _check_alias(
-    apex: WireName, owner: WireName, rrtype: int, target: WireName, lookups: Lookups
+    apex: WireName, owner: WireName, rrtype: int, target: WireName, lookups: BaseLookups
 ) -> list[Finding]:
     # An ACME challenge exists only for a moment, and a classless reverse delegation (RFC 2317) has
     # aliases for unused addresses too.
@@ -135,7 +139,7 @@ async def _check_alias(
 
 
 async def _check_host(
-    apex: WireName, owner: WireName, rrtype: int, target: WireName, lookups: Lookups
+    apex: WireName, owner: WireName, rrtype: int, target: WireName, lookups: BaseLookups
 ) -> list[Finding]:
     found = await lookups.any_address(target)
     points = f"{subject_of(owner, rrtype)} points to {host_text(target)}"

@@ -313,7 +313,8 @@ class Extent(Struct):
 class Changed(Struct):
     """The result of a successful change; *changed* is false if there was nothing to do. *revision*
     is the store's revision afterwards. *extent*, if known, is the size of a dry run or of a zone
-    file import.
+    file import. *replaced*, if present, has lines for people that say what the change removed or
+    replaced, apart from the records in *extent*.
 
     If the request waited for other members, *visible_on*, *not_visible_on* and *unreachable* list
     them, and *answers_changed* says whether any served records changed.
@@ -328,6 +329,7 @@ class Changed(Struct):
     unreachable: list[str] = []
     extent: Extent | None = None
     answers_changed: bool | UnsetType = UNSET
+    replaced: list[str] | UnsetType = UNSET
 
 
 class Reach(Struct):

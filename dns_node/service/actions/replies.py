@@ -1,6 +1,8 @@
 """Formats the results of changes as console text, with the exit statuses of ``dns-node ctl``."""
 
+import re
 from collections.abc import Iterable, Iterator
+from itertools import takewhile
 
 import msgspec
 
@@ -17,6 +19,7 @@ from dns_node.service.changes.consequences import (
     NameServersFound,
     NamesInherited,
     NamesReleased,
+    NewMistake,
     NoServerAddress,
     NoUpstreams,
     UnknownKey,
@@ -38,6 +41,12 @@ ITEMS_NAMED = 10
 
 
 STALE = "MAY BE BEHIND: this node can't confirm that it has the latest changes; STATUS says why."
+
+
+class Detail(str):
+    """A line that says what a change replaced or broke; see `fold_details`."""
+
+    __slots__ = ()
 
 
 class VerbReply(msgspec.Struct, frozen=True):
@@ -77,7 +86,8 @@ def reply_to(answer: Answer, subject: str, options: Options = NO_OPTIONS) -> Ver
             more = " (dry run: nothing was changed)" if options.is_dry_run else ""
             ok = f"OK {_done_text(answer)}{_visibility(answer.visibility)}{more}"
             extent = describe_extent(answer.extent) if options.is_dry_run else ()
-            return VerbReply((*extent, *remarks_on(answer), ok), DONE)
+            lines = (*extent, *map(Detail, describe_replaced(answer)), *remarks_on(answer))
+            return VerbReply((*sorted(lines, key=lambda line: isinstance(line, Detail)), ok), DONE)
         case Refused():
             more = " (dry run)" if options.is_dry_run else ""
             if not answer.ways:
@@ -92,6 +102,28 @@ def reply_to(answer: Answer, subject: str, options: Options = NO_OPTIONS) -> Ver
                 f" effect, or still may. To retry safely, add operation={identity} to the line."
             )
             return VerbReply((text,), UNKNOWN)
+
+
+def fold_details(reply: VerbReply) -> VerbReply:
+    """Return *reply* for a script, with the details that would begin it moved into its OK line.
+
+    Scripts read the first word of an answer, count its OK lines, and take the revision from either
+    end of that line. The line therefore has the revision before and after the details.
+    """
+    details = [*takewhile(lambda line: isinstance(line, Detail), reply.lines)]
+    if not details:
+        return reply
+    first, *rest = reply.lines[len(details) :]
+    parts = re.fullmatch(r"(OK .*?)(revision \d+)(.*)", first)
+    head, tail = (parts[1] + parts[2], [parts[2] + parts[3]]) if parts else (first, [])
+    folded = " | ".join((head, *map(str.strip, details), *tail))
+    return msgspec.structs.replace(reply, lines=(folded, *rest))
+
+
+def describe_replaced(done: Done) -> list[str]:
+    """Return the lines that say what a change removed or replaced."""
+    replaced = done.replaced
+    return [*describe_extent(replaced.records), *replaced.others] if replaced else []
 
 
 def _describe_override(way: OverrideHint) -> Iterator[str]:
@@ -193,6 +225,8 @@ def describe_consequence(consequence: Consequence) -> Iterator[str]:
                 f"warning: clients of the view {view_name} don't get these records: the zone "
                 f"{name_text(apex)} is private to other views"
             )
+        case NewMistake():
+            yield Detail(f"warning: {consequence}")
         case IneffectiveSetting(text):
             yield f"warning: {text}"
         case ItemsGone(setting, items):

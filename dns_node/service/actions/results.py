@@ -13,7 +13,7 @@ from dns_node.service.actions import messages
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import from_answer
 from dns_node.service.actions.messages import Changed, ChangeOptions, ZoneSerial
-from dns_node.service.actions.replies import remarks_on
+from dns_node.service.actions.replies import describe_replaced, remarks_on
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.extent import Extent
 from dns_node.service.changes.request import Edits, Options, Request
@@ -55,7 +55,7 @@ async def submit(call: Call, request: Request) -> Answer:
     return await call.api.store.change(call.actor, request, options, call.progress)
 
 
-async def submit_change(call: Call) -> Answer:
+async def submit_change(call: Call[object, Change]) -> Answer:
     """Submit the single edit in the body of *call* to the write path, and return the result."""
     return await submit(call, Edits((call.body.edit,)))
 
@@ -92,13 +92,15 @@ def changed(answer: Answer) -> Changed:
     zones = []
     for apex, serial in answer.zones:
         zones.append(ZoneSerial(_apex_text(apex), None if serial < 0 else serial))
-    remarks = remarks_on(answer) if answer.notes or answer.consequences else []
-    extent = describe_extent(answer.extent)
-    if (seen := answer.visibility) is None:
-        return Changed(answer.revision, answer.has_changed, zones, remarks, None, [], [], extent)
-    reach = list(seen.on), list(seen.not_on), list(seen.unreachable)
-    has_effect = bool(answer.has_changed_answers)
-    return Changed(answer.revision, answer.has_changed, zones, remarks, *reach, extent, has_effect)
+    remarks = [*map(str, remarks_on(answer))] if answer.notes or answer.consequences else []
+    found = Changed(answer.revision, answer.has_changed, zones, remarks)
+    found.extent = describe_extent(answer.extent)
+    found.replaced = describe_replaced(answer) or UNSET
+    if (seen := answer.visibility) is not None:
+        found.visible_on, found.not_visible_on = list(seen.on), list(seen.not_on)
+        found.unreachable = list(seen.unreachable)
+        found.answers_changed = bool(answer.has_changed_answers)
+    return found
 
 
 def describe_extent(extent: Extent | None) -> messages.Extent | None:

@@ -18,6 +18,7 @@ from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.extent import Extent
+from dns_node.service.changes.replaced import Replaced
 from dns_node.wire.rrset import WireName
 
 __all__ = ["Answer", "Done", "JoinToken", "Refused", "Unknown", "Visibility", "answer_to"]
@@ -45,7 +46,7 @@ class Done(msgspec.Struct, frozen=True):
 
     *visibility* and *has_changed_answers* (whether the served records now differ) are None unless
     the request asked to wait for the other members. *extent* is None unless the request was a dry
-    run or asked for it.
+    run or asked for it. *replaced* is the data that the change removed or replaced, if any.
     """
 
     revision: int
@@ -56,6 +57,7 @@ class Done(msgspec.Struct, frozen=True):
     visibility: Visibility | None = None
     extent: Extent | None = None
     has_changed_answers: bool | None = None
+    replaced: Replaced | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -229,10 +229,25 @@ class UnknownKey:
     view_name: str
 
 
+@dataclass(frozen=True, slots=True)
+class NewMistake:
+    """Warning that the zone *apex* has a mistake that it did not have before the change, for all
+    clients or for those of the view *view_name*. *text* and *hint* are sentences."""
+
+    apex: WireName
+    text: str
+    hint: str
+    view_name: str = ""
+
+    def __str__(self) -> str:
+        where = f"In the view {self.view_name}: " if self.view_name else ""
+        return f"{where}{self.text} {self.hint}"
+
+
 Consequence = (
     NamesReleased | NamesInherited | LocalNameServer | Hiding
     | NoUpstreams | ItemsGone | NameServersFound | NoServerAddress | ZoneUnseen | ViewHasRecords
-    | KeyMoved | UnknownKey | IneffectiveSetting
+    | KeyMoved | UnknownKey | IneffectiveSetting | NewMistake
 )  # fmt: skip
 
 

@@ -192,7 +192,7 @@ def compute_extent(
     An actor who may delete or replace a whole zone is not necessarily allowed to read it, so sample
     records of that zone are included only if *may_read* returns true for its apex.
     """
-    store = _Store(snapshot, effects or Effects())
+    store = ZoneContents(snapshot, effects)
     created = deleted = records_created = of_deleted = 0
     count = _Count()
     for diff in zones:
@@ -225,10 +225,11 @@ def _show_zone(count: _Count, sign: str, rows: Iterator[tuple[WireName, Node]]) 
             count.show(sign, owner, node[rrtype], _records(node[rrtype]))
 
 
-class _Store:
+class ZoneContents:
     """Reads zones by id from *snapshot*, as if the pending writes *effects* had been applied."""
 
-    def __init__(self, snapshot: LmdbSnapshot, effects: Effects):
+    def __init__(self, snapshot: LmdbSnapshot, effects: Effects | None):
+        effects = effects or Effects()
         self._snapshot, self._effects = snapshot, effects
         self._headers = {new.header.zone_id: new.header for new in effects.zones if new.header}
         self._changes = {new.rows.zone_id: new.rows for new in effects.zones if new.rows}
@@ -277,6 +278,22 @@ class _Store:
         for key, value in chain(new, self._stored(zone_id)):
             if (owner := parse_owner_key(key[4:])) not in changed:
                 yield owner, parse_node(value)
+
+    def pending(self, zone_id: int) -> dict[WireName, Node]:
+        """Return the nodes that the pending writes put under *zone_id*; a deleted one is empty."""
+        new = (row for row in self._effects.new_rows if int.from_bytes(row[0][:4]) == zone_id)
+        nodes = {parse_owner_key(key[4:]): parse_node(value) for key, value in new}
+        return nodes | {owner: node or {} for owner, node in self._changed(zone_id).items()}
+
+    def differences(self, before: int, after: int) -> Iterator[RRsetDiff]:
+        """Yield the RRsets of the names that may differ between the zone versions with ids *before*
+        and *after*."""
+        pending = self.pending(after)
+        for owner, node in pending.items():
+            yield from _compare(owner, self._snapshot.node(before, owner) or {}, node)
+        for key, old_row, new_row in self._differing_rows(before, after):
+            if (owner := parse_owner_key(key)) not in pending:
+                yield from _compare_rows(owner, old_row, new_row)
 
     def _changed(self, zone_id: int) -> Mapping[WireName, Node | None]:
         rows = self._changes.get(zone_id)

@@ -6,6 +6,7 @@ No I/O and no shared state, so this may run in any thread.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -40,6 +41,7 @@ from dns_node.service.changes.mass_removal import (
     may_remove_much,
     removes_little,
 )
+from dns_node.service.changes.replaced import find_replaced
 from dns_node.service.changes.request import (
     Actor,
     BringBack,
@@ -57,6 +59,7 @@ from dns_node.service.changes.validation import (
     AcceptedChange,
     Occasion,
     PendingChange,
+    RecordChange,
     Stage,
     Validation,
 )
@@ -298,13 +301,17 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
         return answer
     may_read = change.actor.zone_reader(change.now_ms)
     accepted = AcceptedChange(snapshot, command, history, change.settings)
+    reviewed = RecordChange(snapshot, history, change.settings, is_thorough=True, effects=effects)
+    may = partial(change.actor.may, now_ms=change.now_ms)
     return structs.replace(
         answer,
         extent=compute_extent(snapshot, history.zones, effects, may_read=may_read),
         consequences=(
             *validation.warnings(Occasion.DRY_RUN, accepted),
             *find_hiding_ahead(snapshot, history, change.settings, may_read, options),
+            *(each for each in validation.mistakes(reviewed) if may_read(each.apex)),
         ),
+        replaced=find_replaced(snapshot, history, may, options),
     )
 
 

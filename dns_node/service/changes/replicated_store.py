@@ -39,6 +39,7 @@ from dns_node.service.changes.consequences import (
     Consequence,
     Hiding,
     NamesHidden,
+    NewMistake,
     RecordsHidden,
     RecordsUnanswered,
     check_default_servers,
@@ -67,6 +68,7 @@ from dns_node.service.changes.locked_changes import LockedChanges, Plan
 from dns_node.service.changes.operation_ids import resolve_id
 from dns_node.service.changes.pending_upgrade import name_members, needed_schema_of
 from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext, is_small
+from dns_node.service.changes.replaced import find_replaced
 from dns_node.service.changes.request import (
     NO_OPTIONS,
     Actor,
@@ -81,10 +83,11 @@ from dns_node.service.changes.unanswered import find_hiding, is_harmless, is_qui
 from dns_node.service.changes.validation import (
     AcceptedChange,
     Occasion,
+    RecordChange,
     Validation,
 )
 from dns_node.service.jobs import ProgressCallback, ignore_progress
-from dns_node.store.history import parse_history
+from dns_node.store.history import HistoryRow, parse_history
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64
 from dns_node.wire.rrset import WireName
@@ -102,6 +105,9 @@ QUICK_ROW_OCTETS: Final = 16_384
 _UNEXAMINED_INTERFACES: Final = frozenset({SIGNER.interface, POOL_INTERFACE, "alias", "kv"})
 """Interfaces whose changes are not checked for hidden records, because they only maintain existing
 records or don't touch records at all."""
+_CONSOLES: Final = frozenset({"console", "ctl"})
+_DETAILED_INTERFACES: Final = _CONSOLES | {"http"}
+"""Interfaces whose replies say what a change removed or replaced."""
 
 _log = logging.getLogger("dns_node.changes")
 
@@ -140,8 +146,10 @@ def _without_unreadable(answer: Answer, may_read: Callable[[WireName], bool]) ->
         if isinstance(each, RecordsUnanswered) and not may_read(each.apex)
         else each
         for each in answer.consequences
+        if not isinstance(each, NewMistake) or may_read(each.apex)
     )
-    return structs.replace(answer, consequences=consequences)
+    replaced = answer.replaced if all(may_read(apex) for apex, _ in answer.zones) else None
+    return structs.replace(answer, consequences=consequences, replaced=replaced)
 
 
 class ReplicatedStore:
@@ -372,7 +380,7 @@ class ReplicatedStore:
             return _without_unreadable(signed, actor.zone_reader(self.now_ms()))
         if not isinstance(answer, Done) or options.is_dry_run:
             return answer
-        answer = await self._warn(actor, answer, options)
+        answer = await self._report(actor, answer, options)
         if visibility := await self.wait_visible(answer.revision, options.wait):
             has_effect = self._has_changed_answers(answer)
             answer = structs.replace(answer, visibility=visibility, has_changed_answers=has_effect)
@@ -396,42 +404,54 @@ class ReplicatedStore:
         except StoreError:
             return False  # The change is made, even if the store was closed during the wait.
 
-    async def _warn(self, actor: Actor, answer: Done, options: Options) -> Done:
-        """Return *answer* with warnings about the names and records that its change hides. The
-        warnings are also logged, because many clients don't display them."""
+    async def _report(self, actor: Actor, answer: Done, options: Options) -> Done:
+        """Return *answer* with what its change replaced, and with warnings about the records that
+        it hides or breaks. The warnings are also logged, because many clients don't show them."""
         if not answer.has_changed or actor.interface in _UNEXAMINED_INTERFACES:
             return answer
         with suppress(StoreError):  # The change is already applied.
-            if found := await self._find_hiding(actor, answer, options):
-                answer = structs.replace(answer, consequences=(*answer.consequences, *found))
+            answer = await self._examine(actor, answer, options)
+        if not answer.consequences:
+            return answer
+        shown, may_read = [], actor.zone_reader(self.now_ms())
         for each in answer.consequences:
             for line in describe_hiding(each) if isinstance(each, Hiding) else ():
                 _log.warning("revision %d by %s: %s", answer.revision, actor, line)
-        return answer
+            if isinstance(each, NewMistake) and actor.interface not in _CONSOLES:
+                _log.warning("revision %d by %s: %s", answer.revision, actor, each)
+            if not isinstance(each, NewMistake) or may_read(each.apex):
+                shown.append(each)
+        return structs.replace(answer, consequences=tuple(shown))
 
-    async def _find_hiding(self, actor: Actor, answer: Done, options: Options) -> list[Hiding]:
-        snapshot, key, settings = (
-            self.shared_snapshot(),
-            compose_u64(answer.revision),
-            self._settings(),
-        )
-        first, stored = next(snapshot.rows_of("history", key), (None, b""))
+    async def _examine(self, actor: Actor, answer: Done, options: Options) -> Done:
+        """Add to *answer* what follows from its history row, in another thread if that is slow."""
+        shared, key = self.shared_snapshot(), compose_u64(answer.revision)
+        first, stored = next(shared.rows_of("history", key), (None, b""))
         if first != key:
-            return []
-        row = parse_history(stored) if len(stored) <= QUICK_ROW_OCTETS else None
-        quick = row if row is not None and is_quick(row) else None
-        if quick is not None and is_harmless(snapshot, quick, settings):
-            return []
-        may_read = actor.zone_reader(self.now_ms())
-        hidden = (each.zones for each in answer.consequences if isinstance(each, RecordsHidden))
-        reported = {zone.apex for zones in hidden for zone in zones}
-        find = partial(find_hiding, is_name_only=options.is_name_only, reported=reported)
-        if quick is not None:
-            return find(snapshot, quick, settings, may_read)
+            return answer
+        settings, now_ms = self._settings(), self.now_ms()
 
-        def look() -> list[Hiding]:
+        def examine(snapshot: LmdbReader, row: HistoryRow, may_hide: bool) -> Done:
+            found, replaced = list(answer.consequences), None
+            if may_hide:
+                hidden = (each.zones for each in found if isinstance(each, RecordsHidden))
+                found += find_hiding(
+                    snapshot, row, settings, actor.zone_reader(now_ms),
+                    is_name_only=options.is_name_only,
+                    reported={zone.apex for zones in hidden for zone in zones},
+                )  # fmt: skip
+            is_thorough = actor.interface in _CONSOLES
+            found += self._validation.mistakes(RecordChange(snapshot, row, settings, is_thorough))
+            if actor.interface in _DETAILED_INTERFACES:
+                replaced = find_replaced(snapshot, row, partial(actor.may, now_ms=now_ms), options)
+            return structs.replace(answer, consequences=tuple(found), replaced=replaced)
+
+        if len(stored) <= QUICK_ROW_OCTETS and is_quick(small := parse_history(stored)):
+            return examine(shared, small, may_hide=not is_harmless(shared, small, settings))
+
+        def look() -> Done:
             with self.open_machine().writer.lend() as snapshot:
-                return find(snapshot, parse_history(stored), settings, may_read)
+                return examine(snapshot, parse_history(stored), may_hide=True)
 
         return await deferToThread(look) if reactor.running else look()
 

@@ -10,6 +10,7 @@ warning comes first.
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
+from itertools import islice
 from typing import Any, Final
 
 import msgspec
@@ -19,7 +20,7 @@ from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.effects import Effects
 from dns_node.config.schema import Settings
 from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.consequences import Consequence
+from dns_node.service.changes.consequences import Consequence, NewMistake
 from dns_node.service.changes.derivation import DERIVED_LOCK, DerivedEdits, Inputs
 from dns_node.service.changes.host import Host
 from dns_node.service.changes.request import Actor, Edits, Options, Request
@@ -27,7 +28,10 @@ from dns_node.service.changes.resources import Resource
 from dns_node.service.features import Feature, declarations, declare
 from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.wire.names import name_text
 
+MISTAKES_MAX: Final = 10
+"""Maximum number of mistakes that are reported for one change."""
 LAST: Final = 100
 """The default *order* of a hook, which runs it after those with a lower one."""
 
@@ -60,6 +64,17 @@ class AcceptedChange(msgspec.Struct, frozen=True):
     settings: Settings
 
 
+class RecordChange(msgspec.Struct, frozen=True):
+    """The argument of a review. *snapshot* is the store after the change in *history* or, in a dry
+    run, before its pending *effects*. *is_thorough* allows some milliseconds more."""
+
+    snapshot: LmdbSnapshot
+    history: HistoryRow
+    settings: Settings
+    is_thorough: bool
+    effects: Effects | None = None
+
+
 class Stage(Enum):
     """The point at which a guard runs. All stages come after authorization, so that a refusal
     reveals nothing to an unauthorized actor."""
@@ -90,6 +105,7 @@ Guard = Callable[[PendingChange], Refused | Precondition | None]
 CommandGuard = Callable[[PendingChange, Command], None]
 Derivation = Callable[[PendingChange, Effects], DerivedEdits | None]
 FindInputs = Callable[[LmdbSnapshot], Inputs]
+Review = Callable[[RecordChange], Iterable[NewMistake]]
 Warner = Callable[[AcceptedChange], Iterable[Consequence]]
 
 
@@ -131,6 +147,12 @@ def warning(occasion: Occasion, *, order: int = LAST) -> Callable[[Warner], Warn
     return declare(_Step(occasion, order))
 
 
+def review(function: Review) -> Review:
+    """Declare a hook that yields the mistakes that a change or a dry run causes in zones. It runs
+    for every change, and must return quickly if there is nothing to examine."""
+    return declare(_Step("review"))(function)
+
+
 class Validation:
     """The registry of all validation hooks that *features* declare, sorted in running order."""
 
@@ -144,6 +166,7 @@ class Validation:
 
         self.rewrites: Sequence[Rewrite] = of_kind("rewrite")
         self.command_guards: Sequence[CommandGuard] = of_kind("command")
+        self._reviews: Sequence[Review] = of_kind("review")
         self._derivations: Sequence[tuple[FindInputs, Derivation]] = [
             (step.find_inputs, function) for step, function, _ in steps if step.find_inputs
         ]
@@ -182,3 +205,12 @@ class Validation:
     def warnings(self, occasion: Occasion, change: AcceptedChange) -> list[Consequence]:
         """Return the warnings of all features about *change*."""
         return [found for each in self._warners[occasion] for found in each(change)]
+
+    def mistakes(self, change: RecordChange) -> list[NewMistake]:
+        """Return the first mistakes that the features find in *change*."""
+        mistakes = (found for each in self._reviews for found in each(change))
+        first = list(islice(mistakes, MISTAKES_MAX))
+        if more := next(mistakes, None):
+            hint = f"CHECK {name_text(more.apex)} lists them."
+            first.append(NewMistake(more.apex, "The change causes more mistakes.", hint))
+        return first

@@ -1,0 +1,166 @@
+"""Warns the author of a change about the mistakes that CHECK would newly find inside the zone.
+
+The rules of CHECK run on the changed names and on the records that refer to them, before and after
+the change. The store has no index of targets, so those records are sought among a limited number
+of names: the ones above a changed name, the service names, and the first ones of the zone.
+"""
+
+from collections.abc import Coroutine, Iterable, Iterator, Sequence
+from contextlib import suppress
+from itertools import chain, islice, takewhile
+from typing import Final
+
+from dns_node.dns.zone.differences import HIDDEN
+from dns_node.dns.zone.find import names_below
+from dns_node.dns.zone.node_row import parse_owner_key
+from dns_node.dns.zone.owner import is_secondary
+from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.features.zone_checks.checker import has_host_names
+from dns_node.features.zone_checks.contents import is_followed
+from dns_node.features.zone_checks.findings import Finding, UncheckedError, host_text
+from dns_node.features.zone_checks.lookups import zones_around
+from dns_node.features.zone_checks.name_servers import check_server_name
+from dns_node.features.zone_checks.records import check_rrset
+from dns_node.features.zone_checks.spelling import is_misspelled, targets_of
+from dns_node.features.zone_checks.versions import Rows, ZoneVersion
+from dns_node.service.changes.consequences import NewMistake
+from dns_node.service.changes.extent import ZoneContents
+from dns_node.service.changes.validation import RecordChange, review
+from dns_node.service.known_views import find_visibility
+from dns_node.store.history import OverlayDiff, RRsetDiff, ZoneDiff
+from dns_node.wire.names import NAME_OCTETS_MAX, is_wildcard, parent
+from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.rrtypes import CNAME, DNAME, NS, TXT
+
+ZONES_MAX: Final = 20
+RRSETS_MAX: Final = 2000
+"""Maximum numbers of zones, and of changed RRsets in each, that are examined for one change."""
+SEARCHED_MAX: Final = 250
+SEARCHED_THOROUGHLY_MAX: Final = 20_000
+"""Maximum number of a zone's first names that are searched for references to the changed names."""
+PATTERNS_MAX: Final = 50
+
+_BEFORE_SERVICES: Final = b"\1_"
+
+
+@review
+def find_new_mistakes(change: RecordChange) -> Iterator[NewMistake]:
+    """Yield the mistakes that *change* causes in its zones, and in the views that it edits."""
+    for zone in change.history.zones[:ZONES_MAX]:
+        header = change.snapshot.zone(zone.apex)
+        is_foreign = header is not None and (is_secondary(header) or not has_host_names(header))
+        if is_foreign or not zone.zone_id_after:
+            continue
+        has_wildcards = bool(header and header.wildcards)
+        views = (each for each in zone.overlays if each.edited and each.name != POOLS)
+        seen: set[Finding] = set()
+        for view in (None, *views):
+            for each in _find_in_zone(change, zone, view, has_wildcards):
+                if each not in seen:
+                    seen.add(each)
+                    yield NewMistake(zone.apex, each.text, each.hint, view.name if view else "")
+
+
+def _find_in_zone(
+    change: RecordChange, zone: ZoneDiff, view: OverlayDiff | None, has_wildcards: bool
+) -> Iterator[Finding]:
+    apex, diffs = zone.apex, view.edited[:RRSETS_MAX] if view else _differences(change, zone)
+    owners = [each.owner for each in diffs if each.after and _is_examined(apex, each)]
+    targets = [each.owner for each in diffs if _may_break_references(apex, each, has_wildcards)]
+    if not owners and not targets:
+        return
+    before, after = (_version(change, zone, view, is_after=side) for side in (False, True))
+    referring = _search_references(change, after, targets) if targets else ()
+    # The name servers that a new zone gets from the settings have a warning of their own.
+    skipped = (apex, NS) if zone.diff and not zone.zone_id_before else None
+    for owner in dict.fromkeys(chain(owners, targets, islice(referring, RRSETS_MAX))):
+        for rrtype in after.node_at(apex, owner):
+            if (owner, rrtype) != skipped and (found := _mistakes(after, owner, rrtype)):
+                known = set(_mistakes(before, owner, rrtype))
+                yield from (each for each in found if each not in known)
+
+
+def _differences(change: RecordChange, zone: ZoneDiff) -> list[RRsetDiff]:
+    diffs: Iterable[RRsetDiff] = zone.diff
+    if zone.zone_id_before != zone.zone_id_after:
+        contents = ZoneContents(change.snapshot, change.effects)
+        diffs = contents.differences(zone.zone_id_before, zone.zone_id_after)
+    return [each for each in islice(diffs, RRSETS_MAX) if not each.is_signer_generated]
+
+
+def _is_examined(apex: WireName, diff: RRsetDiff) -> bool:
+    assert diff.after is not None
+    place = apex, diff.owner, diff.after
+    return diff.rrtype == NS or is_followed(*place) or is_misspelled(*place)
+
+
+def _may_break_references(apex: WireName, diff: RRsetDiff, has_wildcards: bool) -> bool:
+    """Return whether *diff* can make a record wrong that points to its owner, or below it."""
+    if diff.after is None or diff.rrtype in (CNAME, DNAME, HIDDEN):
+        return True
+    if diff.before is None and has_wildcards:  # A wildcard does not match a name that exists.
+        return True
+    sides = filter(None, (diff.before, diff.after))
+    return diff.rrtype == TXT and any(is_followed(apex, diff.owner, each) for each in sides)
+
+
+def _version(
+    change: RecordChange, zone: ZoneDiff, view: OverlayDiff | None, *, is_after: bool
+) -> ZoneVersion:
+    snapshot = change.snapshot
+    zone_id = zone.zone_id_after if is_after else zone.zone_id_before
+    if zone.zone_id_before == zone.zone_id_after:
+        base = Rows(snapshot, zone_id, {}).apply(zone.diff, is_after=is_after)
+    else:
+        base = Rows(snapshot, zone_id, ZoneContents(snapshot, change.effects).pending(zone_id))
+    own = Rows(snapshot, view.zone_id, {}).apply(view.edited, is_after=is_after) if view else None
+    zones = zones_around(snapshot, zone.apex, find_visibility(snapshot, change.settings))
+    return ZoneVersion(zones, zone.apex, base, own)
+
+
+def _search_references(
+    change: RecordChange, zone: ZoneVersion, targets: Sequence[WireName]
+) -> Iterator[WireName]:
+    """Yield the names whose records may refer to one of *targets*, or to a name below it."""
+    apex, snapshot = zone.apex, change.snapshot
+    names = {parent(each) if is_wildcard(each) else each for each in targets}
+    names = names if len(names) <= PATTERNS_MAX else {apex}
+    patterns = [*names, *(host_text(name).encode() for name in names)]  # SPF has names as text.
+    for rows in zone.rows:
+        most = SEARCHED_THOROUGHLY_MAX if change.is_thorough else SEARCHED_MAX
+        stored = list(islice(snapshot.rows_after(rows.zone_id, None), most))
+        if len(stored) == most and len(start := _BEFORE_SERVICES + apex) <= NAME_OCTETS_MAX:
+            following = islice(snapshot.rows_after(rows.zone_id, start), SEARCHED_MAX)
+            stored += takewhile(lambda row: b"\0_" in row[0], following)
+        everything = b"".join([value for _, value in stored])
+        for pattern in sorted(each for each in patterns if each in everything):
+            yield from (parse_owner_key(key) for key, value in stored if pattern in value)
+        yield from rows.changed
+    for target in targets:
+        yield from names_below(apex, target)
+
+
+def _mistakes(zone: ZoneVersion, owner: WireName, rrtype: int) -> list[Finding]:
+    rrset = zone.node_at(zone.apex, owner).get(rrtype)
+    # The NS records of a delegation belong to the zone above it.
+    place = parent(owner) if rrtype == NS and owner != zone.apex else owner
+    if rrset is None or not zone.is_served(place):
+        return []
+    return [each for each in _run(_check(zone, owner, rrset)) if each.is_mistake]
+
+
+async def _check(zone: ZoneVersion, owner: WireName, rrset: RRset) -> list[Finding]:
+    findings = await check_rrset(zone.apex, owner, rrset, zone)
+    for server in targets_of(rrset) if (owner, rrset.rrtype) == (zone.apex, NS) else ():
+        with suppress(UncheckedError):
+            findings += check_server_name(zone.apex, server, *await zone.addresses(server))
+    return findings
+
+
+def _run(check: Coroutine[object, None, list[Finding]]) -> list[Finding]:
+    """Return the result of a *check* whose lookups never wait."""
+    try:
+        check.send(None)
+    except StopIteration as end:
+        return list(end.value)
+    raise AssertionError("a lookup inside one zone does not wait")

@@ -1,0 +1,158 @@
+"""Finds what a change removed or replaced, from its history row, for the reply to its author."""
+
+import json
+from collections.abc import Callable, Iterator
+from itertools import chain, islice
+from typing import Final
+
+from msgspec import Struct, structs
+
+from dns_node.cluster.operations.needs import Need, plain
+from dns_node.cluster.operations.note_keys import need_of, parse_key, split_variant
+from dns_node.cluster.operations.note_values import disabled_in, text_of
+from dns_node.cluster.operations.wording import rrset_text, shortened
+from dns_node.config.cluster_settings import shown_value
+from dns_node.config.setting_changes import describe_setting_change
+from dns_node.config.shared_settings import ALL
+from dns_node.dns.zone.differences import HIDDEN
+from dns_node.service.changes.consequences import find_items_gone
+from dns_node.service.changes.extent import Extent, compute_extent
+from dns_node.service.changes.overlay_wording import in_view
+from dns_node.service.changes.request import Options
+from dns_node.store.history import HistoryRow, KeyDiff, RRsetDiff, ZoneDiff
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.wire.names import name_text
+from dns_node.wire.rrtypes import SOA
+
+LINES_MAX: Final = 20
+LINE_CHARACTERS_MAX: Final = 300
+COMPARED_NAMES_MAX: Final = 50_000
+"""A zone with more names is not compared with the contents that it replaced."""
+
+_May = Callable[[Need], bool]
+
+
+class Replaced(Struct, frozen=True):
+    """The data that a change removed or replaced. *others* has a sentence for each SOA record,
+    setting, key, comment and disabled record."""
+
+    records: Extent | None
+    others: tuple[str, ...]
+
+
+def find_replaced(
+    snapshot: LmdbSnapshot, row: HistoryRow, may: _May, options: Options
+) -> Replaced | None:
+    """Return what the change in *row* removed or replaced, as far as the actor *may* read it; None
+    if it only added data. Records are left out if *options* ask for the change's `Extent`."""
+    if not (row.keys or row.settings or any(map(_loses_records, row.zones))):
+        return None
+    zones = [_readable_part(zone, may) for zone in row.zones]
+    compared = [] if options.is_dry_run or options.is_measured else zones
+    large = {zone.apex: None for zone in compared if _is_too_large(snapshot, zone)}
+    compared = [zone for zone in compared if zone.apex not in large]
+    records = None
+    if any(map(_loses_records, compared)):
+        records = compute_extent(
+            snapshot, compared, may_read=lambda apex: may(Need("read", plain(apex)))
+        )
+    lines = chain(
+        (f"{name_text(apex)} has a new version, which is too large to compare" for apex in large),
+        chain.from_iterable(map(_describe_soa, zones)),
+        (line for each in row.settings for line in _describe_setting(each, may, options)),
+        (line for each in row.keys for line in _describe_key(each, may)),
+    )
+    others = [
+        shortened(" ".join(line.splitlines()), LINE_CHARACTERS_MAX)
+        for line in islice(lines, LINES_MAX)
+    ]
+    if next(lines, None):
+        others.append("… and more")
+    return Replaced(records, tuple(others)) if records or others else None
+
+
+def _loses_records(zone: ZoneDiff) -> bool:
+    if zone.zone_id_before != zone.zone_id_after:
+        return bool(zone.zone_id_before)
+    return any(map(_is_loss, chain(zone.diff, *(each.edited for each in zone.overlays))))
+
+
+def _is_loss(entry: RRsetDiff) -> bool:
+    before, after = entry.before, entry.after
+    if before is None or entry.is_signer_generated:
+        return False
+    return not (after and after.ttl_s == before.ttl_s and {*before.rdatas} < {*after.rdatas})
+
+
+def _is_too_large(snapshot: LmdbSnapshot, zone: ZoneDiff) -> bool:
+    if not zone.zone_id_after or zone.zone_id_before in (0, zone.zone_id_after):
+        return False
+    header = snapshot.zone(zone.apex)
+    return header is not None and header.names > COMPARED_NAMES_MAX
+
+
+def _readable_part(zone: ZoneDiff, may: _May) -> ZoneDiff:
+    apex = plain(zone.apex)
+    if may(Need("read", apex)):
+        return zone
+
+    def is_readable(entry: RRsetDiff) -> bool:
+        rrtype = None if entry.rrtype == HIDDEN else entry.rrtype
+        return may(Need("read", apex, plain(entry.owner), rrtype))
+
+    overlays = tuple(
+        structs.replace(each, edited=tuple(filter(is_readable, each.edited)))
+        for each in zone.overlays
+    )
+    return structs.replace(zone, diff=tuple(filter(is_readable, zone.diff)), overlays=overlays)
+
+
+def _describe_soa(zone: ZoneDiff) -> Iterator[str]:
+    for entry in zone.diff:
+        if entry.rrtype == SOA and entry.before and not entry.is_signer_generated:
+            yield f"the SOA record was {name_text(zone.apex)} {rrset_text(entry.before)}"
+
+
+def _describe_key(diff: KeyDiff, may: _May) -> Iterator[str]:
+    if diff.before is None:
+        return
+    need = structs.replace(need_of(diff.key), verb="read")
+    if not may(need):
+        return
+    if need.is_key:
+        yield f"the key {diff.key} was {_quoted(diff.before)}"
+    elif need.name is not None and parse_key(diff.key):
+        _, zone, records = diff.key.split(" ", 2)
+        view_name = split_variant(zone)[1]
+        where = in_view(view_name) if view_name else ""
+        if (comment := text_of(diff.before)) not in ("", text_of(diff.after)):
+            yield f"the comment on {records}{where} was {_quoted(comment)}"
+        for data in sorted({*disabled_in(diff.before)} - {*disabled_in(diff.after)}):
+            yield f"the disabled records{where} no longer include {records} {data}"
+
+
+def _quoted(text: str) -> str:
+    return json.dumps(text[:LINE_CHARACTERS_MAX], ensure_ascii=False)
+
+
+def _describe_setting(diff: KeyDiff, may: _May, options: Options) -> Iterator[str]:
+    if diff.key not in ALL or not may(Need("read")):
+        return
+    old, new = (json.loads(shown_value(ALL[diff.key], each)) for each in (diff.before, diff.after))
+    has_notice = not options.is_dry_run and any(find_items_gone([diff]))
+    if has_notice and all(isinstance(item, str) for item in old):
+        return
+    if not _is_kept(old, new):
+        sentences = describe_setting_change(diff.key, diff.before, diff.after)
+        # The reply is cut short, and additions must not crowd out what is gone.
+        yield from sorted(sentences, key=lambda sentence: ": added " in sentence)
+
+
+def _is_kept(old: object, new: object) -> bool:
+    """Return whether the JSON value *new* only adds to *old*."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        return all(_is_kept(value, new.get(key)) for key, value in old.items())
+    if isinstance(old, list) and isinstance(new, list):
+        rest = iter(new)
+        return all(any(_is_kept(item, other) for other in rest) for item in old)
+    return old in (None, "", [], {}, new)
