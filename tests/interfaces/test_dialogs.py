@@ -42,6 +42,9 @@ def test_adding_makes_a_zone_and_says_so_and_removing_takes_it_away(console: Ses
         < Removed resource record for this entry.
         < zone newdomain.com. vanished with its last record
         < names in newdomain.com. are now resolved like any others
+        < 1 zone deleted, 3 records removed:
+        <   - newdomain.com. 3600 A 1.3.3.7
+        <   - newdomain.com. 3600 NS localhost.
         < OK newdomain.com. withdrawn revision #
         > SHOW newdomain.com
         < no zone here holds newdomain.com.; ZONES lists the zones
@@ -150,7 +153,7 @@ def test_settings_are_listed_with_default_and_meaning_changed_and_undone(console
         > SETTINGS limits.record
         < Some error prevented parsing line: …Did you mean limits.records_per_type?
         > SETTINGS limits.records_per_type default
-        < OK revision #
+        < OK revision # | …300… | revision #
         > UNDO 3
         < OK revision #
     """,
@@ -262,7 +265,7 @@ def test_undo_puts_back_and_is_refused_when_the_name_has_changed_since(
         console,
         f"""
         > UNDO {second}
-        < OK example.com. serial # revision #
+        < OK example.com. serial # revision # | …- www.example.com. 60 A 192.0.2.20… | revision #
         > SHOW www.example.com A
         < www.example.com. 60 IN A 192.0.2.1
         > UNDO 999999

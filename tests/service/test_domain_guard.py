@@ -206,7 +206,7 @@ WWW = "www.dept.own.example."
 def split(node):
     """A node with the zone own.example, which has records for a department."""
     records = (
-        ("dept.own.example.", A, [ADDRESS]), (WWW, A, [ADDRESS, OTHER]), (WWW, MX, [b"\0\1\0"]),
+        ("dept.own.example.", A, [ADDRESS]), (WWW, A, [ADDRESS, OTHER]), (WWW, MX, [b"\0\0\0"]),
         ("www.own.example.", A, [ADDRESS]), ("xdept.own.example.", A, [ADDRESS]),
     )  # fmt: skip
     assert isinstance(change(node, zone_with("own.example.", *records)), Done)
@@ -239,7 +239,7 @@ def test_a_large_zone_that_was_written_ahead_says_it_too(split):
 
 def test_a_zone_that_is_split_off_with_all_its_records_hides_nothing(split):
     records = (
-        ("dept.own.example.", A, [ADDRESS]), (WWW, A, [ADDRESS, OTHER]), (WWW, MX, [b"\0\1\0"]),
+        ("dept.own.example.", A, [ADDRESS]), (WWW, A, [ADDRESS, OTHER]), (WWW, MX, [b"\0\0\0"]),
     )  # fmt: skip
     assert change(split, zone_with("dept.own.example.", *records)).consequences == ()
 

@@ -181,7 +181,7 @@ class Lookups(BaseLookups):
         with self._store.snapshot() as snapshot:
             zones = zones_around(snapshot, self._apex, find_visibility(snapshot, self._settings))
             header = zones.zone(apex)
-            result = header and find.find(zones, apex, header, name, rrtype)
+            result = find.find(zones, apex, header, name, rrtype) if header else None
         return found_in(result, name)
 
 

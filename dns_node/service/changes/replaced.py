@@ -139,6 +139,8 @@ def _describe_setting(diff: KeyDiff, may: _May, options: Options) -> Iterator[st
     if diff.key not in ALL or not may(Need("read")):
         return
     old, new = (json.loads(shown_value(ALL[diff.key], each)) for each in (diff.before, diff.after))
+    if diff.before is None and not isinstance(old, list):
+        return  # Nobody had chosen the value. A default list, however, can lose items unnoticed.
     has_notice = not options.is_dry_run and any(find_items_gone([diff]))
     if has_notice and all(isinstance(item, str) for item in old):
         return

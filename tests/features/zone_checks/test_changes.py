@@ -1,16 +1,14 @@
 """A change warns of the mistakes that it causes inside its zone."""
 
-import json
-
 import pytest
 
 from dns_node.features.zone_checks.changes import SEARCHED_MAX
+from tests.features.zone_files.test_dialogs import DialogCase
 from tests.interfaces.fake_node import ask
 from tests.interfaces.http.conftest import Client
 
-ZONE = """$ORIGIN example.com.
-$TTL 300
-@ SOA ns1 hostmaster 1 3600 600 604800 300
+HEAD = "$ORIGIN example.com.\n$TTL 300\n@ SOA ns1 hostmaster 1 3600 600 604800 300\n"
+RECORDS = """\
 @ NS ns1
 @ MX 10 mail
 @ TXT "v=spf1 mx include:_spf.example.com -all"
@@ -31,16 +29,19 @@ broken CNAME nothing
 """
 
 
-def load(client, text, query=""):
-    target = f"/v1/zones/example.com/file?force=true{query}"
-    reply = client.raw("PUT", target, text.encode(), content_type="text/dns")
-    assert reply.status < 300, reply.octets
-    return " ".join(json.loads(reply.octets)["notes"])
+def add(console, text):
+    """Add the records of a zone file without directives."""
+    ask(console, "BEGIN")
+    for line in text.splitlines():
+        owner, kind, data = line.split(" ", 2)
+        end = "" if kind in ("A", "AAAA", "TXT") else ".example.com."
+        ask(console, "ADD: " + f"{owner}.example.com {kind} {data}{end}".removeprefix("@."))
+    assert ask(console, "COMMIT").exit_status == 0
 
 
 @pytest.fixture(autouse=True)
-def zone(client, no_threads):
-    load(client, ZONE)
+def zone(console):
+    add(console, RECORDS)
 
 
 def warnings(console, line):
@@ -102,14 +103,21 @@ def test_a_change_in_a_view_is_checked_as_its_clients_see_the_zone(console):
     assert "files" in warnings(console, "REMOVE: nas.example.com A view=kids")
 
 
-def test_a_zone_file_warns_only_of_its_new_mistakes(client):
-    for query in ("&dry_run=true", ""):
-        notes = load(client, ZONE + '@ TXT "v=spf1 -all"\n', query)
-        assert "SPF" in notes and "broken" not in notes
+class LoadTest(DialogCase):
+    """Zone files are checked like other changes."""
+
+    async def test_a_zone_file_warns_only_of_its_new_mistakes(self):
+        without_mail = RECORDS.replace("mail A 192.0.2.25\n", "")
+        for records, is_first in ((RECORDS, True), (without_mail, False)):
+            self.write("example.zone", HEAD + records)
+            for option in ("dry-run", ""):
+                text = " ".join((await self.ask(f"LOAD example.zone replace {option}")).lines)
+                assert ("CNAME record of broken" in text) == is_first, text
+                assert ("MX record of example.com" in text) != is_first, text
 
 
-def test_mail_and_services_are_found_in_a_zone_that_is_too_large_to_search(client):
-    load(client, ZONE + "".join(f"{number} A 192.0.2.9\n" for number in range(SEARCHED_MAX)))
+def test_mail_and_services_are_found_in_a_zone_that_is_too_large_to_search(client, console):
+    add(console, "".join(f"{number} A 192.0.2.9\n" for number in range(SEARCHED_MAX)))
     for host in ("mail", "phone"):
         assert client.ask("DELETE", f"/v1/rrsets/{host}.example.com/A")[1]["notes"]
 
