@@ -57,7 +57,7 @@ QUIET_TEXT = (
     "other servers: no NOTIFY, no zones to backends, no alarms to a webhook. If it replaces the "
     f"old cluster, run on any node: SETTINGS {QUIET.name} false"
 )
-NO_KEY = "this node does not have the cluster key; make the token on a voter (see MEMBERS)"
+NO_KEY = "this node does not have the cluster key; make the token on a voter (see MEMBER list)"
 
 
 class NodeApi:

@@ -25,7 +25,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import NS, SOA, TXT, A
 from tests.cluster.operations.keyrings import first_keyring, fresh
-from tests.interfaces.fake_node import ME, FakeNode
+from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
 from tests.service.signed_node import are_done, compete
 
 APEX = parse_name("example.com")
@@ -340,3 +340,11 @@ def test_the_right_to_change_a_record_is_enough_to_hide_many_names(
     rule = parse_rule(f"allow update on example.com names w.* types {rrtype}")
     answer = asyncio.run(large.store.change(Actor("http", "ben", (rule,)), Edits((DELEGATION,))))
     assert isinstance(answer, kind), answer
+
+
+def test_the_console_follows_the_progress_and_a_dry_run_signs_nothing(large):
+    console, before = session_at(large), len(large.replica.commands)
+    assert ask(console, "DNSSEC example.com nsec3 dry-run").exit_status == 0
+    assert len(large.replica.commands) == before
+    assert ask(console, "DNSSEC example.com nsec3").exit_status == 0
+    assert 0 < console.talk.progress.done <= console.talk.progress.total

@@ -5,7 +5,10 @@ import re
 import secrets
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from difflib import get_close_matches
+from functools import partial
 from typing import Annotated, Final
+
+from msgspec import structs
 
 from dns_node.config.address import Address
 from dns_node.diagnostics.errors import InputError
@@ -15,7 +18,14 @@ from dns_node.features.accounts.actions import AccountActions
 from dns_node.features.accounts.logins import LINK_S, Logins
 from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
 from dns_node.service.access.rule_warnings import find_rule_warnings
-from dns_node.service.access.rules import INTERFACES, TEMPLATES, VERBS, Need, expand_role
+from dns_node.service.access.rules import (
+    INTERFACES,
+    TEMPLATES,
+    VERBS,
+    Need,
+    expand_role,
+    known_rules,
+)
 from dns_node.service.actions.action import action
 from dns_node.service.actions.arguments import TYPE_NAMES, zone_names
 from dns_node.service.actions.endpoint import Call
@@ -55,6 +65,16 @@ ACCOUNT: Final = Verb(
     topic=Topic.ACCESS,
 )
 _KEY_OPTIONS: Final = tuple(name for name in NAMES if name != "operation")
+_SUBCOMMANDS: Final = ("list", "show", "add", "remove", "set", "delete", "create")
+_MISPLACED: Final = {
+    "for": "To limit a rule in time, end it with: until 2027-01-31",
+    "force": "ACCOUNT needs no force.",
+    "password": "People set their own password, with a link from LOGIN NAME.",
+    "rename": "An account can't be renamed; add another, and remove this one.",
+    "token": "For a new token, write: ACCOUNT set NAME token",
+    "tsig": "For a TSIG key, write: ACCOUNT add NAME tsig RULES",
+}
+"""Hints for words that people write in the place of a name or among the rules."""
 _FIRST_WORDS: Final = (*TEMPLATES, "allow", "deny")
 _CLAUSES: Final = ("on", "names", "types", "from", "until", "through", "principals")
 
@@ -207,7 +227,16 @@ def find_account(name: Account) -> Invocation:
 
 @form(ACCOUNT, "NAME RULES", writes=NAMES)
 def put_rules(name: Account, rules: Rules) -> Invocation:
-    return _save(AccountActions.put_account, name, rules)
+    near = get_close_matches(name, _SUBCOMMANDS, 1, 0.8)
+    hint = f"Did you mean ACCOUNT {near[0]}?" if near else _MISPLACED.get(name)
+    if hint and _first_word(rules) not in _FIRST_WORDS:
+        raise bad_line(f'"{name}" is not a form of ACCOUNT.', hint)
+    invocation = _save(AccountActions.put_account, name, rules)
+    if not near or name in _SUBCOMMANDS:
+        return invocation
+    # Scripts read the token from the first line, so the warning has to follow it.
+    warning = f'warning: "{name}" is taken for the name of an account. {hint}'
+    return structs.replace(invocation, render=partial(_render_saved, warning=warning))
 
 
 @form(ACCOUNT, "NAME tsig [SECRET] [RULES]", writes=_KEY_OPTIONS)
@@ -227,9 +256,14 @@ def _save(
 
 def _expand(rules: str) -> tuple[str, ...]:
     """Return the single rules in *rules*, which may be a role. Raises InputError."""
-    first = re.split(r"[\s,;]", rules)[0].lower()
+    first = _first_word(rules)
     if not first or first in _FIRST_WORDS:
-        return expand_role(rules)
+        expanded = expand_role(rules)
+        _refuse_stray_words(expanded)
+        return expanded
+    if first in _MISPLACED or "=" in first.partition(":")[0]:
+        hint = _MISPLACED.get(first, "Write the role alone, as in: ACCOUNT add anna viewer")
+        raise bad_line(f'"{first.partition("=")[0][:40]}" is unexpected.', hint)
     if first.startswith("hmac-"):
         hint = "Write: ACCOUNT add NAME tsig ALGORITHM:BASE64 RULES"
         raise bad_line("a TSIG secret goes between the word tsig and the rules.", hint)
@@ -241,6 +275,20 @@ def _expand(rules: str) -> tuple[str, ...]:
         f'"{first[:40]}" is neither a role nor the start of a rule.',
         f"Did you mean {near[0]}? {hint}" if near else hint,
     )
+
+
+def _first_word(rules: str) -> str:
+    return re.split(r"[\s,;]", rules)[0].lower()
+
+
+def _refuse_stray_words(rules: tuple[str, ...]) -> None:
+    """Raise InputError for a misplaced word that would become one more zone of a rule. A zone of
+    that name can be written with a final dot."""
+    for rule in known_rules(rules):
+        for word in rule.text.lower().split():
+            if word in rule.zones[1:] and (word in _MISPLACED or "=" in word):
+                hint = _MISPLACED.get(word, "HELP ACCOUNT shows the parts of a rule.")
+                raise bad_line(f'"{word[:40]}" is unexpected after the zones.', hint)
 
 
 def _explain(error: Exception, call: Call) -> VerbReply | None:
@@ -265,15 +313,16 @@ def _render_list(found: actions.Accounts, call: Call) -> Iterator[str]:
     for each in found.accounts:
         yield f"{each.name}  {'; '.join(each.rules)}  (made by {' '.join(each.made_by.split())})"
     if not found.accounts:
-        yield "there is no such account" if call.path else "no accounts yet"
+        missing = f"there is no such account: {call.path.get('name')}; see HELP ACCOUNT"
+        yield missing if call.path else "no accounts yet"
     for each in found.accounts:
         yield from (f"warning: {one}" for one in find_rule_warnings(each.rules, each.name))
 
 
-def _render_saved(saved: actions.AccountSaved, call: Call) -> Iterator[str]:
+def _render_saved(saved: actions.AccountSaved, call: Call, warning: str = "") -> Iterator[str]:
     name = saved.credentials.name
     yield from filter(None, (saved.credentials.token, saved.tsig_clause, saved.credentials.tsig))
-    yield from saved.effects
+    yield from filter(None, (*saved.effects, warning))
     yield from reply_to(saved.done, f"ACCOUNT {name}", options_of(call)).lines
 
 

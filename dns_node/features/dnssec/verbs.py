@@ -219,6 +219,8 @@ def _render_order(answer: Answer, call: Call[object, actions.SigningOrder]) -> V
     if isinstance(answer, Done) and options.is_dry_run:
         # The records of the trial have keys that will never be used, and must not be copied.
         effect = [f"would {_EFFECTS[call.body.order]} {name}"] if answer.has_changed else []
+        if effect and call.api.store.shared_snapshot().zone(call.name("zone")) is None:
+            effect.append(f"warning: there is no zone {name} yet; this applies once it arrives")
         preview = structs.replace(answer, extent=None, notes=(*effect, *answer.notes))
         return reply_to(preview, f"DNSSEC {name}", options)
     reply = reply_to(answer, f"DNSSEC {name}", options)

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
-from dns_node.cluster.operations.join_tokens import TokenLimits, read_limits
+from dns_node.cluster.operations.join_tokens import TokenLimits, is_unexpired, read_limits
 from dns_node.cluster.operations.members import DropTokens
 from dns_node.cluster.operations.secrets import NoteExport
 from dns_node.diagnostics.refusal_codes import Code
@@ -112,6 +112,18 @@ class MemberRemoval(Result):
         return changed(self.answer)
 
 
+@dataclass(frozen=True, slots=True)
+class TokensRevoked(Result):
+    """The *answer* to revoking all join tokens, of which *count* were still valid."""
+
+    answer: Answer
+    count: int
+
+    def document(self) -> Changed:
+        """Return the API representation of the change."""
+        return changed(self.answer)
+
+
 @action("GET /v1/members", Members, right=Need("read"), may_lag=True)
 async def show_members(call: Call) -> MemberList:
     """List the nodes of the cluster."""
@@ -201,9 +213,11 @@ async def make_join_token(call: Call[object, NewJoinToken]) -> TokenMade | Done:
 
 
 @action("DELETE /v1/join-tokens", Changed, right=Need("members"))
-async def revoke_join_tokens(call: Call) -> Answer:
+async def revoke_join_tokens(call: Call) -> TokensRevoked:
     """Revoke all join tokens. Existing members are not affected."""
-    return await submit(call, Edits((DropTokens(),)))
+    with call.api.store.snapshot() as snapshot:
+        valid = sum(is_unexpired(row, call.api.store.now_ms()) for _, row in snapshot.tokens())
+    return TokensRevoked(await submit(call, Edits((DropTokens(),))), valid)
 
 
 @action(right=Access.BY_CHANGE)

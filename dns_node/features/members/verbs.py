@@ -14,6 +14,7 @@ from dns_node.cluster.operations.join_tokens import read_limits
 from dns_node.config.address import parse_address
 from dns_node.config.consistency import advise_voters
 from dns_node.config.load import is_node_id
+from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.features.members import actions
@@ -91,6 +92,8 @@ def _key_ids(context: Completing) -> list[str]:
 def _read_new_id(text: str) -> str:
     if re.fullmatch(r"(?:[0-9]+[smhdw])+", text.lower()):
         raise bad_line(f'"{text[:40]}" is a time.', f"Write: MEMBER add for {text[:40]}")
+    if text.lower() in ("voter", "learner", "witness"):
+        raise bad_line(f'"{text}" is a role.', "Give the id of the new node, or none.")
     if text.lower() in ("for", "from") or not is_node_id(text):
         hint = (
             "Give a short name such as ns2, or none. The new node is told its address at its start."
@@ -202,7 +205,7 @@ def _removal(node: str, subject: str) -> Invocation:
 
 @form(REVOKE_TOKENS, "", "revoke all join tokens", example="REVOKE-TOKENS", writes=NAMES)
 def revoke_tokens() -> Invocation:
-    return Invocation(actions.revoke_join_tokens, subject="join tokens")
+    return Invocation(actions.revoke_join_tokens, subject="join tokens", render=_render_revoked)
 
 
 @form(
@@ -230,6 +233,15 @@ def move_leader(id_: VoterId = "") -> Invocation:
         subject=f"MOVE-LEADER {id_}".strip(),
         render=_render_leader,
     )
+
+
+def _render_revoked(revoked: actions.TokensRevoked, call: Call) -> VerbReply:
+    answer, options = revoked.answer, options_of(call)
+    if isinstance(answer, Done) and revoked.count:
+        what = "would revoke" if options.is_dry_run else "revoked"
+        note = f"{what} {counted(revoked.count, 'join token')}"
+        answer = structs.replace(answer, notes=(note, *answer.notes))
+    return reply_to(answer, "join tokens", options)
 
 
 def _render_leader(leader: actions.Leader, call: Call) -> Iterator[str]:

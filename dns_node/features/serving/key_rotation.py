@@ -27,10 +27,10 @@ from dns_node.service.shell_commands import export_command
 from dns_node.store.rows import Keyring
 
 _PREVIEW = "would replace the cluster key and the cookie secret, and revoke all join tokens"
-_NO_KEY = "this node does not have the cluster key; rotate it on a voter (see MEMBERS)"
+_NO_KEY = "this node does not have the cluster key; rotate it on a voter (see MEMBER list)"
 _NO_MAJORITY = (
-    "a majority of the voters must store the new key first, and too few did; see MEMBERS, and try "
-    "again"
+    "a majority of the voters must store the new key first, and too few did; see MEMBER list, and "
+    "try again"
 )
 
 
@@ -90,12 +90,12 @@ class KeyRotation:
         with self._api.store.snapshot() as snapshot:
             has_tokens, members = any(snapshot.tokens()), snapshot.members()
         if has_tokens:
-            yield "all join tokens are revoked; JOIN-TOKEN makes new ones"
+            yield "all join tokens are revoked; MEMBER add makes new ones"
         for member in members:
             if member.token and not member.fingerprint:
                 yield (
                     f"warning: node {member.node} can still join with the token that reserved its "
-                    f"place; REMOVE-MEMBER {member.node} prevents that"
+                    f"place; MEMBER remove {member.node} prevents that"
                 )
         if lost := [name for name, sealed in change.secrets if sealed is None]:
             yield f"warning: damaged secrets were deleted: {', '.join(lost)}"

@@ -68,7 +68,7 @@ def start_updaters(reader: Reader) -> None:
 
 def account_key(reader: Reader) -> str:
     """Return the clause with the key of the DHCP servers."""
-    lines = reader.find("$ ctl ACCOUNT dhcp").text.splitlines()
+    lines = reader.find("$ ctl ACCOUNT add dhcp").text.splitlines()
     return next(line for line in lines if line.startswith("key "))
 
 

@@ -7,7 +7,17 @@ from tests.end_to_end.pages.machine import ROOT, Machine
 from tests.end_to_end.pages.page import Example, Step, fill_in, learn, read_examples, read_steps
 from tests.end_to_end.waiting import eventually
 
-LOOKS = "dig ", "delv ", "kdig ", "api http", "ctl MEMBERS", "ctl POLICY", "ctl STATUS", "ctl WHY"
+LOOKS = (
+    "dig ",
+    "delv ",
+    "kdig ",
+    "api http",
+    "ctl MEMBERS",
+    "ctl MEMBER list",
+    "ctl POLICY",
+    "ctl STATUS",
+    "ctl WHY",
+)
 """Commands that change nothing, and show what may take a moment to come."""
 LOOKING_S = 20
 

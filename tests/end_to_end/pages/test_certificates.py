@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.needs(*NEEDS, "curl", "pebble")]
 def test_certbot_gets_a_certificate() -> None:
     with Reader("updates.md") as reader:
         start_authority(reader)
-        reader.follow(reader.find("$ ctl ACCOUNT certbot"))
+        reader.follow(reader.find("$ ctl ACCOUNT add certbot"))
         reader.save(reader.find("dns_rfc2136_server").text, "/etc/letsencrypt/rfc2136.ini")
         reader.follow(reader.find("certbot certonly"))
         reader.do("openssl x509 -in /etc/letsencrypt/live/www.example.com/cert.pem -noout")
@@ -23,7 +23,7 @@ def test_certbot_gets_a_certificate() -> None:
 def test_lego_gets_a_certificate_for_all_names() -> None:
     with Reader("powerdns-api.md") as reader:
         start_authority(reader)
-        reader.follow(reader.find("$ ctl ACCOUNT acme"))
+        reader.follow(reader.find("$ ctl ACCOUNT add acme"))
         reader.follow(reader.find("export PDNS_API_URL"))
         names = reader.do("openssl x509 -in .lego/certificates/example.com.crt -noout -text")
         assert "DNS:*.example.com" in names
@@ -33,7 +33,7 @@ def test_lego_gets_a_certificate_for_all_names() -> None:
 def test_acme_sh_gets_a_certificate_for_all_names_and_removes_its_proofs() -> None:
     with Reader("powerdns-api.md") as reader:
         start_authority(reader)
-        reader.follow(reader.find("$ ctl ACCOUNT acme"))
+        reader.follow(reader.find("$ ctl ACCOUNT add acme"))
         reader.follow(reader.find("export PDNS_Url"))
         names = reader.do("openssl x509 -in ~/.acme.sh/example.com_ecc/fullchain.cer -noout -text")
         assert "DNS:*.example.com" in names

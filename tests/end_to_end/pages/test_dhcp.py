@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.long, pytest.mark.needs(*NEEDS, "dhclient", "dig")]
 def come_and_go(start_server: Callable[[Reader], None]) -> None:
     """Let a client come and go; its records must do the same."""
     with Reader("updates.md") as reader:
-        reader.follow(reader.find("$ ctl ACCOUNT dhcp"))
+        reader.follow(reader.find("$ ctl ACCOUNT add dhcp"))
         reader.do(LAN)
         start_server(reader)
         eventually(lambda: reader.attempt("client -1 wire")[0] == 0, 60, "a lease")
@@ -41,7 +41,7 @@ def test_dhcpd_registers_a_client_and_removes_it() -> None:
 @pytest.mark.needs("kea-dhcp-ddns", "named")
 def test_leases_that_come_and_go_leave_the_same_records_as_in_bind() -> None:
     with Reader("updates.md") as reader:
-        reader.follow(reader.find("$ ctl ACCOUNT dhcp"))
+        reader.follow(reader.find("$ ctl ACCOUNT add dhcp"))
         start_updaters(reader)
         seconds = os.environ.get("LEASES_SECONDS", "20")
         command = f"{sys.executable} -P -m tests.end_to_end.pages.leases {seconds}"

@@ -43,7 +43,7 @@ def test_terraform_adds_changes_and_removes_records_and_finds_them_as_it_left_th
             return sorted(reader.do("dig shop.example.com +short").split())
 
         reader.do(BEGIN)
-        reader.follow(reader.find("$ ctl ACCOUNT terraform"))
+        reader.follow(reader.find("$ ctl ACCOUNT add terraform"))
         reader.save(reader.find('provider "dns"').text, "main.tf")
         reader.follow(reader.find("$ terraform init"))
         assert addresses() == ["192.0.2.8", "192.0.2.9"]

@@ -95,6 +95,7 @@ def anna(console, node):
     ("add anna viewer", 1), ("add anna tsig viewer", 1), ("new tsig allow transfer", 1),
     ("set ben viewer", 1), ("anna admin", 1), ("delete viewer", 1), ("anna delete dry-run", 0),
     ("add ben viewer --dry-run", 0), ("ben tsig dry-run allow transfer", 0),
+    ("add ben zone a.example for 2h", 1), ("add ben zone a.example tsig", 1), ("remov anna", 1),
     ("set anna token dry-run", 0), ("dry-run set anna tsig", 0), ("anna allow read dry-run", 0),
 ])  # fmt: skip
 def test_dry_runs_and_mistakes_change_nothing_and_show_no_secret(

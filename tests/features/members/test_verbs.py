@@ -159,3 +159,9 @@ def test_dry_runs_and_mistakes_change_nothing_and_show_no_token(
 def test_a_dry_run_refuses_to_remove_the_only_voter(console: Session) -> None:
     assert ask(console, "MEMBER remove 1").exit_status == 0
     assert ask(console, "MEMBER remove 0 dry-run").exit_status == 1
+
+
+def test_revoking_counts_the_tokens_and_a_dry_run_keeps_them(console: Session) -> None:
+    ask(console, "MEMBER add")
+    replies = [ask(console, f"REVOKE-TOKENS {option}") for option in ("dry-run", "", "")]
+    assert ["1 join token" in each.lines[0] for each in replies] == [True, True, False]

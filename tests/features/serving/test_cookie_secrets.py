@@ -21,6 +21,7 @@ from dns_node.features.serving.cookie_secrets import (
     rolled,
 )
 from dns_node.service.changes.answer import Done, Refused
+from dns_node.service.changes.request import Options
 from tests.service.key_cluster import NOW_S, Cluster
 
 OLD, NEW = b"o" * 16, b"n" * 16
@@ -162,3 +163,10 @@ def test_a_secret_that_was_made_by_a_clock_years_ahead_holds_up_no_renewal():
     assert secrets_at(following, NOW_S).making == OLD
     assert secrets_at(following, NOW_S + STAGED_S).making == NEW
     assert not is_due(following, NOW_S + STAGED_S, 30)
+
+
+def test_a_dry_run_leaves_the_secret_in_use(cluster):
+    before = cluster.leader.secret(), cluster.leader.cookies.secrets
+    answer = asyncio.run(cluster.leader.cookies.roll(True, Options(is_dry_run=True)))
+    assert isinstance(answer, Done)
+    assert (cluster.leader.secret(), cluster.leader.cookies.secrets) == before

@@ -179,7 +179,7 @@ def test_a_repeated_request_rotates_once(node):
 def test_join_tokens_are_revoked_and_a_place_that_one_has_reserved_is_reported(node):
     node.do("JOIN-TOKEN many edge")
     node.put(PutMember(Member("awaited", "", "learner", "127.0.0.1:1", token_key(TOKEN))))
-    assert any("REMOVE-MEMBER awaited" in line for line in node.do("ROTATE-KEY"))
+    assert any("MEMBER remove awaited" in line for line in node.do("ROTATE-KEY"))
     with node.store.snapshot() as snapshot:
         assert not list(snapshot.tokens())
 
@@ -208,3 +208,9 @@ def test_after_many_rotations_over_http_an_export_has_every_earlier_key(node):
         seen.append(node.keyring().voters)
     assert list(voters_keys(node.keyring(), read_keys(node.other.directory))) == seen
     assert node.opened() == before and not node.keyring().is_exported
+
+
+def test_a_dry_run_stores_no_new_key(node):
+    before = node.keyring(), dict(node.store.keys())
+    node.do("ROTATE-KEY dry-run")
+    assert (node.keyring(), dict(node.store.keys())) == before

@@ -15,7 +15,7 @@ LINES = [
     "ZONES", "SHOW www.a.example", "EXPORT a.example", "STATUS", "MEMBERS",
     "VIEWS", "HIDE www.a.example view=office", "POOL w.a.example 192.0.2.1", "POOL w.a.example",
     "POOLS", "COMMENT www.a.example A the shop",
-    "JOIN-TOKEN 5m", "ROLL-COOKIES", "ROTATE-KEY",
+    "JOIN-TOKEN 5m", "ROLL-COOKIES", "ROTATE-KEY", "MEMBER show 0",
     "KEY-EXPORTED 1", "REMOVE-MEMBER 1", "HISTORY a.example 1", "UNDO 2", "WHY a.example",
     "FLUSH type MX", "CACHE", "NTA", "POLICY", "UPSTREAMS", "KV SET key value", "SETTINGS",
     "ACCOUNT deploy viewer", "DNSSEC a.example",
