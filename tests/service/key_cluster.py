@@ -10,7 +10,8 @@ from dns_node.cluster.operations.command import Unknown
 from dns_node.cluster.operations.members import FormCluster, PutMember
 from dns_node.features.members.cluster_keys import ClusterKeyManager
 from dns_node.features.serving.cookie_secrets import CookieSecretManager, rewrites
-from dns_node.service.changes.answer import answer_to
+from dns_node.service.changes.answer import Done, answer_to
+from dns_node.service.changes.request import NO_OPTIONS
 from dns_node.store.rows import Member
 from tests.cluster.operations.commands import Store
 
@@ -100,7 +101,9 @@ class Node:
     def snapshot(self):
         yield self.store.reader
 
-    async def change(self, actor, edits):
+    async def change(self, actor, edits, options=NO_OPTIONS):
+        if options.is_dry_run:
+            return Done(0, has_changed=True)
         return self.cluster.propose(self, edits.operations, edits.preconditions)
 
     def step(self):

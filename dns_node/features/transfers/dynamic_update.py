@@ -3,7 +3,7 @@
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
-from dns_node.service.changes.consequences import RecordsUnanswered, WildcardHidden
+from dns_node.service.changes.consequences import NewMistake, RecordsUnanswered, WildcardHidden
 from dns_node.service.changes.hiding_warnings import describe_hiding
 from dns_node.service.changes.operation_ids import UPDATE_PERIOD_MS, compose_update_id
 from dns_node.service.changes.replicated_store import ReplicatedStore
@@ -44,9 +44,9 @@ def _outcome_of(answer: Answer, view_name: str) -> ExchangeOutcome:
             warnings = (
                 line
                 for each in answer.consequences
-                if isinstance(each, RecordsUnanswered | WildcardHidden)
+                if isinstance(each, RecordsUnanswered | WildcardHidden | NewMistake)
                 and each.view_name in ("", view_name)  # Do not reveal other views.
-                for line in describe_hiding(each)
+                for line in ([each.text] if isinstance(each, NewMistake) else describe_hiding(each))
             )
             # An Extended DNS Error has room for one sentence; the log has the rest.
             return ExchangeOutcome(NOERROR, next(warnings, "").partition(". ")[0])

@@ -22,7 +22,7 @@ LINES = [
     "LOGIN", "HELP", "DROP a.example", "ABORT", "COMMIT",
     "MOVE-LEADER 1", "JOIN-TOKEN many edge", "REVOKE-TOKENS",
     "RETRANSFER a.example", "BLOCKING", "BLOCK ads.example", "ALLOW shop.example",
-    "DEVICE set TV 192.0.2.20", "DEVICE", "QUERIES",
+    "DEVICE set TV 192.0.2.20", "DEVICE", "QUERIES", "ZONE", "LIST", "VIEW", "ROUTE",
     "CERTIFICATE", "REVERSE", "KERBEROS", "DELEGATE sub.b.example", "CHECK b.example",
 ]  # fmt: skip
 
