@@ -7,7 +7,6 @@ reports all of them; dnspython still reads the data of each record.
 import difflib
 import os
 from collections.abc import Callable
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeVar
 
 from dns_node.diagnostics.errors import InputError, Problem
@@ -22,7 +21,6 @@ from dns_node.dns.zone.contents import (
     ZoneBuilder,
     ZoneContents,
     find_invalid_utf8,
-    normalize_line_ends,
     read_text,
 )
 from dns_node.dns.zone.final_dots import complete_names, complete_owner, has_names_without_dots
@@ -43,7 +41,7 @@ from dns_node.dns.zone.zone_name import ZoneNaming
 from dns_node.wire.names import ROOT, ParseError, name_text, parse_name, reverse_name, spell_name
 from dns_node.wire.plain_record import plain_rdata, split_plain
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import NS, PTR, RRSIG, SOA
+from dns_node.wire.rrtypes import NS, PTR, SOA
 
 if TYPE_CHECKING:
     from dns_node._native import ZoneRecords
@@ -101,45 +99,6 @@ def read_master_file(
         reader.read(path, text)
         contents = reader.finish(path, limits)
     return contents
-
-
-@dataclass(slots=True)
-class WrittenRRset:
-    """The records of one owner and type in their original case; *ttl_s* is their first explicit
-    TTL."""
-
-    owner: bytes
-    ttl_s: int | None = None
-    rdatas: dict[bytes, None] = field(default_factory=dict)
-
-
-class WrittenRecords(ZoneBuilder):
-    """Collects records that need not form a complete zone, by owner and type.  RRSIGs are
-    skipped."""
-
-    NO_TTL = -1
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.written: dict[tuple[WireName, int], WrittenRRset] = {}
-
-    def add(self, spelled: bytes, rrtype: int, ttl_s: int, rdata: bytes, place: int) -> None:
-        if rrtype != RRSIG:
-            rrset = self.written.setdefault((spelled.lower(), rrtype), WrittenRRset(spelled))
-            rrset.rdatas[rdata] = None
-            if rrset.ttl_s is None and ttl_s != self.NO_TTL:
-                rrset.ttl_s = ttl_s
-
-
-def read_records(path: str, text: str, origin: WireName, allowance: ReadBudget) -> WrittenRecords:
-    """Return the records in *text*, which is any part of a master file without ``$INCLUDE``.
-    Raises InputError as `read_master_file` does for bad lines."""
-    draft, names = WrittenRecords(), ZoneNaming(path, text, origin, lambda zone: False)
-    reader = MasterFileReader(draft, (None, None), names, allowance, keeps_lua=False)
-    reader.state.default_ttl_s = draft.NO_TTL
-    reader.read(path, normalize_line_ends(text))
-    reader.problems.raise_if_any()
-    return draft
 
 
 class MasterFileReader:

@@ -73,9 +73,9 @@ class HistoryQuery(msgspec.Struct, forbid_unknown_fields=True):
 
 
 @action("GET /v1/history", Revisions, right=Access.FILTERED, query=HistoryQuery, is_search=True)
-async def list_history(call: Call, *, may_be_name: bool = False) -> Revisions:
+async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -> Revisions:
     """List the changes that the account may see, newest first."""
-    query: HistoryQuery = call.query
+    query = call.query
     found, slices = Revisions([]), Slices()
     try:
         apex = parse_name(query.zone) if query.zone else None
@@ -216,7 +216,7 @@ def _other_in_words(text: str) -> str:
 @action(
     "POST /v1/history/{revision}/undo", Changed, right=Access.CHECKED_INSIDE, query=ChangeOptions
 )
-async def undo(call: Call) -> Changed:
+async def undo(call: Call[ChangeOptions]) -> Changed:
     """Reverse one revision, unless the data that it touched has changed since."""
     return await make(call, Undo(_find_revision(call)), call.query)
 

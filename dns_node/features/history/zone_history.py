@@ -138,7 +138,7 @@ class DeletedZones(Struct):
     content="text/dns",
     is_search=True,
 )
-async def export_zone(call: Call) -> Text | Stream:
+async def export_zone(call: Call[FileQuery]) -> Text | Stream:
     """Return a whole zone as a zone file: as it is, or as it was *at* a revision or a time."""
     apex = call.name("zone")
     # Spool to a file, so that a slow client does not keep the snapshot open.
@@ -177,7 +177,7 @@ async def export_zone(call: Call) -> Text | Stream:
 
 
 def _find_nodes(
-    call: Call, snapshot: LmdbReader, apex: WireName, zone: PastZone, revision: int
+    call: Call[FileQuery], snapshot: LmdbReader, apex: WireName, zone: PastZone, revision: int
 ) -> Iterator[tuple[WireName, Node]]:
     """Return (owner name, RRsets) for each name of *zone*. If the request names a view, return the
     zone as that view sees it."""
@@ -192,7 +192,9 @@ def _find_nodes(
     return seen.walk(seen_header.zone_id)
 
 
-def _in_view(call: Call, snapshot: LmdbReader, *zones: PastZone) -> list[PastView]:
+def _in_view(
+    call: Call[FileQuery | DifferenceQuery], snapshot: LmdbReader, *zones: PastZone
+) -> list[PastView]:
     """Return *zones* as seen by the requested view. Raises InputError if that view does not exist
     now and had no records in any of *zones*."""
     found = [PastView(zone, call.query.view) for zone in zones]
@@ -215,9 +217,9 @@ async def parts_of(file: IO[bytes]) -> AsyncGenerator[bytes, None]:
     query=DifferenceQuery,
     is_search=True,
 )
-async def list_differences(call: Call) -> Differences:
+async def list_differences(call: Call[DifferenceQuery]) -> Differences:
     """List the records that a zone has lost and gained between two revisions or times."""
-    query: DifferenceQuery = call.query
+    query = call.query
     apex, after = call.name("zone"), read_name(query.after)
     begin = b"" if after is None else owner_key(after)
     with call.api.store.snapshot() as snapshot:
@@ -323,9 +325,9 @@ def _missing(apex: WireName, snapshot: LmdbReader, revision: int) -> ActionError
     query=DeletedZoneQuery,
     is_search=True,
 )
-async def list_deleted_zones(call: Call) -> DeletedZones:
+async def list_deleted_zones(call: Call[DeletedZoneQuery]) -> DeletedZones:
     """List the deleted zones that can be restored, and that the account may read."""
-    query: DeletedZoneQuery = call.query
+    query = call.query
     wanted, after = query.search.lower(), read_place(query.after)
     with call.api.store.snapshot() as snapshot:
         deleted = await _find_deleted(snapshot)
@@ -371,14 +373,14 @@ async def _find_deleted(snapshot: LmdbReader) -> dict[WireName, tuple[int, DeadZ
     return found
 
 
-def _to_restore_zone(call: Call) -> list[Need]:
+def _to_restore_zone(call: Call[RestoreQuery]) -> list[Need]:
     """Return the right required to restore the zone: `read` if the request selects a version with
     *at*, otherwise `create`."""
     return [Need("create" if call.query.at is None else "read", plain(call.name("zone")))]
 
 
 @action("POST /v1/zones/{zone}/restore", Changed, right=_to_restore_zone, query=RestoreQuery)
-async def restore_zone(call: Call) -> Changed:
+async def restore_zone(call: Call[RestoreQuery]) -> Changed:
     """Restore a deleted zone, or revert any zone to its contents *at* a revision or time."""
     apex = call.name("zone")
     if call.query.at is not None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
-from typing import Annotated
+from typing import Annotated, Protocol
 
 import msgspec
 from msgspec import UNSET, Meta
@@ -92,9 +92,9 @@ class RecordSetQuery(msgspec.Struct, forbid_unknown_fields=True):
     query=RecordQuery,
     is_search=True,
 )
-async def list_records(call: Call) -> RecordSets:
+async def list_records(call: Call[RecordQuery]) -> RecordSets:
     """List the records of a zone in canonical order."""
-    query: RecordQuery = call.query
+    query = call.query
     with call.api.store.snapshot() as snapshot:
         apex, header = find_zone(call, snapshot)
         sections = find_view_sections(call, snapshot)
@@ -112,13 +112,19 @@ async def list_records(call: Call) -> RecordSets:
     return RecordSets(found, last and name_text(last[1]), views or UNSET)
 
 
-def find_view_sections(call: Call, snapshot: LmdbReader) -> Sequence[ViewSection]:
+class HasView(Protocol):
+    """A query that may name a view."""
+
+    view: str | None
+
+
+def find_view_sections(call: Call[HasView], snapshot: LmdbReader) -> Sequence[ViewSection]:
     """Return the configured views if the request names a view, otherwise an empty tuple."""
     return find_sections(snapshot, call.api.settings) if call.query.view else ()
 
 
 @action("GET /v1/records", RecordSets, right=Access.FILTERED, query=RecordQuery, is_search=True)
-async def search_records(call: Call) -> RecordSets:
+async def search_records(call: Call[RecordQuery]) -> RecordSets:
     """List the records of all zones that the account may read. A page may be empty and still have a
     `next` value; continue the search from there."""
     after = read_parameter("after", _parse_place, call.query.after)
@@ -136,14 +142,14 @@ def _parse_place(text: str) -> tuple[WireName, WireName]:
 
 
 def _readable_zones(
-    call: Call, snapshot: LmdbReader, after: tuple[WireName, WireName] | None
+    call: Call[RecordQuery], snapshot: LmdbReader, after: tuple[WireName, WireName] | None
 ) -> Iterator[_Start | None]:
     """Yield the zones to search, starting at the (zone, name) cursor *after*. For a zone that the
     account may not read or that the view can't see, yield None, so that the caller can pause."""
     first, name = after or (None, None)
     header = None if first is None else snapshot.zone(first)
     begun = [] if first is None or header is None else [(first, header)]
-    query: RecordQuery = call.query
+    query = call.query
     view_name, is_only = query.view or "", query.differences
     sections = find_view_sections(call, snapshot)
     check_reading(sections, view_name, None, is_differences_only=is_only)
@@ -161,11 +167,11 @@ def _readable_zones(
 
 
 async def _search(
-    call: Call, zones: Iterable[_Start | None]
+    call: Call[RecordQuery], zones: Iterable[_Start | None]
 ) -> tuple[list[RecordSet], tuple[WireName, WireName] | None]:
     """Return a page of the matching records in *zones*, and the (zone, name) at which the page
     ends, or None on the last page."""
-    query: RecordQuery = call.query
+    query = call.query
     rrtype = read_parameter("type", parse_type, query.type)
     wanted = RowFilter(query.search, query.name, query.content, rrtype)
     found: list[RecordSet] = []
@@ -257,7 +263,7 @@ def describe_records(
 @action(
     "GET /v1/rrsets/{name}/{type}", RecordSet, right=Access.CHECKED_INSIDE, query=RecordSetQuery
 )
-async def show_records(call: Call) -> RecordSet:
+async def show_records(call: Call[RecordSetQuery]) -> RecordSet:
     """Return the records of one type at a name; with `view`, as served to that view's clients."""
     owner, rrtype, view_name = call.name("name"), call.rrtype(), call.query.view or ""
     if is_meta_type(rrtype):

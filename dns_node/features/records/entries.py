@@ -257,10 +257,10 @@ def _check_size(texts: Iterable[str]) -> None:
     body=EnteredSet,
     is_search=True,
 )
-async def read_entered_set(call: Call) -> ReadSet:
+async def read_entered_set(call: Call[object, EnteredSet]) -> ReadSet:
     """Parse the name, type, values and TTL of a form, relative to this zone. Changes nothing."""
     apex, notes = call.name("zone"), _Notes()
-    body: EnteredSet = call.body
+    body = call.body
     _check_size(map(_text_of, body.values))
     owner, rrtype, rdatas, values = await deferToThread(_read_set, body, apex, notes)
     with call.api.store.snapshot() as snapshot:
@@ -349,10 +349,10 @@ def _read_stored(rrtype: int, data: str) -> tuple[bytes | None, RecordValue]:
     body=PastedLines,
     is_search=True,
 )
-async def read_pasted_lines(call: Call) -> ReadLines:
+async def read_pasted_lines(call: Call[object, PastedLines]) -> ReadLines:
     """Return the records in pasted lines of a zone file or rows of a table.  Nothing changes."""
     apex, notes = call.name("zone"), _Notes()
-    body: PastedLines = call.body
+    body = call.body
     if len(body.text) > CHARACTERS_MAX or body.text.count("\n") > 2 * LIMITS.records:
         raise ActionError.of(Code.TOO_LARGE, *_TOO_MUCH)
     try:
@@ -394,9 +394,9 @@ def _allowance() -> ReadBudget:
     body=EnteredZone,
     is_search=True,
 )
-async def read_entered_zone(call: Call) -> ReadZone:
+async def read_entered_zone(call: Call[object, EnteredZone]) -> ReadZone:
     """Determine the zone name from a name, a URL, a network or a zone file. Changes nothing."""
-    body: EnteredZone = call.body
+    body = call.body
     text, notes = body.file or "", _Notes()
     _check_size([text])
 
@@ -427,9 +427,9 @@ async def read_entered_zone(call: Call) -> ReadZone:
     body=Replacement,
     is_search=True,
 )
-async def read_replacement(call: Call) -> Replaced:
+async def read_replacement(call: Call[object, Replacement]) -> Replaced:
     """Return record data with one value replaced by another.  Nothing changes."""
-    body: Replacement = call.body
+    body = call.body
     _check_size(data for rrset in body.rrsets for data in rrset.records)
     try:
         return await deferToThread(_replace_all, body)
@@ -463,9 +463,9 @@ def _replace_all(body: Replacement) -> Replaced:
     body=PlainTexts,
     is_search=True,
 )
-async def read_display(call: Call) -> DisplayTexts:
+async def read_display(call: Call[object, PlainTexts]) -> DisplayTexts:
     """Return the Unicode forms of names and record data, and the fields of the data."""
-    body: PlainTexts = call.body
+    body = call.body
     _check_size([*body.names, *(value.data for value in body.values)])
     return await deferToThread(_display_all, body)
 

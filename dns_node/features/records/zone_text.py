@@ -8,8 +8,8 @@ from twisted.internet.threads import deferToThread
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import read_comments
-from dns_node.dns.zone.master_file import read_records
 from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget
+from dns_node.dns.zone.written_records import read_records
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -39,11 +39,22 @@ class WrittenSet(Struct):
     comment: str
 
 
+class TextWarning(Struct):
+    """A likely mistake in a *line* (counted from 1) with a record of this *name* and *type*."""
+
+    detail: str
+    line: int
+    name: str
+    type: str
+
+
 class WrittenSets(Struct):
-    """The parsed records, without signatures, and *notes* on irregularities that were tolerated."""
+    """The parsed records, without signatures, *notes* on irregularities that were tolerated, and
+    *warnings* about records that may not be what was meant."""
 
     rrsets: list[WrittenSet]
     notes: list[str]
+    warnings: list[TextWarning]
 
 
 @action(
@@ -53,7 +64,7 @@ class WrittenSets(Struct):
     body=ZoneText,
     is_search=True,
 )
-async def read_text(call: Call) -> WrittenSets:
+async def read_text(call: Call[object, ZoneText]) -> WrittenSets:
     """Parse zone file lines with this zone as the origin, and return the records. Changes
     nothing."""
     apex = call.name("zone")
@@ -74,7 +85,11 @@ def _read(text: str, apex: WireName) -> WrittenSets:
         )
         for (owner, rrtype), each in found.written.items()
     ]  # fmt: skip
-    return WrittenSets(rrsets, [_placed(each) for each in found.warnings[:20]])
+    warnings = [
+        TextWarning(each.text, each.line, name_text(each.owner), type_text(each.rrtype))
+        for each in found.mistakes
+    ]
+    return WrittenSets(rrsets, [_placed(each) for each in found.warnings[:20]], warnings)
 
 
 def _placed(text: str) -> str:

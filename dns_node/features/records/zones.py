@@ -51,11 +51,11 @@ class ZoneQuery(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def _search(
-    call: Call, snapshot: LmdbReader, after: WireName | None = None
+    call: Call[ZoneQuery], snapshot: LmdbReader, after: WireName | None = None
 ) -> Iterator[_Found | None]:
     """Yield, in name order, the matching zones that the account may read. Yields None for each
     skipped zone, so that the caller can pause."""
-    query: ZoneQuery = call.query
+    query = call.query
     wanted = unicodedata.normalize("NFC", query.search.strip().lower())
     may_read_all = call.may(Need("read"))
     is_backwards = query.descending and query.sort == "name"
@@ -97,7 +97,7 @@ class ZoneListing:
         self._zone_times = zone_times
 
     @action("GET /v1/zones", Zones, right=Access.FILTERED, query=ZoneQuery, is_search=True)
-    async def list_zones(self, call: Call) -> Zones:
+    async def list_zones(self, call: Call[ZoneQuery]) -> Zones:
         """List the zones that the account may read."""
         with call.api.store.snapshot() as snapshot:
             await self._zone_times.follow(snapshot)
@@ -105,8 +105,8 @@ class ZoneListing:
                 return await self._list_by_name(call, snapshot)
             return await self._list_by_number(call, snapshot)
 
-    async def _list_by_name(self, call: Call, snapshot: LmdbReader) -> Zones:
-        query: ZoneQuery = call.query
+    async def _list_by_name(self, call: Call[ZoneQuery], snapshot: LmdbReader) -> Zones:
+        query = call.query
         slices, found, private = Slices(), Zones([]), _find_private(call, snapshot)
         for zone in _search(call, snapshot, read_name(query.after)):
             await slices.rest()
@@ -118,9 +118,9 @@ class ZoneListing:
             found.zones.append(self.describe_zone(call, snapshot, *zone, private))
         return found
 
-    async def _list_by_number(self, call: Call, snapshot: LmdbReader) -> Zones:
+    async def _list_by_number(self, call: Call[ZoneQuery], snapshot: LmdbReader) -> Zones:
         """Return a page sorted by a numeric column. There is no index, so every zone is scanned."""
-        query: ZoneQuery = call.query
+        query = call.query
         sign, after = -1 if query.descending else 1, read_place(query.after)
 
         def places() -> Iterator[tuple[tuple[int, bytes], _Found] | None]:
@@ -141,7 +141,7 @@ class ZoneListing:
             page.next = compose_place(number, apex)
         return page
 
-    def _number(self, call: Call, apex: WireName, header: ZoneHeader) -> int:
+    def _number(self, call: Call[ZoneQuery], apex: WireName, header: ZoneHeader) -> int:
         match call.query.sort:
             case "serial":
                 return header.serial

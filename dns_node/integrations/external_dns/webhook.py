@@ -101,7 +101,7 @@ def _search_records(
                 yield describe_rrset(owner, rrset)
 
 
-async def adjust_endpoints(call: Call) -> HttpReply:
+async def adjust_endpoints(call: Call[object, list[EndpointJson] | None]) -> HttpReply:
     """Normalize the endpoints that ExternalDNS proposes, and drop those outside our zones."""
     found, slices = [], Slices()
     with call.api.store.snapshot() as snapshot:
@@ -119,7 +119,7 @@ def _has_zone(snapshot: LmdbReader, name: str) -> bool:
         return False
 
 
-async def change_records(call: Call) -> HttpReply:
+async def change_records(call: Call[object, ChangesJson]) -> HttpReply:
     """Apply the changes to all zones atomically; a very large request is split into batches.
     ExternalDNS always resends all pending changes, so refused names are skipped and reported
     instead of blocking the rest."""

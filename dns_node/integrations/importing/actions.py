@@ -43,10 +43,10 @@ class ImportActions:
         self._remove_upload()  # The node may have stopped during an import.
 
     @action("POST /v1/imports", ImportReport, right=Need("all"), body=ImportRequest, is_long=True)
-    async def import_server(self, call: Call) -> ImportReport:
+    async def import_server(self, call: Call[object, ImportRequest]) -> ImportReport:
         """Import the zones, views, keys and rights of another nameserver, like `dns-node import`.
         An upload has at most 5000 files and 10 MiB."""
-        request: ImportRequest = call.body
+        request = call.body
         if isinstance(request.source, UploadSource):
             request.source.check()
         if self._is_running:

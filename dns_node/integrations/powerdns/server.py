@@ -97,10 +97,10 @@ async def show_statistics(call: Call) -> HttpReply:
     )
 
 
-async def search(call: Call) -> HttpReply:
+async def search(call: Call[SearchQuery]) -> HttpReply:
     """Return the zones and records whose name or data match. If necessary, all names are scanned,
     because this API can't indicate a partial result."""
-    query: SearchQuery = call.query
+    query = call.query
     if not query.q:
         raise ActionError.of(Code.INVALID, "Query q can't be blank")
     pattern, found, slices = compile_pattern(query.q), [], Slices()
@@ -127,7 +127,7 @@ def compile_pattern(text: str) -> re.Pattern[str]:
 
 
 def _search(
-    call: Call, snapshot: LmdbReader, pattern: re.Pattern[str]
+    call: Call[SearchQuery], snapshot: LmdbReader, pattern: re.Pattern[str]
 ) -> Iterator[dict[str, Any] | None]:
     """Yield the search results, and None for each name scanned, so that the caller can yield to the
     reactor."""

@@ -88,7 +88,7 @@ class ZoneQuery(msgspec.Struct):
     force: bool = False
 
 
-async def list_zones(call: Call) -> HttpReply:
+async def list_zones(call: Call[ListQuery]) -> HttpReply:
     """List the zones and their variants without their records."""
     if call.query.zone:
         return replies.reply(_list_one(call))
@@ -106,7 +106,7 @@ async def list_zones(call: Call) -> HttpReply:
     return _finish(file, JSON)
 
 
-def _list_one(call: Call) -> list[dict[str, Any]]:
+def _list_one(call: Call[ListQuery]) -> list[dict[str, Any]]:
     with call.api.store.snapshot() as snapshot:
         try:
             apex, header, view_name = find_variant(call, snapshot, call.query.zone)
@@ -221,7 +221,7 @@ async def change_records(call: Call) -> HttpReply:
     return HttpReply(204, b"", "", tuple(zip(names, map(str, serials), strict=True)))
 
 
-async def create_zone(files: ManagedFiles, call: Call) -> HttpReply:
+async def create_zone(files: ManagedFiles, call: Call[ZoneQuery]) -> HttpReply:
     """Create a zone or a variant with the records of the request, and return it."""
     body = ZoneBody(call.body)
     await (create_variant(call, body) if body.view_name else _create(files, call, body))
@@ -230,7 +230,7 @@ async def create_zone(files: ManagedFiles, call: Call) -> HttpReply:
         return replace(await _show(call, snapshot, made), status=201)
 
 
-async def _create(files: ManagedFiles, call: Call, body: ZoneBody) -> None:
+async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) -> None:
     apex, settings = body.apex, call.api.settings
     call.require(Need("create", plain(apex)))
     with call.api.store.snapshot() as snapshot:
@@ -266,7 +266,10 @@ async def _create(files: ManagedFiles, call: Call, body: ZoneBody) -> None:
 
 
 async def _load(
-    files: ManagedFiles, call: Call, apex: WireName, rows: tuple[tuple[WireName, RRset], ...]
+    files: ManagedFiles,
+    call: Call[ZoneQuery],
+    apex: WireName,
+    rows: tuple[tuple[WireName, RRset], ...],
 ) -> None:
     """Create a large zone through the zone file loader, with the serial that a small new zone would
     get."""
@@ -305,7 +308,7 @@ async def change_zone(call: Call) -> HttpReply:
     return replies.NO_CONTENT
 
 
-async def delete_zone(call: Call) -> HttpReply:
+async def delete_zone(call: Call[ZoneQuery]) -> HttpReply:
     """Delete a zone or a variant. A zone that has variants needs `force`, because they are deleted
     with it, unlike in PowerDNS."""
     with call.api.store.snapshot() as snapshot:

@@ -95,7 +95,7 @@ async def front_page(call: Call) -> WithHeaders:
 
 
 @action("GET /page.js", Text, right=Access.ANYBODY, query=Build, content="text/javascript")
-async def program(call: Call) -> WithHeaders:
+async def program(call: Call[Build]) -> WithHeaders:
     """Return the JavaScript of the web page. If *build* matches, the reply can be cached
     forever."""
     page = _find()

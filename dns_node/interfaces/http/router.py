@@ -6,7 +6,7 @@ import functools
 import os
 from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, BinaryIO
+from typing import Any, BinaryIO, cast
 from urllib.parse import parse_qsl, unquote
 
 import msgspec
@@ -235,7 +235,8 @@ class Router:
                 )
             if endpoint.body is Upload:
                 # The server closes the file with the request, which ends before the job.
-                call = replace(call, body=os.fdopen(os.dup(call.body.fileno()), "rb"))
+                upload = cast(BinaryIO, call.body)
+                call = replace(call, body=os.fdopen(os.dup(upload.fileno()), "rb"))
             job = known.start(
                 call.actor.name,
                 name,
@@ -257,7 +258,7 @@ class Router:
             return self._refuse(request, error)
         finally:
             if endpoint.body is Upload:
-                call.body.close()
+                cast(BinaryIO, call.body).close()
 
     def _require_membership(self) -> None:
         """Raise ActionError if this node was removed from its cluster, since it would then not
