@@ -64,6 +64,9 @@ def test_a_zone_that_goes_says_who_answers_its_names_now(console: Session, node:
         """
         > DROP example.com
         < names in example.com. are now resolved like any others
+        < 1 zone deleted…
+        < …NS…
+        < …192.0.2.1
         < OK example.com. withdrawn revision #
     """,
     )
@@ -77,6 +80,9 @@ def test_a_zone_that_goes_says_who_answers_its_names_now(console: Session, node:
         < Removed…
         < zone example.com. vanished with its last record
         < names in example.com. are now refused like any others
+        < 1 zone deleted…
+        < …NS…
+        < …192.0.2.1
         < OK example.com. withdrawn revision #
     """,
     )

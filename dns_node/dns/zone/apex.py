@@ -102,7 +102,7 @@ def _without_wildcard(owner: WireName, parts: tuple[bytes, ...]) -> WireName:
 
 
 def _refusal(owner: WireName, what: str) -> InputError:
-    hint = "Load a zone file with a SOA record for the zone that you mean (LOAD file)."
+    hint = "Write the whole name, such as www.example.com, or create a zone with ZONE add or LOAD."
     why = f"{what}; no zone encloses it, and none is created automatically"
     return InputError([Problem("", f"{name_text(owner)} {why}.", hint)])
 

@@ -192,8 +192,10 @@ def describe_comment(comment: str) -> str:
 
 
 def check_text_end(text: str, warn: Warn) -> None:
-    """Warn if TXT data ends like an option. Raises RdataParseError if a TTL or a dry run follows
-    the closing quote."""
+    """Warn if TXT data is in single quotes or ends like an option. Raises RdataParseError if a TTL
+    or a dry run follows the closing quote."""
+    if len(text) > 2 and text[0] == text[-1] == "'":
+        warn("Single quotes are published as part of the text. To quote it, use double quotes.")
     option = _LIKE_OPTION.search(text, max(0, len(text) - 200))
     if option is None:
         return

@@ -13,6 +13,7 @@ from dns_node.features.records.edits import EditReader, absence_of
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
+from dns_node.service.actions.cname_hints import with_cname_hints
 from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import from_answer
@@ -53,7 +54,7 @@ async def change(call: Call[object, messages.Change]) -> Changed:
         resources = find_resources(snapshot, Edits(operations))
     options = options_of(call, body)
     answer = await store.change_as_planned(call.actor, resources, plan, options)
-    return _with_notes(changed(answer), reader)
+    return _with_notes(changed(with_cname_hints(call.api, Edits(operations), answer)), reader)
 
 
 def _with_notes(reply: Changed, reader: EditReader) -> Changed:

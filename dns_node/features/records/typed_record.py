@@ -160,6 +160,8 @@ def _wrong_order(words: Sequence[Word]) -> InputError | None:
         key, equals, _ = word.raw.lower().partition("=")
         if equals and key in _MISPLACED:
             return bad_line(f'"{word.raw[:40]}" is unexpected here.', _MISPLACED[key])
+    if words[0].raw.lower() == ZONE:
+        return bad_line("this verb is for records.", "For a zone, use ZONE add or ZONE remove.")
     if len(words) < 3:
         return None
     first, second, rest = words[0].raw, words[1].raw, raw_text(words[2:])[:200]
@@ -174,7 +176,7 @@ def _wrong_order(words: Sequence[Word]) -> InputError | None:
     if not re.fullmatch(r"@|[\w*][\w.-]*", second):
         return None
     with suppress(ParseError):
-        parse_fields(rest)
+        parse_record(f". {rest}")
         if "." in first and "." in second and not second.startswith("_"):
             return bad_line("a record has one name.", "Write whole names, with a line for each.")
         host, zone = (second, first) if "." in first else (first, second)

@@ -4,9 +4,8 @@ Members store and compare the reason itself, so it has to be the same in every r
 """
 
 import re
+from dataclasses import replace
 from typing import Final
-
-from msgspec import structs
 
 from dns_node.cluster.operations.records import Add, Replace
 from dns_node.diagnostics.errors import Problem
@@ -27,7 +26,7 @@ def with_cname_hints(api: NodeApi, request: Request, answer: Answer) -> Answer:
     edits = (each for each in request.operations if isinstance(each, Add | Replace))
     last_types = {each.owner: each.rrtype for each in edits}
     problems = tuple(_with_hint(api, each, last_types) for each in answer.problems)
-    return structs.replace(answer, problems=problems)
+    return replace(answer, problems=problems)
 
 
 def _with_hint(api: NodeApi, problem: Problem, last_types: dict[WireName, int]) -> Problem:
@@ -36,9 +35,9 @@ def _with_hint(api: NodeApi, problem: Problem, last_types: dict[WireName, int]) 
         return problem
     what, name, other = conflict.groups()
     if last_types[owner] != CNAME:
-        hint = f"To replace the CNAME, first write REMOVE: {name} CNAME"
+        hint = f"To replace the CNAME, first write REMOVE: {name} CNAME on the console."
     elif api.store.shared_snapshot().zone(owner) is None:
-        hint = f"To replace the {other} records, first write REMOVE: {name} {other}"
+        hint = f"To replace the latter, first write REMOVE: {name} {other} on the console."
     else:
         hint = "A zone's apex always has other records, so write ALIAS in place of CNAME."
-    return Problem(problem.where, f"{what} {hint}" if hint.endswith(".") else f"{what} {hint} on the console.")
+    return Problem(problem.where, f"{what} {hint}")

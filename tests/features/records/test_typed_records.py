@@ -11,7 +11,7 @@ pytestmark = pytest.mark.usefixtures("no_threads", "zone")
 
 
 @pytest.fixture
-def zone(no_threads, console):
+def zone(no_threads, client, console):
     assert ask(console, "ZONE add a.test ns=ns.example.net").exit_status == 0
 
 
