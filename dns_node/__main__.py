@@ -4,41 +4,11 @@ Large modules are imported only when they are needed: ``--version``, ``check`` a
 without Twisted, LMDB and dnspython.
 """
 
-import argparse
-import os
 import sys
-from collections.abc import Callable, Sequence
-from dataclasses import replace
+from collections.abc import Sequence
 
-from dns_node.cli.backup_commands import (
-    backup_command,
-    key_command,
-    recover_command,
-    restore_command,
-)
-from dns_node.cluster.members.join_options import (
-    JOIN,
-    TOKEN,
-    check_alone,
-    find_join,
-    for_ctl,
-    with_name,
-    with_token,
-)
-from dns_node.config.environment import drop_unknown, read_environment
-from dns_node.config.launch import (
-    JOINER_QUERY_LOC,
-    JOINER_RAFT_LOC,
-    Launch,
-    data_dir_of,
-    prepare,
-    worker_count,
-)
-from dns_node.config.node_options import add_node_options, home, node_arguments
-from dns_node.config.option_parser import SUBCOMMANDS, new_parser
-from dns_node.diagnostics.errors import DnsNodeError, InputError, UnavailableError
-from dns_node.diagnostics.printable import counted, flush_output, say, tolerate_encoding
-from dns_node.version import describe_version
+from dns_node.cli.subcommands import COMMANDS, run_subcommand
+from dns_node.diagnostics.printable import flush_output, say, tolerate_encoding
 
 EXIT_CONFIGURATION = 78
 """The configuration, the data directory or an address can't be used (EX_CONFIG)."""
@@ -53,231 +23,19 @@ def main(words: Sequence[str] | None = None) -> int:
     tolerate_encoding(sys.stdout)
     tolerate_encoding(sys.stderr)
     try:
-        run = _SUBCOMMANDS.get(words[0]) if words else None
-        return _run(words) if run is None else run(words[1:])
-    except DnsNodeError as error:
+        name = words[0] if words and words[0] in COMMANDS else ""
+        return run_subcommand(name, words[1:] if name else words)
+    except Exception as error:
+        from dns_node.diagnostics.errors import DnsNodeError, UnavailableError
+        from dns_node.interfaces.console.node_selection import AmbiguousNodeError
+
+        if not isinstance(error, DnsNodeError | AmbiguousNodeError):
+            raise
         say(error, sys.stderr)
         return EXIT_UNAVAILABLE if isinstance(error, UnavailableError) else EXIT_CONFIGURATION
     finally:
         flush_output()  # argparse leaves its help text in the buffer
 
-
-def _run(words: list[str]) -> int:
-    parser = new_parser(
-        "dns-node",
-        "Run one node of the nameserver cluster. Without -c and --join: a cluster of one on\n"
-        "127.0.0.1:10053, with its console here and its web page on http://127.0.0.1:8080. It\n"
-        "serves the zone file of -z, or else zone-files/zf0.txt.",
-    )
-    parser.epilog = SUBCOMMANDS
-    add_node_options(parser)
-    parser.add_argument(
-        "-z", "--zone", metavar="ZONEFILE", action="append", default=[],
-        help="a zone file that this node loads and manages; may be repeated",
-    )  # fmt: skip
-    parser.add_argument(
-        "-s", "--silent", action="store_true", help="no start-up lines and no console prompt"
-    )
-    parser.add_argument("--workers", metavar="N", type=int, help="overrides workers")
-    parser.add_argument(
-        "--join",
-        metavar="HOST:PORT",
-        help=f"a member's raft address: join its cluster, without -n as an edge; {JOIN.variable} "
-        "may contain HOST:PORT/TOKEN",
-    )
-    parser.add_argument(
-        "--token-file", metavar="FILE",
-        help="with --join: the file whose first line is the join token that JOIN-TOKEN printed on "
-             f"a member, - for standard input; else {TOKEN.variable} or a prompt",
-    )  # fmt: skip
-    parser.add_argument(
-        "--raft-loc", metavar="HOST:PORT",
-        help=f"where other nodes reach this one (default with --join: {JOINER_RAFT_LOC})",
-    )  # fmt: skip
-    parser.add_argument(
-        "--query-loc", metavar="HOST:PORT", action="append", default=[],
-        help=f"a DNS listen address; may be repeated (default with --join: {JOINER_QUERY_LOC})",
-    )  # fmt: skip
-    version = f"dns-node {describe_version()}"
-    parser.add_argument(
-        "--version", action="version", version=version, help="print the version and exit"
-    )
-    environment = dict(os.environ)
-    if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
-        # The previous release accepted these variables; don't stop a serving node over them.
-        say(f"{unknown}\nThis is ignored now, but the next start will fail.", sys.stderr)
-    given = find_join()
-    parser.set_defaults(join=given and given.member)
-    options = parser.parse_args(words)
-    if options.workers is not None and not 0 <= options.workers <= 256:
-        parser.error("--workers: expected a whole number from 0 to 256 (0: one per core)")
-    arguments = with_name(
-        replace(
-            node_arguments(options),
-            zone_files=tuple(os.path.abspath(path) for path in options.zone),
-            is_silent=options.silent,
-            workers=options.workers,
-            join=options.join,
-            raft_loc=options.raft_loc,
-            query_loc=tuple(options.query_loc),
-        )
-    )
-    token = given.token if given is not None and given.member == options.join else ""
-    launch = with_token(check_alone(prepare(arguments)), options.token_file, token)
-    return _supervise(launch, environment)
-
-
-def _supervise(launch: Launch, environment: dict[str, str]) -> int:
-    from dns_node.config.address import places
-    from dns_node.config.child_arguments import node_arguments, worker_settings
-    from dns_node.processes.supervisor import supervisor
-    from dns_node.system.sockets import without_unavailable_ipv6
-
-    node, settings = launch.node, launch.settings
-    return supervisor.run(
-        supervisor.SupervisedNode(
-            node=node.id,
-            config=settings.source or None,
-            data_dir=node.data_dir,
-            addresses=places(node.query_loc),
-            encrypted={name: places(found) for name, found in node.encrypted.items()},
-            listeners={
-                listener: without_unavailable_ipv6(places(found))
-                for listener, found in node.listeners.items()
-            },
-            workers=worker_count(launch),
-            workers_max=0 if node.is_witness else len(os.sched_getaffinity(0)),
-            user=settings.user,
-            worker_settings=worker_settings(launch),
-            arguments=node_arguments(launch),
-            log_format=settings.logging.format,
-            log_level=settings.logging.level,
-            log_time_zone=settings.logging.time_zone,
-            advice=tuple(
-                f"{settings.source}: {advice}".removeprefix(": ") for advice in settings.advice
-            ),
-            environment=environment,
-        )
-    )
-
-
-def _ctl(words: list[str]) -> int:
-    parser = new_parser(
-        "dns-node ctl",
-        "Run one console verb on the running node, over its UNIX socket.\n"
-        "Exit status: 0 done, 1 refused, 2 outcome unknown, 3 no such node.",
-    )
-    add_node_options(parser)
-    parser.add_argument(
-        "-o", "--output", choices=("text", "json"), default="text",
-        help="json: print the same JSON as the HTTP interface",
-    )  # fmt: skip
-    parser.add_argument("verb", nargs=argparse.REMAINDER, help="for example: HELP, STATUS, ADD: …")
-    options = parser.parse_args(words)
-    if not options.verb:
-        parser.error("no verb; try HELP")
-    data_dir = data_dir_of(for_ctl(node_arguments(options)))
-    from dns_node.interfaces.console import ctl
-
-    return ctl.run_ctl(data_dir, options.verb, output=options.output)
-
-
-def _health(words: list[str]) -> int:
-    parser = new_parser(
-        "dns-node health",
-        "Check whether the node on this machine answers DNS, regardless of the cluster's state.\n"
-        "A witness serves no DNS, so its status is checked. Meant for container health checks.\n"
-        "Exit status: 0 it answers, 1 it does not.",
-    )
-    add_node_options(parser)
-    data_dir = data_dir_of(for_ctl(node_arguments(parser.parse_args(words))))
-    from dns_node.cli import health_check
-
-    return health_check.run(data_dir)
-
-
-def _check(words: list[str]) -> int:
-    parser = new_parser(
-        "dns-node check",
-        "Check a configuration and list all mistakes, without starting anything.\n"
-        "Exit status: 0 no mistakes, 78 mistakes.",
-    )
-    add_node_options(parser)
-    options = parser.parse_args(words)
-    if options.config is None:
-        parser.error("-c FILE is required")
-    from dns_node.config.ineffective import find_ineffective
-    from dns_node.config.load import load
-
-    settings = load(options.config, above=read_environment(os.environ, os.getcwd()).general)
-    ineffective = find_ineffective(settings, {})
-    has_records_or_rules = settings.zone_templates or settings.transfers.rules
-    if has_records_or_rules or settings.openid.groups:
-        from dns_node.features.settings.validation import (
-            find_ineffective_rules,
-            find_unusable_settings,
-        )
-
-        if (problems := find_unusable_settings(settings)) and has_records_or_rules:
-            raise InputError(problems)
-        ineffective += [*problems, *find_ineffective_rules(settings)]
-    if options.node is not None:
-        prepare(node_arguments(options))
-    warnings = [*settings.advice, *map(str, ineffective)]
-    from dns_node.transports.certificate import certificate_warnings
-
-    # Only advice: the check may run on another machine, or as another user.
-    warnings += certificate_warnings(settings)
-    verdict = f"no mistakes, {counted(len(warnings), 'warning')}" if warnings else "good"
-    for line in (*warnings, f"{verdict}, {counted(len(settings.nodes), 'node')}."):
-        say(f"{options.config}: {line}")
-    return 0
-
-
-def _import(words: list[str]) -> int:
-    from dns_node.integrations.importing import import_command
-
-    return import_command.import_command(words)
-
-
-def _import_keys(words: list[str]) -> int:
-    from dns_node.integrations.importing import signing_keys
-
-    return signing_keys.import_keys(words)
-
-
-def _resolver(words: list[str]) -> int:
-    parser = new_parser(
-        "dns-node resolver",
-        "Run only a resolver, in the foreground, until SIGTERM: without a cluster, zones or old\n"
-        "cache. FILE is a JSON object; for its keys see pydoc dns_node.cli.resolver_process.\n"
-        "Exit status: 0 after SIGTERM, 78 when FILE can't be used.",
-    )
-    parser.add_argument("--scenario", metavar="FILE", required=True, help="the scenario")
-    options = parser.parse_args(words)
-    from dns_node.cli import resolver_process
-
-    return resolver_process.run(options.scenario)
-
-
-def _query(words: list[str]) -> int:
-    from dns_node.cli.query import run
-
-    return run.run(words)
-
-
-def _completion(words: list[str]) -> int:
-    from dns_node.cli import shell_completion
-
-    return shell_completion.run(words, {"": _run, **_SUBCOMMANDS}, home())
-
-
-_SUBCOMMANDS: dict[str, Callable[[list[str]], int]] = {
-    "ctl": _ctl, "health": _health, "check": _check,
-    "key": key_command, "backup": backup_command, "restore": restore_command,
-    "recover": recover_command, "resolver": _resolver,
-    "import": _import, "import-keys": _import_keys, "query": _query, "completion": _completion,
-}  # fmt: skip
 
 if __name__ == "__main__":
     sys.exit(main())

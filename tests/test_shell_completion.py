@@ -16,6 +16,7 @@ def folder(tmp_path: Path) -> Path:
     """A folder with a configuration and a program called dns-node."""
     node = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}
     (tmp_path / "own.json").write_text(json.dumps({"nodes": {"amsterdam": node}}))
+    (tmp_path / "data" / "alone").mkdir(parents=True)  # so that no other node is asked
     program = tmp_path / "dns-node"
     program.write_text(f'#!/bin/sh\nexec {sys.executable} -m dns_node "$@"\n')
     program.chmod(0o755)
@@ -39,6 +40,9 @@ def run(folder: Path, *command: str | Path) -> subprocess.CompletedProcess[str]:
         (["ctl", "-c", "own.json", "-n", ""], ["amsterdam"]),
         (["ctl", "-n", "amsterdam", "-c", "own.json", "dro"], ["DROP"]),
         (["ctl", "-n", "amsterdam", "-c", "own.json", "DROP", ""], []),
+        (["ctl", "--dry-run", "--view", "kids", "dro"], ["DROP"]),
+        (["ctl", "DROP", "a", "--dr"], ["--dry-run"]),
+        (["ctl", "STATUS", "--config", "=", "own.json", "-n", ""], ["amsterdam"]),
         (["key", "e"], ["export"]),
         (["check", "-c", ""], []),
         (["ctl", "-n", "nobody", "-c", "absent.json", "he"], ["HELP"]),

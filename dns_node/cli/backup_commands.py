@@ -6,11 +6,12 @@ import shlex
 import sys
 from typing import TYPE_CHECKING
 
-from dns_node.config.launch import data_dir_of, prepare
-from dns_node.config.node_options import add_node_options, member_arguments, node_arguments
-from dns_node.config.option_parser import new_parser
+from dns_node.config.launch import prepare
+from dns_node.config.node_options import member_arguments
+from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
+from dns_node.interfaces.console.node_selection import select_data_dir, with_running_node
 
 if TYPE_CHECKING:
     from dns_node.features.backups.restore import FirstNode
@@ -43,12 +44,12 @@ def backup_command(words: list[str]) -> int:
         case ["verify", file]:
             known = _named_keys(options)
             if known is None:
-                known = keys.local_keys(data_dir_of(node_arguments(options)))
+                known = keys.local_keys(select_data_dir(options))
             lines = backup.verify(file, known)
         case ["verify"] | [_, _, *_]:
             parser.error("expected FILE, or verify FILE")
         case [file]:
-            launch = prepare(member_arguments(options))
+            launch = prepare(member_arguments(with_running_node(options)))
             node, user = launch.node, launch.settings.user
             lines = backup.back_up(node.data_dir, node.id, file, options.unverified, user)
     say("\n".join(lines))
@@ -103,7 +104,7 @@ def key_command(words: list[str]) -> int:
 
     _add_passphrase(parser)
     options = parser.parse_args(words)
-    launch = prepare(member_arguments(options))
+    launch = prepare(member_arguments(with_running_node(options)))
     node, passed = launch.node, (options.file, options.passphrase_file, launch.settings.user)
     if options.action == "import":
         lines = keys.import_keys(node.data_dir, *passed)

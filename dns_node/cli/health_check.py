@@ -12,10 +12,12 @@ import time
 from contextlib import suppress
 from typing import Final
 
+from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.diagnostics.printable import say
 from dns_node.interfaces.console.ctl import DONE, REFUSED, ask_node
-from dns_node.system.data_directory import listening
-from dns_node.system.sockets import location, reachable_here
+from dns_node.interfaces.console.node_selection import AmbiguousNodeError, select_data_dir
+from dns_node.system.local_addresses import location, reachable_here
+from dns_node.system.running_nodes import listening
 from dns_node.transports.dns_client import Stream, ask_udp
 from dns_node.wire.codes import SERVFAIL
 
@@ -28,6 +30,22 @@ TRIES: Final = ("udp", "udp", "tcp")
 """The transport of each attempt. The last uses TCP, because a flood may fill the UDP sockets, and
 UDP answers are rate limited."""
 REPLY_S: Final = 2.0
+
+
+def health_command(words: list[str]) -> int:
+    """Run ``dns-node health``; return the exit status."""
+    parser = new_parser(
+        "dns-node health",
+        "Check whether the node on this machine answers DNS, regardless of the cluster's state.\n"
+        "A witness serves no DNS, so its status is checked. Meant for container health checks.\n"
+        "Exit status: 0 it answers, 1 it does not.",
+    )
+    add_node_options(parser)
+    try:
+        return run(select_data_dir(parser.parse_args(words)))
+    except AmbiguousNodeError as error:
+        say(error, sys.stderr)
+        return EXIT_UNHEALTHY
 
 
 def run(data_dir: str) -> int:

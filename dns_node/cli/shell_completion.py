@@ -9,21 +9,27 @@ import io
 import os
 import re
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from argparse import Namespace
+from collections.abc import Iterable, Sequence
 
-from dns_node.config.launch import Arguments, data_dir_of
-from dns_node.config.load import load
-from dns_node.config.option_parser import EXIT_USAGE
+from dns_node.cli.ctl_command import OWN_OPTIONS, VERB_OPTIONS, sort_arguments
+from dns_node.cli.subcommands import COMMANDS, run_subcommand
+from dns_node.config.option_parser import EXIT_USAGE, add_node_options, new_parser
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.diagnostics.printable import say
+from dns_node.interfaces.console.ctl import completions
+from dns_node.interfaces.console.node_selection import AmbiguousNodeError, select_data_dir
+from dns_node.system.running_nodes import running_nodes
 
 BASH = r"""# Completion of dns-node for bash; in ~/.bashrc: source <(dns-node completion bash)
 _dns_node() {
     local IFS=$'\n' program=${COMP_WORDS[0]/#\~/$HOME}
-    COMPREPLY=($("$program" completion words "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null))
-    [[ ${COMPREPLY[0]-} != *= ]] || compopt -o nospace
+    local words=("${COMP_WORDS[@]:1:COMP_CWORD}")
+    [[ $program != ctl ]] || { program=dns-node; words=(ctl "${words[@]}"); }
+    COMPREPLY=($("$program" completion words "${words[@]}" 2>/dev/null))
+    [[ ${COMPREPLY[0]-} != *[=/] ]] || compopt -o nospace
 }
-complete -o default -F _dns_node dns-node
+complete -o default -F _dns_node dns-node ctl
 """
 
 ZSH = r"""#compdef dns-node
@@ -33,7 +39,7 @@ _dns_node() {
     found=("${(@f)$(${~words[1]} completion words "${(@)words[2,CURRENT]}" 2>/dev/null)}")
     if [[ -z ${found[1]} ]]; then
         _files
-    elif [[ ${found[1]} == *= ]]; then
+    elif [[ ${found[1]} == *[=/] ]]; then
         compadd -S '' -- "${found[@]}"
     else
         compadd -M 'm:{a-zA-Z}={A-Za-z}' -- "${found[@]}"
@@ -57,25 +63,17 @@ complete -c dns-node -f -a '(__dns_node_words)'
 """
 
 SCRIPTS = {"bash": BASH, "zsh": ZSH, "fish": FISH}
-_VALUE_OPTIONS = {"-n": "node", "--node": "node", "-c": "config", "--config": "config",
-           "--data-dir": "data_dir", "-o": "output", "--output": "output"}  # fmt: skip
 _FIRST_WORDS = {
     "completion": tuple(SCRIPTS), "key": ("export", "import"), "backup": ("verify",)
 }  # fmt: skip
 _OPTION = re.compile(r"(?<![\w-])(?:--?|\+)[a-z][a-z-]*=?")
 
-Subcommands = Mapping[str, Callable[[list[str]], int]]
 
-
-def run(words: Sequence[str], subcommands: Subcommands, home: str) -> int:
-    """Print the script for a shell, or the candidates for a command line; return the exit status.
-
-    *subcommands* contains ``dns-node`` itself under the name ''; *home* is where a node without a
-    configuration keeps its data.
-    """
+def run(words: Sequence[str]) -> int:
+    """Print the script for a shell, or the candidates for a command line; return the status."""
     match words:
         case ["words", *typed]:
-            if found := candidates(typed or [""], subcommands, home):
+            if found := candidates(typed or [""]):
                 say("\n".join(found))
             return 0
         case [shell] if shell in SCRIPTS:
@@ -87,60 +85,80 @@ def run(words: Sequence[str], subcommands: Subcommands, home: str) -> int:
     return 0 if is_help else EXIT_USAGE
 
 
-def candidates(typed: Sequence[str], subcommands: Subcommands, home: str) -> list[str]:
+def candidates(typed: Sequence[str]) -> list[str]:
     """Return the candidates for the last of the words *typed* after ``dns-node``."""
-    *before, word = typed
-    values, rest = _split(before)
-    if before and before[-1] in ("-n", "--node"):
-        return _matching(word, _node_ids(values.get("config")))
-    if before and before[-1] in ("-o", "--output"):
+    *before, word = _rejoin(typed)
+    # bash replaces only the part of the word that follows the last = or colon.
+    kept = len(word) - (0 if typed[-1] in ("=", ":") else len(typed[-1]))
+    return [one[kept:] for one in _whole_words(before, word) if one[kept:]]
+
+
+def _rejoin(typed: Sequence[str]) -> list[str]:
+    """Join the parts into which bash splits ``view=kids`` and ``ADD:``."""
+    words: list[str] = []
+    for previous, word in zip(("", *typed), typed, strict=False):
+        if words and (word in ("=", ":") or previous == "="):
+            words[-1] += word
+        else:
+            words.append(word)
+    return words
+
+
+def _whole_words(before: Sequence[str], word: str) -> list[str]:
+    name = before[0] if before and before[0] in COMMANDS else ""
+    previous = before[-1] if before else ""
+    if previous in ("-n", "--node"):
+        return _matching(word, _node_ids(_node_options(before[:-1]).config))
+    if previous in ("-o", "--output"):
         return _matching(word, ("json", "text"))
-    if before and before[-1] in _VALUE_OPTIONS:
+    if previous in OWN_OPTIONS:
         return []
-    name = rest[0] if rest and rest[0] in subcommands else ""
-    if name == "ctl" and (rest[1:] or not word.startswith("-")):
-        return _console_words(values, [*rest[1:], word], home)
+    rest = sort_arguments(before[bool(name) :]).words
+    if name == "ctl":
+        return _ctl_words(_node_options(before), rest, word)
     if word.startswith(("-", "+")):
-        return _matching(word, _options(subcommands[name]))
+        return _matching(word, _options(name))
     if not before:
-        return _matching(word, filter(None, subcommands))
-    return _matching(word, _FIRST_WORDS.get(name, ())) if len(rest) == 1 else []
+        return _matching(word, filter(None, COMMANDS))
+    return [] if rest else _matching(word, _FIRST_WORDS.get(name, ()))
 
 
 def _matching(word: str, offered: Iterable[str]) -> list[str]:
     return [one for one in dict.fromkeys(offered) if one.startswith(word)]
 
 
-def _split(before: Sequence[str]) -> tuple[dict[str, str], list[str]]:
-    """Split the words *before* the cursor into the options that locate the node (its id,
-    configuration file and data directory) and the remaining words."""
-    values, rest = {}, []
-    words = iter(before)
-    for word in words:
-        if word in _VALUE_OPTIONS:
-            values[_VALUE_OPTIONS[word]] = next(words, "")
-        elif word != ":":  # bash splits "ADD:" into two words
-            rest.append(word)
-    return values, rest
+def _node_options(before: Sequence[str]) -> Namespace:
+    """Return the options that select a node, from the words *before* the cursor."""
+    parser = new_parser("dns-node", "")
+    add_node_options(parser)
+    own = sort_arguments([os.path.expanduser(word) for word in before]).own
+    whole = [word for word in own if word not in (*OWN_OPTIONS, "-h", "--help")]
+    return parser.parse_known_args(whole)[0]
 
 
 def _node_ids(config: str | None) -> Iterable[str]:
+    if config is None and (running := running_nodes()):
+        return [node.id for node in running]
+    from dns_node.config.load import load
+
     try:
-        return load(os.path.expanduser(config or "dns-config.json")).nodes
+        return load(config or "dns-config.json").nodes
     except DnsNodeError:
         return ()
 
 
-def _console_words(values: Mapping[str, str], line: Sequence[str], home: str) -> list[str]:
+def _ctl_words(options: Namespace, words: Sequence[str], word: str) -> list[str]:
+    if not word.startswith("-") or "--" in words:
+        return _console_words(options, [*words, word])
+    of_verb = _console_words(options, [*words, word]) if words else VERB_OPTIONS
+    return _matching(word, (*of_verb, *OWN_OPTIONS, "--dry-run", "--force", "--help"))
+
+
+def _console_words(options: Namespace, line: Sequence[str]) -> list[str]:
     """Return the completions that the running node offers for the console command *line*. If it
     offers none or is not running, complete only the command name."""
-    from dns_node.interfaces.console.ctl import completions
-
-    paths = {name: os.path.expanduser(text) for name, text in values.items()}
-    node, config, data_dir = map(paths.get, ("node", "config", "data_dir"))
-    with contextlib.suppress(DnsNodeError):
-        arguments = Arguments(node_id=node, config=config, data_dir=data_dir, home=home)
-        if found := completions(data_dir_of(arguments), " ".join(line)):
+    with contextlib.suppress(DnsNodeError, AmbiguousNodeError):
+        if found := completions(select_data_dir(options), " ".join(line)):
             return [one.rstrip() for one in found]
     if len(line) > 1:
         return []
@@ -150,10 +168,10 @@ def _console_words(values: Mapping[str, str], line: Sequence[str], home: str) ->
     return _matching(line[0].upper(), verb_table(FEATURES).names_at("ctl"))
 
 
-def _options(subcommand: Callable[[list[str]], int]) -> list[str]:
+def _options(subcommand: str) -> list[str]:
     """Return the options in the help text of *subcommand*."""
     # Wide enough that no option is broken at a hyphen.
     os.environ["COLUMNS"] = "1000"
     with contextlib.redirect_stdout(io.StringIO()) as text, contextlib.suppress(SystemExit):
-        subcommand(["--help"])
+        run_subcommand(subcommand, ["--help"])
     return _OPTION.findall(text.getvalue().partition("\nsubcommands:")[0])

@@ -1,4 +1,4 @@
-"""The command-line options that select a node."""
+"""Builds a node's `Arguments` from the command-line options that select it."""
 
 import argparse
 import os
@@ -6,15 +6,7 @@ from dataclasses import replace
 
 from dns_node.config.environment import own_variables
 from dns_node.config.launch import Arguments
-
-
-def add_node_options(parser: argparse.ArgumentParser) -> None:
-    """Add -n, -c and --data-dir."""
-    parser.add_argument("-n", "--node", metavar="ID", help="the node's id in the configuration")
-    parser.add_argument("-c", "--config", metavar="FILE", help="the configuration file")
-    given = os.environ.get
-    parser.set_defaults(node=given("DNS_NODE_ID") or None, config=given("DNS_NODE_CONFIG") or None)
-    parser.add_argument("--data-dir", metavar="DIR", help="overrides data_dir")
+from dns_node.config.option_parser import home
 
 
 def node_arguments(options: argparse.Namespace) -> Arguments:
@@ -33,9 +25,3 @@ def member_arguments(options: argparse.Namespace) -> Arguments:
     file."""
     arguments = node_arguments(options)
     return arguments if arguments.node_id is None else replace(arguments, join="")
-
-
-def home() -> str:
-    """Return the base directory for data and zone files when there is no configuration file. The
-    launcher sets it in DNS_NODE_HOME."""
-    return os.environ.get("DNS_NODE_HOME", ".")

@@ -1,6 +1,7 @@
 """The parser for ``dns-node`` and its subcommands, with one exit status for usage errors."""
 
 import argparse
+import os
 import sys
 from typing import NoReturn
 
@@ -12,19 +13,19 @@ scripts can tell a typing error from an answer."""
 
 SUBCOMMANDS = (
     "subcommands:\n"
-    "  dns-node ctl -n ID -c FILE VERB...   run one console verb on the running node\n"
-    "  dns-node health -n ID -c FILE        check whether the node answers DNS\n"
+    "  dns-node ctl [VERB...]               run console verbs on the running node\n"
+    "  dns-node health                      check whether the node answers DNS\n"
     "  dns-node check -c FILE               check a configuration and list all mistakes\n"
-    "  dns-node key export FILE -n ID ...   export the cluster key, to restore secrets\n"
-    "  dns-node backup FILE -n ID -c FILE   back up a node, which may be running\n"
+    "  dns-node key export FILE             export the cluster key, to restore secrets\n"
+    "  dns-node backup FILE                 back up a node, which may be running\n"
     "  dns-node restore FILE -n ID -c FILE  start a new cluster from a backup\n"
     "  dns-node recover ...                 last resort: start a new cluster from one node\n"
-    "  dns-node import SOURCE -n ID -c FILE import the zones of another nameserver\n"
+    "  dns-node import SOURCE               import the zones of another nameserver\n"
     "  dns-node import-keys ZONE FILE...    sign a zone with the keys of another nameserver\n"
     "  dns-node resolver --scenario FILE    run only a resolver, for scripted tests\n"
     "  dns-node query [@SERVER] NAME [TYPE] query a server and show the reply\n"
     "  dns-node completion bash|zsh|fish    print the completion script of a shell\n"
-    "Each has its own --help."
+    "Each has its own --help. If several nodes are running, select one with -n ID."
 )
 """The list of subcommands in ``dns-node --help``."""
 
@@ -44,3 +45,18 @@ def new_parser(prog: str, description: str) -> argparse.ArgumentParser:
         allow_abbrev=False,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
+
+
+def add_node_options(parser: argparse.ArgumentParser) -> None:
+    """Add -n, -c and --data-dir."""
+    parser.add_argument("-n", "--node", metavar="ID", help="the node's id in the configuration")
+    parser.add_argument("-c", "--config", metavar="FILE", help="the configuration file")
+    given = os.environ.get
+    parser.set_defaults(node=given("DNS_NODE_ID") or None, config=given("DNS_NODE_CONFIG") or None)
+    parser.add_argument("--data-dir", metavar="DIR", help="overrides data_dir")
+
+
+def home() -> str:
+    """Return the base directory for data and zone files when there is no configuration file. The
+    launcher sets it in DNS_NODE_HOME."""
+    return os.environ.get("DNS_NODE_HOME", ".")

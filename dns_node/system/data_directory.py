@@ -11,8 +11,8 @@ from pathlib import Path
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.system.privileges import User, acting_as
+from dns_node.system.running_nodes import LOCK_NAME as LOCK_NAME
 
-LOCK_NAME = "lock"
 LOCK_WAIT_S = 3.0
 """Timeout for acquiring the lock. The children of a supervisor that was just killed hold it until
 the kernel has killed them too."""
@@ -146,17 +146,6 @@ def note(lock: int, addresses: Iterable[tuple[str, int]]) -> None:
     with contextlib.suppress(OSError):  # disk full: the lock works without them
         os.pwrite(lock, octets, 0)
         os.ftruncate(lock, len(octets))
-
-
-def listening(path: str) -> tuple[tuple[str, int], ...]:
-    """Return the DNS addresses that the node last recorded in the data directory *path*; empty if
-    it is a witness or has never run. Raises OSError if the lock file can't be read."""
-    try:
-        text = Path(path, LOCK_NAME).read_text(encoding="ascii")
-    except FileNotFoundError:
-        return ()
-    found = (line.split(" ") for line in text.splitlines()[1:])
-    return tuple((host, int(port)) for host, port in found)
 
 
 def has_store(path: str) -> bool:

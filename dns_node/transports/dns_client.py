@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final, Self
 
-from dns_node.system.sockets import socket_address
+from dns_node.system.local_addresses import socket_address
 from dns_node.transports.framing import frame, take_message
 from dns_node.wire.codes import HEADER_SIZE_OCTETS
 

@@ -13,7 +13,7 @@ from tests.end_to_end.cluster import ROOT
 NEXT_SCHEMA = STORE_SCHEMA + 1
 
 EDITS = {
-    "__init__.py": [("__version__ = VERSION", '__version__ = f"next-{VERSION}"')],
+    "__init__.py": [("return VERSION", 'return f"next-{VERSION}"')],
     "store/layout.py": [
         (f"\nSTORE_SCHEMA = {STORE_SCHEMA}\n", f"\nSTORE_SCHEMA = {NEXT_SCHEMA}\n"),
         (f"\nOLDEST_SCHEMA = {OLDEST_SCHEMA}\n", f"\nOLDEST_SCHEMA = {STORE_SCHEMA}\n"),

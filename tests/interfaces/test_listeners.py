@@ -21,8 +21,9 @@ from twisted.trial.unittest import TestCase
 
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.interfaces.console.console import Console
-from dns_node.interfaces.console.ctl import NO_NODE, completions, join_words, run_ctl
+from dns_node.interfaces.console.ctl import NO_NODE, completions, run_ctl
 from dns_node.interfaces.console.ctl_listener import REQUEST_OCTETS_MAX, ControlListener
+from dns_node.interfaces.console.ctl_words import join_words
 from dns_node.interfaces.kv import KvListener
 from dns_node.interfaces.listening import Ports
 from dns_node.system.unix_socket import NAME, path_to_bind

@@ -8,8 +8,8 @@ from typing import Final
 
 from dns_node.config.address import Address, parse_address
 from dns_node.config.launch import prepare
-from dns_node.config.node_options import add_node_options, member_arguments
-from dns_node.config.option_parser import new_parser
+from dns_node.config.node_options import member_arguments
+from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
 from dns_node.dns.zone.contents import read_text
@@ -28,6 +28,7 @@ from dns_node.integrations.importing.printed import node_words, with_node
 from dns_node.integrations.importing.source import Source, open_configuration
 from dns_node.integrations.importing.transferred_zones import with_transfers
 from dns_node.integrations.importing.verify.zones import Verification
+from dns_node.interfaces.console.node_selection import with_running_node
 from dns_node.system.privileges import service_user
 from dns_node.transfers.client import Primary
 from dns_node.transfers.tsig_key import BadKey, read_key
@@ -43,7 +44,7 @@ EXIT_NOT_VERIFIED: Final = 2
 def import_command(words: list[str]) -> int:
     """Run ``dns-node import``; returns the exit status."""
     options = _parse_options(words)
-    launch = prepare(member_arguments(options))
+    launch = prepare(member_arguments(with_running_node(options)))
     node = launch.node
     if options.directdnsonly is not None:
         told = "\n".join(directadmin.import_gateway(node, options.directdnsonly or None))

@@ -7,10 +7,7 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from dns_node.cluster.members.join_options import for_ctl
-from dns_node.config.launch import data_dir_of
-from dns_node.config.node_options import add_node_options, node_arguments
-from dns_node.config.option_parser import new_parser
+from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.config.secret_input import STANDARD_INPUT
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
@@ -18,6 +15,7 @@ from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.integrations.importing.model.key_files import FoundKey, parse_key_files
 from dns_node.integrations.importing.plan_lines import private_key_word
 from dns_node.interfaces.console.ctl import run_ctl
+from dns_node.interfaces.console.node_selection import select_data_dir
 
 _NAME_OF_BIND: Final = re.compile(r"K(.+)\.\+\d{3}\+\d{5}\.\w+")
 """Matches BIND's key file names, such as ``Kexample.com.+013+31718.private``."""
@@ -46,7 +44,7 @@ def import_keys(words: list[str]) -> int:
         _check_zone(path, options.zone)
     keys = list(_choose(options.file, int(time.time())))
     line = " ".join(["DNSSEC", options.zone, "on", *keys, *(["force"] if options.force else [])])
-    return run_ctl(data_dir_of(for_ctl(node_arguments(options))), [line])
+    return run_ctl(select_data_dir(options), [line])
 
 
 def _check_zone(path: str, zone: str) -> None:

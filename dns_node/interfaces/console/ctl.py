@@ -4,15 +4,18 @@ The protocol is one JSON object per line. Requests:
 
 - ``{"line": …, "cwd": …, "output": "text"|"json"}`` runs a line. ``"progress": true`` asks for
   progress reports, and ``"typed": true`` means that the user typed the line after seeing all
-  earlier replies.
+  earlier replies. ``"arguments": […]`` are shell arguments that follow the line, and
+  ``"terminal": {"columns": …, "has_colour": …}`` asks for a reply that fits a terminal.
+- ``{"protocol": …}`` does nothing. Its reply shows whether the node is of release 1.0.0, which
+  ignores ``arguments`` and takes options with dashes for data.
 - ``{"complete": …}`` completes an unfinished line.
 - ``{"account": …}`` sets up an account with a password.
 - ``{"zone": …, "disabled": […]}`` adds disabled records to a zone.
 - ``"end": true`` marks the end of a script inside a transaction, and returns the resulting error.
 
 The node replies with ``{"text": …}`` for each output line, then ``{"exit": 0|1|2}``, which includes
-``"transaction": true`` while a transaction is open. If requested, ``{"progress": …}`` is sent every
-few seconds until then.
+``"protocol"``, and ``"transaction": true`` while a transaction is open. If requested,
+``{"progress": …}`` is sent every few seconds until then.
 
 This module imports nothing heavy, so that it starts quickly.
 """
@@ -22,16 +25,19 @@ import json
 import os
 import re
 import socket
-import sys
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Any, NamedTuple, TextIO
 
-from dns_node.diagnostics.printable import printable, say, tolerate_encoding
+from dns_node.diagnostics.printable import say
+from dns_node.interfaces.console.ctl_output import Output
+from dns_node.interfaces.console.ctl_words import find_flag, join_words, with_options
 from dns_node.interfaces.console.script_reader import ScriptReader
-from dns_node.service.actions.progress import ProgressLine
 from dns_node.system.unix_socket import path_to_connect
 
 DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3
+PROTOCOL = 2
+HISTORY_FILE = "~/.dns-node-history"
 REPLY_TIMEOUT_S = 120.0
 """Timeout for any message from the node. A working node reports progress every few seconds."""
 COMPLETION_TIMEOUT_S = 2.0
@@ -46,6 +52,7 @@ class _Outcome(NamedTuple):
     exit_status: int
     is_in_transaction: bool = False
     is_answered: bool = True
+    protocol: int = 1
 
 
 def run_ctl(
@@ -55,59 +62,126 @@ def run_ctl(
     err: TextIO | None = None,
     lines: Iterator[str] | None = None,
     output: str = "text",
+    options: Sequence[str] = (),
 ) -> int:
     """Run the command in *words*, print the reply to *out*, and return the exit status: 0 done, 1
     refused, 2 outcome unknown, 3 no node is running on *data_dir* (reported on *err*).
 
     If *words* is just ``-``, all lines of standard input (or *lines*) run in one session, which
     allows transactions, and the worst status is returned. If *output* is ``json``, each reply is
-    one JSON document, as in the HTTP interface.
+    one JSON document, as in the HTTP interface. Without *words*, the user types lines into the line
+    editor. *options*, such as ``--dry-run``, apply to every line.
     """
-    out, err = out or sys.stdout, err or sys.stderr
-    tolerate_encoding(out, is_json=output == "json")
+    printer = Output(out, err, is_json=output == "json")
     try:
         link = _connect(data_dir, REPLY_TIMEOUT_S)
     except OSError as error:
-        say(_describe_connect_error(data_dir, error), err)
+        say(_describe_connect_error(data_dir, error), printer.err)
         return NO_NODE
     with link, link.makefile("rb") as replies:
-        if list(words) == ["-"]:
-            script = _read_standard_input() if lines is None else ((line, False) for line in lines)
-        elif re.match(r"\s*begin\b(?![\s:]+\?\s*$)", " ".join(words), re.IGNORECASE):
-            say("A transaction can't span several calls of ctl. Put its lines, BEGIN to COMMIT, "
-                "into a file, and run them with: dns-node ctl … - <FILE", err)  # fmt: skip
-            return REFUSED
-        else:
-            script = iter([(join_words(words), False)])
+        client = _Client(link, replies, printer, options)
+        if not words:
+            client.run_script(_read_typed_lines(data_dir, client))
+            return DONE if client.last.is_answered else UNKNOWN
+        if list(words) != ["-"]:
+            return client.run_command(words)
+        script = _read_standard_input() if lines is None else ((line, False) for line in lines)
         try:
-            return _run_script(link, replies, script, output, out, err)
+            return client.run_script(script)
         except _UnreadableError as error:
-            say(error, err)
+            say(error, printer.err)
             return REFUSED
 
 
-def _run_script(
-    link: socket.socket,
-    replies: Any,
-    script: Iterator[tuple[str, bool]],
-    output: str,
-    out: TextIO,
-    err: TextIO,
-) -> int:
-    """Send each line of *script* to the node; return the worst exit status. Each line comes with a
-    flag that says whether it was typed interactively."""
-    worst, outcome = DONE, _Outcome(DONE)
-    common = {"cwd": os.getcwd(), "output": output, "progress": True}
-    for line, is_typed in script:
-        request = {"line": line.rstrip("\r\n")[:SENT_CHARACTERS_MAX], "typed": is_typed, **common}
-        outcome = _ask(link, replies, request, out, err)
-        worst = max(worst, outcome.exit_status)
-        if not outcome.is_answered:
-            break
-    if outcome.is_in_transaction:
-        _ask(link, replies, {"line": "", "end": True, **common}, out, err)
-        worst = max(worst, REFUSED)
-    return worst
+class _Client:
+    """One session with a node. *options* are added to every line outside of a transaction, so a
+    transaction gets them at its BEGIN."""
+
+    def __init__(
+        self, link: socket.socket, replies: Any, output: Output, options: Sequence[str] = ()
+    ):
+        self._link, self._replies, self._output = link, replies, output
+        self.options = tuple(dict.fromkeys(options))
+        self.last = _Outcome(DONE)
+
+    def run_command(self, words: Sequence[str]) -> int:
+        """Run the verb and the shell arguments in *words*; return the exit status."""
+        if re.match(r"\s*begin\b(?![\s:]+\?\s*$)", " ".join(words), re.IGNORECASE):
+            say("A transaction can't span several calls of ctl. Put its lines, BEGIN to COMMIT, "
+                "into a file, and run them with: dns-node ctl - <FILE",
+                self._output.err)  # fmt: skip
+            return REFUSED
+        return self.run_script(iter([(words[0], False)]), words[1:])
+
+    def run_script(self, script: Iterator[tuple[str, bool]], arguments: Sequence[str] = ()) -> int:
+        """Run each line of *script*, followed by *arguments*; return the worst exit status. Each
+        line comes with a flag that says whether it was typed interactively."""
+        # Release 1.0.0 takes this for a request to complete a comment, and finds nothing.
+        if (worst := self.ask({"protocol": PROTOCOL, "complete": "#"})) != DONE:
+            return worst
+        for line, is_typed in script:
+            request = self._request_for(line.rstrip("\r\n")[:SENT_CHARACTERS_MAX], arguments)
+            if request is None:
+                return max(worst, REFUSED)
+            worst = max(worst, self._run({**request, "typed": is_typed}))
+            if not self.last.is_answered:
+                break
+        if self.last.is_in_transaction:
+            self._run({"line": "", "end": True})
+            worst = max(worst, REFUSED)
+        return worst
+
+    def _request_for(self, line: str, arguments: Sequence[str]) -> dict[str, Any] | None:
+        """Return the request for a line, or print why the node would misread it and return None."""
+        if self.last.protocol >= PROTOCOL:
+            options = () if self.last.is_in_transaction else self.options
+            return {"line": with_options(line, options), "arguments": list(arguments)}
+        if flag := find_flag(line, (*self.options, *arguments)):
+            say(f"The running node is of an older release, which would take {flag} for data, so "
+                "ctl stops here. Upgrade the node, or write the option as its HELP shows: without "
+                "dashes, at the end of the line.", self._output.err)  # fmt: skip
+            return None
+        return {"line": join_words([line, *arguments])}
+
+    def _run(self, request: dict[str, Any]) -> int:
+        return self.ask({**request, "cwd": os.getcwd(), "progress": True, **self._output.format()})
+
+    def ask(self, request: dict[str, Any]) -> int:
+        """Send *request*, print the reply, and return its exit status."""
+        try:
+            for reply in _replies(self._link, self._replies, request):
+                if "exit" in reply:
+                    is_open, protocol = bool(reply.get("transaction")), reply.get("protocol", 1)
+                    self.last = _Outcome(int(reply["exit"]), is_open, protocol=protocol)
+                    break
+                self._output.show(reply)
+        except _NoOutcomeError as error:
+            self._output.show({"text": str(error), "stderr": True})
+            self.last = _Outcome(UNKNOWN, is_answered=False)
+        self._output.end_reply(has_failed=self.last.is_answered and self.last.exit_status != DONE)
+        return self.last.exit_status
+
+
+def _read_typed_lines(data_dir: str, client: _Client) -> Iterator[tuple[str, bool]]:
+    """Yield the lines of the line editor as `_read_standard_input` does, until QUIT or Ctrl-D."""
+    from dns_node.interfaces.console.line_reader import open_reader, prompt_for
+
+    say("HELP lists the verbs. Ctrl-D or QUIT leaves this console; the node keeps running.")
+    name, history = " ".join(("ctl", *client.options)), os.path.expanduser(HISTORY_FILE)
+    with contextlib.closing(open_reader(partial(completions, data_dir), history)) as reader:
+        while True:
+            is_typed = reader.is_idle()
+            try:
+                line = reader.read(
+                    prompt_for(name, is_in_transaction=client.last.is_in_transaction)
+                )
+            except KeyboardInterrupt:
+                continue
+            except EOFError:
+                return
+            if line.strip(" \t:;").upper() in ("QUIT", "EXIT"):
+                return
+            yield line, is_typed
 
 
 class _UnreadableError(Exception):
@@ -135,7 +209,7 @@ def ask_node(data_dir: str, request: dict[str, Any], out: TextIO) -> int:
         say(_describe_connect_error(data_dir, error), out)
         return NO_NODE
     with link, link.makefile("rb") as replies:
-        return _ask(link, replies, request, out, out).exit_status
+        return _Client(link, replies, Output(out, out)).ask(request)
 
 
 def _describe_connect_error(data_dir: str, error: OSError) -> str:
@@ -148,8 +222,8 @@ def _describe_connect_error(data_dir: str, error: OSError) -> str:
         )
     if not os.path.isdir(data_dir):
         return (
-            f"there is no data directory {data_dir}. Specify the node, for example with "
-            "-n 0 -c dns-config.json; a node that never ran has none."
+            f"there is no data directory {data_dir}. Start the node, or select it with "
+            "-n ID -c FILE. If it runs as a service, run this command as root."
         )
     return (
         f"no node answers on data directory {data_dir}: it is stopped, or still starting. Start "
@@ -160,11 +234,11 @@ def _describe_connect_error(data_dir: str, error: OSError) -> str:
 def completions(data_dir: str, line: str, interface: str = "ctl") -> list[str]:
     """Return the completions that the node on *data_dir* offers for the last word of *line*,
     including their trailing space. Empty if no node answers."""
-    request = json.dumps({"complete": line, "door": interface}).encode() + b"\n"
     found = []
     try:
+        request = json.dumps({"complete": line, "door": interface, "cwd": os.getcwd()})
         with _connect(data_dir, COMPLETION_TIMEOUT_S) as link, link.makefile("rb") as replies:
-            link.sendall(request)
+            link.sendall(f"{request}\n".encode())
             for reply in map(json.loads, replies):
                 if "exit" in reply:
                     break
@@ -190,25 +264,6 @@ class _NoOutcomeError(Exception):
     """The request was sent, but the node did not report its outcome."""
 
 
-def _ask(
-    link: socket.socket, replies: Any, request: dict[str, Any], out: TextIO, err: TextIO
-) -> _Outcome:
-    progress = ProgressLine(sys.stderr)
-    try:
-        for reply in _replies(link, replies, request):
-            if "progress" in reply:
-                progress.show(printable(str(reply["progress"])))
-                continue
-            progress.clear()
-            if "exit" in reply:
-                return _Outcome(int(reply["exit"]), bool(reply.get("transaction")))
-            say(reply.get("text", ""), err if reply.get("stderr") else out)
-    except _NoOutcomeError as error:
-        progress.clear()
-        say(error, err)
-    return _Outcome(UNKNOWN, is_answered=False)
-
-
 def _replies(
     link: socket.socket, replies: Any, request: dict[str, Any]
 ) -> Iterator[dict[str, Any]]:
@@ -224,24 +279,3 @@ def _replies(
     except (OSError, ValueError) as error:
         raise _NoOutcomeError(f"the connection to the node failed: {error}") from None
     raise _NoOutcomeError("the node exited before it answered; try again")
-
-
-def join_words(words: Sequence[str]) -> str:
-    """Join the shell arguments *words* into a console line.
-
-    A single argument is taken as the whole line. The shell strips the quotes from ``TXT "two
-    words"``, so arguments that contain spaces are quoted again. Arguments that already contain
-    quotes are left unchanged, as are the values of KV SET, which extend to the end of the line.
-    """
-    if len(words) == 1 or words[0].upper().rstrip(":") == "KV":
-        return " ".join(words)
-    return " ".join([words[0], *map(_quoted, words[1:])])
-
-
-def _quoted(word: str) -> str:
-    if word and ('"' in word or not re.search(r"\s", word)):
-        return word
-    head, equals, value = word.partition("=")
-    if equals and head.lower() == "reason":
-        return f'{head}="{value}"'
-    return f'"{word}"'

@@ -15,14 +15,17 @@ from twisted.internet.task import LoopingCall
 from twisted.protocols.basic import LineOnlyReceiver
 from twisted.python.failure import Failure
 
+from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import user_name
 from dns_node.dns.zone.contents import DisabledRRset
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.verbs import import_account
 from dns_node.features.records.disabled_records import add_disabled
 from dns_node.interfaces.console.completion import complete
-from dns_node.interfaces.console.conversation import Conversation
+from dns_node.interfaces.console.conversation import Conversation, Terminal
+from dns_node.interfaces.console.ctl import PROTOCOL
 from dns_node.interfaces.console.json_session import JsonSession
+from dns_node.interfaces.console.node_selection import DATA_DIR_VARIABLE
 from dns_node.interfaces.console.session import LINES_AT_ONCE, Session
 from dns_node.service.actions.progress import SHOWN_EVERY_S
 from dns_node.service.actions.replies import REFUSED, STALE, VerbReply, reply_to
@@ -30,6 +33,7 @@ from dns_node.service.changes.request import Actor
 from dns_node.service.features import Features
 from dns_node.service.node import NodeApi
 from dns_node.service.slices import Slices
+from dns_node.system.running_nodes import RunningNode, announce, withdraw
 from dns_node.system.unix_socket import NAME, path_to_bind
 from dns_node.wire.names import ParseError, parse_name
 
@@ -121,7 +125,7 @@ class ControlProtocol(LineOnlyReceiver):
         self._answer(VerbReply(last, reply.exit_status))
 
     def _answer(self, reply: VerbReply) -> None:
-        end: dict[str, Any] = {"exit": reply.exit_status}
+        end: dict[str, Any] = {"exit": reply.exit_status, "protocol": PROTOCOL}
         if self._session is not None and self._session.talk.transaction is not None:
             end["transaction"] = True
         self.transport.write(_compose_lines(reply.lines) + f"{json.dumps(end)}\n".encode())
@@ -135,9 +139,13 @@ def _compose_lines(lines: Iterable[str]) -> bytes:
 async def _reply(session: Session, raw: bytes, reporting_progress: ProgressReporter) -> VerbReply:
     try:
         request = json.loads(raw.decode("utf-8", "surrogatepass"))
+        if "protocol" in request:
+            return VerbReply()
+        working_dir = str(request.get("cwd", ""))
         if "complete" in request:
             interface = str(request.get("door", session.talk.actor.interface))
-            found = complete(session.table, session.talk.api, str(request["complete"]), interface)
+            line = str(request["complete"])
+            found = complete(session.table, session.talk.api, line, interface, working_dir)
             return VerbReply(tuple(found))
         if "account" in request:
             name, password = str(request["account"]), str(request["password"])
@@ -147,7 +155,8 @@ async def _reply(session: Session, raw: bytes, reporting_progress: ProgressRepor
         if "disabled" in request:
             rrsets = msgspec.convert(request["disabled"], list[DisabledRRset])
             return await _add_disabled(session.talk, str(request["zone"]), rrsets)
-        line, working_dir = str(request["line"]), str(request.get("cwd", ""))
+        line, arguments = str(request["line"]), [*map(str, request.get("arguments", ()))]
+        session.talk.terminal = msgspec.convert(request.get("terminal"), Terminal | None)
     except (ValueError, KeyError, TypeError, AttributeError):
         if session.talk.transaction is not None:
             session.talk.transaction.problems.append("a request could not be read")
@@ -159,9 +168,9 @@ async def _reply(session: Session, raw: bytes, reporting_progress: ProgressRepor
     if request.get("typed"):
         session.talk.failed_line = None
     if not request.get("progress"):  # Earlier releases of `ctl` would print it.
-        return await session.handle(line, working_dir)
+        return await session.handle(line, working_dir, arguments)
     with reporting_progress(session):
-        return await session.handle(line, working_dir)
+        return await session.handle(line, working_dir, arguments)
 
 
 async def _add_disabled(talk: Conversation, zone: str, rrsets: list[DisabledRRset]) -> VerbReply:
@@ -209,6 +218,7 @@ class ControlListener(Factory):
         """
         with contextlib.suppress(FileNotFoundError):
             os.unlink(os.path.join(self._data_dir, NAME))
+        self._announce()
         # The path is kept usable: Twisted removes the socket by the name that it was bound under.
         path = self._path.enter_context(path_to_bind(self._data_dir))
         # Twisted applies the mode with chmod after bind; the umask stops others from connecting in
@@ -218,6 +228,14 @@ class ControlListener(Factory):
             self._port = self._reactor.listenUNIX(path, self, backlog=64, mode=0o600)
         finally:
             os.umask(old)
+
+    def _announce(self) -> None:
+        launch = self._api.launch
+        variable = launch.arguments.environment.get(DATA_DIR_VARIABLE, "")
+        has_option = launch.arguments.data_dir is not None
+        config = config_path(launch)
+        announce(RunningNode(self._data_dir, launch.node.id, config, variable, has_option))
+        self._path.callback(withdraw, self._data_dir)
 
     async def stop(self) -> None:
         """Stop listening, close all connections, and remove the socket file."""

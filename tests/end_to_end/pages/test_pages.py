@@ -355,7 +355,7 @@ PLANS = {
         },
         after={
             "docker build": "answers 127.0.0.1 github.com; answers 127.0.0.1 www.example.com",
-            "export PATH=$PWD": "dns-node check; DNS_NODE_CONFIG=/etc/dns-node/dns-config.json",
+            "export PATH=": "env -u DNS_NODE_ID -u DNS_NODE_CONFIG dns-node ctl ZONES",
             "systemctl enable --now dns-node@0": "soon has_member '^2 *voter'; back_to_one_node",
             "systemctl kill": "soon is_ready_dns-node dns-node",
         },

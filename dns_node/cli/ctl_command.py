@@ -1,0 +1,151 @@
+"""The command line of ``dns-node ctl``. It imports nothing heavy unless it prints help."""
+
+import argparse
+import os
+import re
+import sys
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from dns_node.config.option_parser import add_node_options, new_parser
+from dns_node.diagnostics.printable import say
+from dns_node.interfaces.console.ctl import DONE, NO_NODE, REFUSED, UNKNOWN, run_ctl
+from dns_node.interfaces.console.ctl_words import split_at_end_of_options
+from dns_node.interfaces.console.node_selection import (
+    AmbiguousNodeError,
+    describe_nodes,
+    select_data_dir,
+)
+from dns_node.system.running_nodes import running_nodes
+
+OWN_OPTIONS: Final = ("-n", "--node", "-c", "--config", "--data-dir", "-o", "--output")
+VERB_OPTIONS: Final = ("--view", "--zone", "--device", "--client", "--limit", "--reason", "--wait",
+                       "--if-revision", "--operation")  # fmt: skip
+"""The options with a value that many verbs share, and that may stand before the verb."""
+_SESSION_FLAGS: Final = ("--dry-run", "--force")
+_DRY_RUN: Final = re.compile(r"--?dry[-_]?run", re.IGNORECASE)
+_ATTACHED: Final = re.compile(r"-o(json|text)|-n\d{1,32}|-c(\.{0,2}/.*|.*\.json)")
+"""Short options with an attached value that are unlikely to be data, unlike a token like -cX9f."""
+
+
+class CommandLine(NamedTuple):
+    """The arguments of ``ctl``, sorted by who reads them."""
+
+    own: list[str]
+    verb_options: list[str]
+    words: list[str]
+    """The verb and its arguments."""
+
+
+def run(arguments: list[str]) -> int:
+    """Run ``dns-node ctl`` with *arguments*; return the exit status."""
+    parser = _parser()
+    command = sort_arguments(arguments)
+    if {"-h", "--help"} & set(command.own):
+        if command.words in ([], ["-"]):
+            say(parser.format_help())
+        return _print_help(command.words)
+    options = parser.parse_args(command.own)
+    if mistake := _find_mistake(command):
+        parser.error(mistake)
+    try:
+        status = _run_on(select_data_dir(options), command, options.output)
+    except AmbiguousNodeError as error:
+        say(error, sys.stderr)
+        status = NO_NODE
+    verb, *topic = " ".join(command.words).split() or [""]
+    if status == NO_NODE and verb.upper() == "HELP" and options.output == "text":
+        _print_help(topic)  # The status stays, because scripts may use HELP to wait for a node.
+    return status
+
+
+def sort_arguments(arguments: Sequence[str]) -> CommandLine:
+    """Separate the options of ``ctl``, which may stand anywhere before ``--``, from the verb."""
+    before, rest = split_at_end_of_options(arguments)
+    own, verb_options, words = command = CommandLine([], [], [])
+    unread = iter(before)
+    for word in unread:
+        name, equals, _ = word.partition("=")
+        if name in OWN_OPTIONS or (name in VERB_OPTIONS and not words):
+            value = "" if equals else next(unread, "-")
+            if value.startswith("-"):
+                own += (word, value) if value != "-" else (word,)  # The parser refuses this.
+            else:
+                whole = word if equals else f"{name}={value}"
+                (own if name in OWN_OPTIONS else verb_options).append(whole)
+        elif word in ("-h", "--help") or _ATTACHED.fullmatch(word):
+            own.append(word)
+        elif _DRY_RUN.fullmatch(word):
+            verb_options.append("--dry-run")
+        elif words not in ([], ["-"]) or word == "-" or not word.startswith("-"):
+            words.append(word)
+        else:
+            (verb_options if word in ("--force", "--name-only") else own).append(word)
+    if not words and rest[1:]:
+        words.append(rest.pop(1))
+    words += rest if rest[1:] else ()
+    return command
+
+
+def _find_mistake(command: CommandLine) -> str | None:
+    words = command.words
+    if not words and not (os.isatty(0) and os.isatty(1)):
+        return "no verb; try HELP, or - to run the lines of standard input"
+    is_session = words[:1] in ([], ["-"])
+    if is_session and (words[1:] or set(command.verb_options).difference(_SESSION_FLAGS)):
+        return "only --dry-run and --force apply to all lines; put the rest into the lines"
+    for word in split_at_end_of_options(words)[0][1:]:
+        if re.fullmatch(r"-n[\w-]{1,32}", word) or (word[:2] == "-c" and os.path.isfile(word[2:])):
+            return f"{word} may be an option or data; write {word[:2]} {word[2:]}, or put -- first"
+    return None
+
+
+def _run_on(data_dir: str, command: CommandLine, output: str) -> int:
+    try:
+        status = run_ctl(data_dir, command.words, output=output, options=command.verb_options)
+    except KeyboardInterrupt:
+        say("Interrupted. The node may go on; HISTORY shows whether a change was made.", sys.stderr)
+        import signal
+
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        signal.raise_signal(signal.SIGINT)  # A shell ends its loop only if the signal kills us.
+        return UNKNOWN
+    if status == NO_NODE and (running := running_nodes()):
+        say(f"These nodes are running:\n{describe_nodes(running)}", sys.stderr)
+    return status
+
+
+def _parser() -> argparse.ArgumentParser:
+    parser = new_parser(
+        "dns-node ctl",
+        "Run a console verb on the node of this machine. With - as the verb, run the\n"
+        "lines of standard input. Without a verb, open a console on the terminal.\n"
+        "Options may stand before or after the verb; all that follows -- is data.\n"
+        "Exit status: 0 done, 1 refused, 2 outcome unknown, 3 no such node.",
+    )
+    parser.usage = "%(prog)s [OPTION...] [VERB [ARGUMENT...] | -]"
+    add_node_options(parser)
+    parser.add_argument(
+        "-o", "--output", choices=("text", "json"), default="text",
+        help="json: print the same JSON as the HTTP interface",
+    )  # fmt: skip
+    parser.epilog = (
+        "options of changes:\n"
+        "  --dry-run             say what would happen, and change nothing\n"
+        "  --force               make a change that the node would refuse as risky"
+    )
+    return parser
+
+
+def _print_help(words: Sequence[str]) -> int:
+    from dns_node.diagnostics.errors import InputError
+    from dns_node.interfaces.console.verb_table import verb_table
+    from dns_node.processes.node.features import FEATURES
+
+    topic = [word for word in " ".join(words).replace(":", " ").split() if word[0] != "-"]
+    try:
+        say("\n".join(verb_table(FEATURES).help_lines(topic[0] if topic else None, *topic[1:2])))
+    except InputError as error:
+        say(error, sys.stderr)
+        return REFUSED
+    return DONE

@@ -1,0 +1,27 @@
+"""The table of subcommands. Each is imported only when it runs, so that ``ctl`` starts quickly."""
+
+from importlib import import_module
+from typing import Final
+
+COMMANDS: Final = {
+    "": ("dns_node.cli.node_commands", "run_command"),
+    "ctl": ("dns_node.cli.ctl_command", "run"),
+    "health": ("dns_node.cli.health_check", "health_command"),
+    "check": ("dns_node.cli.node_commands", "check_command"),
+    "key": ("dns_node.cli.backup_commands", "key_command"),
+    "backup": ("dns_node.cli.backup_commands", "backup_command"),
+    "restore": ("dns_node.cli.backup_commands", "restore_command"),
+    "recover": ("dns_node.cli.backup_commands", "recover_command"),
+    "resolver": ("dns_node.cli.node_commands", "resolver_command"),
+    "import": ("dns_node.integrations.importing.import_command", "import_command"),
+    "import-keys": ("dns_node.integrations.importing.signing_keys", "import_keys"),
+    "query": ("dns_node.cli.query.run", "run"),
+    "completion": ("dns_node.cli.shell_completion", "run"),
+}
+"""The module and the function of each subcommand; '' is ``dns-node`` itself."""
+
+
+def run_subcommand(name: str, words: list[str]) -> int:
+    """Run the subcommand *name* with the arguments *words*; return the exit status."""
+    module, function = COMMANDS[name]
+    return int(getattr(import_module(module), function)(words))

@@ -1,0 +1,151 @@
+"""`dns-node ctl` follows the conventions of the shell."""
+
+import contextlib
+import io
+import json
+import socket
+import subprocess
+import sys
+import threading
+from pathlib import Path
+from typing import Any
+
+import pytest
+from twisted.internet import reactor
+
+from dns_node.__main__ import main
+from dns_node.interfaces.console.ctl_listener import ControlListener
+from dns_node.system.unix_socket import NAME, bind_privately
+from tests.interfaces.fake_node import features_of
+from tests.interfaces.test_listeners import InterfaceTest, in_thread
+from tests.interfaces.test_scripts import keys
+from tests.pty_terminal import PtyTerminal
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+class ShellTest(InterfaceTest):
+    """The command against a node's control socket."""
+
+    timeout = 120
+
+    def begin(self) -> None:
+        """Listen."""
+        folder = str(self.folder)
+        self.listener = ControlListener(reactor, self.node, features_of(self.node), folder)
+        self.listener.start()
+        self.command = [sys.executable, "-m", "dns_node", "ctl", "--data-dir", folder]
+
+    async def end(self) -> None:
+        """Stop."""
+        await self.listener.stop()
+
+    async def ctl(self, *words: str) -> str:
+        """Return the output of a command that succeeds."""
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            status = await in_thread(main, [*self.command[3:], *words])
+        assert status == 0, (words, out.getvalue())
+        return out.getvalue()
+
+    def process(self, *words: str, **streams: Any) -> Any:
+        """Run the command in a process of its own."""
+        streams = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **streams}
+        return in_thread(lambda: subprocess.run([*self.command, *words], cwd=ROOT, **streams))
+
+    async def test_a_dry_run_and_help_change_nothing_in_any_position(self) -> None:
+        for words in (["KV", "SET", "one", "v"], ["KV SET one v"], ["kv:SET -- one", "v"]):
+            for at in range(len(words) + 1):
+                for flag in ("--dry-run", "--dry_run", "--help", "-h"):
+                    await self.ctl(*words[:at], flag, *words[at:])
+        assert keys(self.node) == {}
+
+    async def test_an_option_after_the_verb_is_not_data(self) -> None:
+        for option in ("-o json", "-ojson", "-o=json", "--output json", "--output=json -n0"):
+            assert json.loads(await self.ctl("KV", "SET", "one", "-oX9", *option.split()))
+            assert keys(self.node) == {"one": "-oX9"}
+
+    async def test_two_dashes_end_the_options(self) -> None:
+        await self.ctl("KV", "SET", "one", "--", "--dry-run", "-o", "json")
+        await self.ctl("--", "KV", "SET", "two", "--help")
+        assert keys(self.node) == {"one": "--dry-run -o json", "two": "--help"}
+
+    async def test_an_option_before_the_verb_keeps_its_value_whole(self) -> None:
+        await self.ctl("--reason", 'a 5" disk', "KV", "SET", "one", "v")
+        assert keys(self.node) == {"one": "v"}
+        assert json.dumps('a 5" disk') in await self.ctl("HISTORY", "-ojson")
+
+    async def test_a_dry_run_of_a_script_changes_nothing(self) -> None:
+        script = b"KV SET one 1\n\n# note\nBEGIN\nKV SET two 2\nCOMMIT\nKV SET -- one 3\n"
+        done = await self.process("--dry-run", "-", input=script)
+        assert (done.returncode, keys(self.node)) == (0, {})
+
+    async def test_a_redirected_error_reaches_standard_error_but_no_file_twice(self) -> None:
+        apart = await self.process("EXPORT", "missing.example")
+        together = await self.process("EXPORT", "missing.example", stderr=subprocess.STDOUT)
+        assert apart.stdout == apart.stderr == together.stdout != b""
+
+    async def test_without_a_verb_a_terminal_gets_a_console_with_colour(self) -> None:
+        def converse() -> int:
+            terminal = PtyTerminal(self.command, ROOT, HOME=str(self.root), NO_COLOR="")
+            with contextlib.closing(terminal):
+                terminal.wait_for("ctl>")
+                terminal.type("half a line\x03BEGI\t\r")
+                terminal.wait_for("(transaction)>")
+                terminal.type("KV SET one v\rCOMMIT\rquit\r")
+                terminal.wait_for("mOK")
+                return terminal.popen.wait(30)
+
+        assert (await in_thread(converse), keys(self.node)) == (0, {"one": "v"})
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["--frob STATUS", "STATUS -o", "STATUS -o xml", "--view kids -", "KV SET k -nams",
+     "--reason --dry-run KV SET k v", "KV SET k v -n --dry-run"],
+)  # fmt: skip
+def test_a_doubtful_command_line_is_a_usage_error(tmp_path: Path, line: str) -> None:
+    with pytest.raises(SystemExit, match="64"):
+        main(["ctl", "--data-dir", str(tmp_path), *line.split()])
+
+
+@pytest.mark.parametrize(("line", "status"), [("--help", 0), ("KV --help", 0), ("HELP KV", 3)])
+def test_help_needs_no_node(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], line: str, status: int
+) -> None:
+    assert main(["ctl", "--data-dir", str(tmp_path), *line.split()]) == status
+    assert "KV" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("words", "sent"),
+    [
+        (["ADD:", "a", "TXT", "x y", "-all", "-o", "json"], ['ADD: a TXT "x y" -all']),
+        (["ADD:", "a", "TXT", "--", "--force"], ["ADD: a TXT --force"]),
+        (["ADD:", "a", "TXT", "x", "--dry-run"], []),
+        (["ADD:", "a", "TXT", "x", "--view", "kids"], []),
+        (["ADD: a TXT x --force"], []),
+    ],
+)
+def test_release_1_0_0_gets_one_line_and_never_a_flag(
+    tmp_path: Path, words: list[str], sent: list[str]
+) -> None:
+    requests = []
+
+    def serve() -> None:
+        with listener.accept()[0] as link, link.makefile() as lines:
+            for line in lines:
+                requests.append(json.loads(line))
+                link.sendall(b'{"exit": 0}\n')
+
+    with bind_privately(str(tmp_path), NAME, socket.SOCK_STREAM) as listener:
+        listener.listen()
+        (thread := threading.Thread(target=serve, daemon=True)).start()
+        assert main(["ctl", "--data-dir", str(tmp_path), *words]) == (0 if sent else 1)
+        thread.join()
+    assert [request["line"] for request in requests if "line" in request] == sent
+
+
+def test_ctl_and_health_import_nothing_that_is_slow() -> None:
+    code = "import sys, dns_node.cli.ctl_command, dns_node.cli.health_check; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-S", "-c", code], cwd=ROOT, text=True)
+    assert not {"dataclasses", "subprocess"} & set(loaded.split())
