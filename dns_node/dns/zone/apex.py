@@ -102,7 +102,7 @@ def _without_wildcard(owner: WireName, parts: tuple[bytes, ...]) -> WireName:
 
 
 def _refusal(owner: WireName, what: str) -> InputError:
-    hint = "Write the whole name, such as www.example.com, or create a zone with ZONE add or LOAD."
+    hint = "Write the whole name with its zone, or create the zone with ZONE add or LOAD file."
     why = f"{what}; no zone encloses it, and none is created automatically"
     return InputError([Problem("", f"{name_text(owner)} {why}.", hint)])
 

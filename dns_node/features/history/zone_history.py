@@ -197,9 +197,10 @@ def _in_view(
 ) -> list[PastView]:
     """Return *zones* as seen by the requested view. Raises InputError if that view does not exist
     now and had no records in any of *zones*."""
-    found = [PastView(zone, call.query.view) for zone in zones]
+    view_name = call.query.view or ""
+    found = [PastView(zone, view_name) for zone in zones]
     if not any(each.own for each in found):
-        check_reading(find_view_sections(call, snapshot), call.query.view, None)
+        check_reading(find_view_sections(call, snapshot), view_name, None)
     return found
 
 

@@ -121,7 +121,7 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
     return (f"{label:<12}{value}" for label, value in facts.items() if value)
 
 
-def _render_created(made: messages.Changed, call: Call[object, messages.NewZone]) -> Iterator[str]:
+def _render_created(made: messages.Changed, call: Call) -> Iterator[str]:
     yield from (f"  {line}" for line in (made.extent.first if made.extent else ()))
     yield from made.notes
     serials = ", ".join(f"{zone.name} serial {zone.serial}" for zone in made.zones)
