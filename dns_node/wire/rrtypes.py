@@ -164,5 +164,5 @@ URI: Final = _add(RRType(256, "URI", "priority, weight and a quoted URI",
 DLV: Final = _add(RRType(32769, "DLV"))
 
 # From the private range (RFC 6895 section 3.1); the code is that of PowerDNS.
-ALIAS: Final = _add(RRType(65401, "ALIAS", layout=Layout(0, 1), keeps_case=True))
+ALIAS: Final = _add(RRType(65401, "ALIAS", layout=Layout(0, 1), keeps_case=True, is_offered=True))
 # fmt: on

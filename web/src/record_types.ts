@@ -17,4 +17,5 @@ export const TYPES = [
   "NAPTR",
   "DNAME",
   "SOA",
+  "ALIAS",
 ];

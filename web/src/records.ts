@@ -1,7 +1,7 @@
 // Record types with special rules, and names within a zone.
 
 /** Types of which a name has one record (RFC 1034 section 3.6.2, RFC 6672 section 2.4). */
-export const SINGLE = ["CNAME", "DNAME"];
+export const SINGLE = ["CNAME", "DNAME", "ALIAS"];
 
 export const OF_SIGNER = ["RRSIG", "NSEC", "NSEC3", "NSEC3PARAM"];
 

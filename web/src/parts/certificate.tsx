@@ -15,6 +15,12 @@ type Settings = components["schemas"]["CertificateSettings"];
 const PATH = "/v1/certificate";
 const ORDERING_POLL_MS = 2000;
 const POLL_MS = 30_000;
+const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
+const AUTHORITIES = new Map<string, string>([
+  [LETS_ENCRYPT, texts.authorities.letsEncrypt],
+  ["https://acme-staging-v02.api.letsencrypt.org/directory", texts.authorities.staging],
+  ["", texts.authorities.other],
+]);
 
 export function Certificate() {
   const found = useLoad(() => get<Status>(PATH), []);
@@ -104,6 +110,40 @@ function Summary({ of: status }: { of: Status }) {
   );
 }
 
+/** The field for the ACME directory, and a choice of authorities that fills it in. */
+function Authority({ initial }: { initial: string }) {
+  const [directory, setDirectory] = useState(initial);
+  const [label, hint] = texts.fields.directory;
+  return (
+    <>
+      <label>
+        {texts.authority}
+        <select
+          value={AUTHORITIES.has(directory) ? directory : ""}
+          onChange={(event) => setDirectory(event.currentTarget.value)}
+        >
+          {[...AUTHORITIES].map(([url, name]) => (
+            <option key={url} value={url}>
+              {name}
+            </option>
+          ))}
+        </select>
+      </label>
+      <label>
+        {label}
+        <input
+          name="directory"
+          type="url"
+          required
+          value={directory}
+          placeholder={hint}
+          onInput={(event) => setDirectory(event.currentTarget.value)}
+        />
+      </label>
+    </>
+  );
+}
+
 function Editor({ of: settings, onClose }: { of: Settings | undefined; onClose: () => void }) {
   const { problems, isBusy, run } = useAction();
   const account = settings?.external_account;
@@ -141,7 +181,7 @@ function Editor({ of: settings, onClose }: { of: Settings | undefined; onClose: 
     <Dialog title={texts.title} onClose={onClose} isWide>
       <form onSubmit={save}>
         {field("names", settings?.names.join(" "), { required: true, autofocus: true })}
-        {field("directory", settings?.directory, { type: "url", required: true })}
+        <Authority initial={settings?.directory ?? LETS_ENCRYPT} />
         {field("email", settings?.email, { type: "email" })}
         <details class="provider" open={Boolean(account || settings?.profile || settings?.alias)}>
           <summary>{t.more}</summary>

@@ -1,6 +1,6 @@
 // Devices: their list, and the dialog that names one and chooses its view.
 import { useState } from "preact/hooks";
-import { ask, type Device, get, may, ONLY_NEW, type Query } from "../api";
+import { ApiError, ask, type Device, get, may, ONLY_NEW, type Query } from "../api";
 import { t } from "../texts";
 import { texts } from "../texts/devices";
 import { knownViews } from "../views";
@@ -132,6 +132,24 @@ export function DeviceButton({
   );
 }
 
+const FIELDS = ["name", "view", "roaming", ...IDENTIFIERS] as const;
+
+/** Save the fields in which `typed` differs from `seen`. Ask before replacing a colleague's value. */
+async function saveChanges(seen: Device, typed: Device): Promise<void> {
+  const stored = (await listDevices()).find(({ name }) => name === seen.name);
+  if (!stored) throw new ApiError(409, [{ detail: texts.gone(seen.name) }]);
+  const textOf = (device: Device, key: keyof Device) => [device[key]].flat().join(" ");
+  const changed = FIELDS.filter((key) => textOf(typed, key) !== textOf(seen, key));
+  const lines = changed
+    .filter((key) => ![textOf(seen, key), textOf(typed, key)].includes(textOf(stored, key)))
+    .map((key) => texts.conflict(textOf(seen, key), textOf(stored, key), textOf(typed, key)));
+  const question = { title: texts.overwriteSure, lines, yes: texts.overwrite };
+  if (lines.length && !(await isConfirmed(question))) throw new ApiError(409, []);
+  // The node ignores null, and takes the device out of its view for an empty text.
+  const body = Object.fromEntries(changed.map((key) => [key, typed[key] ?? ""]));
+  await ask("PUT", pathOf(seen.name), body);
+}
+
 type EditorProps = {
   device: Device;
   isNew: boolean;
@@ -150,14 +168,15 @@ function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
     const identifiers = Object.fromEntries(
       IDENTIFIERS.map((key) => [key, wordsOf(String(form.get(key)))]),
     );
-    const body = {
+    const typed = {
+      ...device,
       name,
       ...identifiers,
       roaming: form.has("roaming"),
-      view: view === (device.view ?? "") ? null : view,
+      view: view || null,
     };
     void run(async () => {
-      await ask("PUT", pathOf(isNew ? name : device.name), body, isNew ? ONLY_NEW : undefined);
+      await (isNew ? ask("PUT", pathOf(name), typed, ONLY_NEW) : saveChanges(device, typed));
       onClose();
       onChanged(name);
     });

@@ -19,9 +19,9 @@ async function loadTemplates(): Promise<Record<string, string[]>> {
   return { [DEFAULT]: [], ...(settings.find(({ name }) => name === "zone_templates")?.value as object) };
 }
 
-export function NewZone({ onClose }: { onClose: () => void }) {
+export function NewZone({ onClose, initialName = "" }: { onClose: () => void; initialName?: string }) {
   const [file, setFile] = useState("");
-  const [name, setName] = useState("");
+  const [name, setName] = useState(initialName);
   const [isSecondary, setSecondary] = useState(false);
   const inFile = useLoad(async () => (file ? readZone({ name, file }) : undefined), [file]).value;
   const [template, setTemplate] = useState(DEFAULT);

@@ -3,8 +3,10 @@ import { useState } from "preact/hooks";
 import { ask, type Changed, get, may } from "../api";
 import { changes } from "../live";
 import type { components } from "../openapi";
+import { readZone } from "../reading";
 import { texts } from "../texts/reverse";
 import { Problems, useAction, useLoad } from "./loading";
+import { NewZone } from "./new_zone";
 import { isConfirmed } from "./question";
 
 type State = components["schemas"]["ReverseState"];
@@ -12,17 +14,35 @@ type Change = { enabled: boolean; networks?: string[]; keep?: boolean };
 
 const ROWS_SHOWN = 50;
 
+/** Opens the dialog for a new zone with the reverse zone of the /24 or /64 around `address`. */
+function CreateZone({ address }: { address: string }) {
+  const [name, setName] = useState<string | null>();
+  const { problems, isBusy, run } = useAction();
+  const network = `${address}/${address.includes(":") ? 64 : 24}`;
+  const open = () => run(async () => setName((await readZone({ name: network })).name));
+  return (
+    <>
+      <button type="button" class="quiet" disabled={isBusy} onClick={open}>
+        {texts.createZone}
+      </button>
+      <Problems of={problems} />
+      {name && <NewZone initialName={name} onClose={() => setName(undefined)} />}
+    </>
+  );
+}
+
 function Missing({ state }: { state: State }) {
   const rows = state.first_missing.slice(0, ROWS_SHOWN);
   if (!rows.length) return null;
   return (
     <>
       <dl>
-        {rows.map(({ name, address, reason }) => (
+        {rows.map(({ name, address, code, reason }) => (
           <div key={`${name} ${address}`}>
             <dt>{address}</dt>
             <dd>
               {name} <span class="dim">{reason}</span>
+              {code === "no_reverse_zone" && may("create") && <CreateZone address={address} />}
             </dd>
           </div>
         ))}

@@ -14,6 +14,12 @@ export const texts = {
   renewal: (at: string) => `It will be renewed at ${at}.`,
   failed: (problem: string) => `The last attempt has failed: ${problem}`,
   retry: (at: string) => `The next attempt is at ${at}.`,
+  authority: "Authority",
+  authorities: {
+    letsEncrypt: "Let’s Encrypt",
+    staging: "Let’s Encrypt staging (for tests; clients don’t trust it)",
+    other: "Another ACME authority",
+  },
   fields: {
     names: ["Names", "dns.example.com *.dns.example.com"],
     directory: ["ACME directory", "https://acme.example.net/directory"],

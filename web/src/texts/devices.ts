@@ -17,6 +17,12 @@ export const texts = {
   byNetwork: "the view of its network",
   inView: (view: string) => `view ${view}`,
   roaming: "Its ids let it use the resolver from anywhere",
+  gone: (name: string) =>
+    `Somebody else has renamed or removed the device ${name}. Nothing was saved.`,
+  overwriteSure: "Overwrite somebody else’s change?",
+  conflict: (was: string, theirs: string, yours: string) =>
+    `Since you opened this device, “${was}” was changed to “${theirs}”. You entered “${yours}”.`,
+  overwrite: "Overwrite",
   removeSure: (name: string) => `Remove the device ${name}?`,
   removeMeans: "It loses its name, and gets the view of its network.",
 };

@@ -11,6 +11,7 @@ export const texts = {
   save: "Save networks",
   state: (matching: number, total: number) =>
     `Address records whose PTR record points back: ${matching} of ${total}.`,
+  createZone: "Create the reverse zone",
   more: (count: number) => `And ${count} more.`,
   offSure: (zone: string) => `Stop keeping PTR records for ${zone}?`,
   offMeans: "The PTR records that follow its addresses are removed. The history can undo that.",
