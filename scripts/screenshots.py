@@ -70,7 +70,8 @@ def prepare(page: Any, screen: str) -> None:
             page.get_by_role("button", name="Import").click()
         case "pending":
             prepare(page, "editor")
-            page.keyboard.press("Escape")
+            page.keyboard.press("Enter")
+            page.locator(".editor").wait_for(state="detached")
             page.locator(".tray [aria-expanded]").click()
         case "editor":
             page.locator(".record-row", has_text="192.0.2.45").click()

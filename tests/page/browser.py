@@ -99,6 +99,12 @@ class Person:
             row.locator(f"[name={field}]").fill(text)
         self.click("Add record")
 
+    def paste(self, field: Any, text: str) -> None:
+        """Paste *text* from the clipboard into a field."""
+        self.context.grant_permissions(["clipboard-read", "clipboard-write"])
+        self.page.evaluate("text => navigator.clipboard.writeText(text)", text)
+        field.press("Control+v")
+
     def publish(self) -> str:
         """Publish the pending changes; return what the page then says."""
         self.click("Publish")
@@ -109,7 +115,11 @@ class Person:
         self.page.wait_for_function("it => document.activeElement.matches(it)", arg=selector)
 
     def wait_live(self) -> str:
-        """Wait until the page says where the published change is live; return that."""
+        """Wait until the page says where the published change is live; return that.  Warnings
+        are accepted on the way."""
+        self.page.wait_for_selector(".tray.result, dialog[aria-label*=warnings]")
+        if self.page.locator("dialog[aria-label*=warnings]").count():
+            self.answer()
         self.page.wait_for_selector(".tray.result")
         text: str = self.page.locator(".tray.result").inner_text()
         return text

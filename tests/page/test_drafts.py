@@ -1,6 +1,6 @@
 """Unpublished changes in a real browser: slow and lost replies, colleagues, reloads and logins.
 
-The edits are made in the Text tab.  The rules themselves have property tests in web/test.
+Most edits are made in the Text tab.  The rules themselves have property tests in web/test.
 """
 
 import json
@@ -71,8 +71,15 @@ class Tab:
 
     def publish_slowly(self) -> Any:
         """Click Publish, and return the request, which has not reached the node yet."""
-        held = []
-        self.page.route(CHANGES, lambda route: held.append(route), times=1)
+        held: list[Any] = []
+
+        def hold(route: Any) -> None:
+            if held or route.request.post_data_json.get("dry_run"):
+                route.continue_()
+            else:
+                held.append(route)
+
+        self.page.route(CHANGES, hold)
         self.person.click("Publish")
         while not held:
             self.page.get_by_role("button", name="Publishing").wait_for()
@@ -207,3 +214,109 @@ def test_a_session_that_ends_at_publish_says_so_and_keeps_the_changes(tab: Tab) 
     tab.person.log_in()
     assert "Live" in tab.person.publish()
     assert tab.answers("www") == ["192.0.2.2"]
+
+
+def test_enter_keeps_an_edit_and_escape_cancels_only_the_latest_one(tab: Tab) -> None:
+    tab.person.click("Records")
+    for text, key in ("192.0.2.2", "Enter"), ("192.0.2.3", "Escape"), ("", "Escape"):
+        editor = tab.person.edit("www")
+        with tab.page.expect_response(lambda r, t=text: f'["{t}"]' in (r.request.post_data or "")):
+            editor.get_by_label("IPv4 address").fill(text)
+        tab.page.keyboard.press(key)
+        editor.wait_for(state="detached")
+    tab.person.publish()
+    assert tab.answers("www") == ["192.0.2.2"]
+
+
+@pytest.mark.parametrize(
+    ("text", "next_step"), [("192.0.2.2", "edit"), ("192.0.2.2", "add"), ("", "")]
+)
+def test_an_abandoned_or_empty_value_is_not_published(tab: Tab, text: str, next_step: str) -> None:
+    tab.edit("", "other A 192.0.2.9")
+    tab.person.click("Records")
+    tab.person.edit("www").get_by_label("IPv4 address").fill(text)
+    if next_step == "edit":
+        tab.person.edit("other")
+    elif next_step == "add":
+        tab.person.add("third", "192.0.2.3")
+    tab.person.click("Publish")
+    tab.page.locator(".unfinished button").click()
+    tab.person.publish()
+    assert (tab.answers("www"), tab.answers("other")) == (["192.0.2.1"], ["192.0.2.9"])
+
+
+def test_ctrl_enter_in_the_add_row_shows_warnings_first(tab: Tab) -> None:
+    tab.person.click("Records")
+    tab.page.locator(".add [name=type]").select_option("CNAME")
+    tab.page.locator(".add [name=name]").fill("shop")
+    tab.page.locator(".add [name=value]").fill("web.eu")
+    tab.page.keyboard.press("Control+Enter")
+    assert "web.eu" in tab.person.answer(is_meant=False)
+    assert tab.person.cluster.values(0, f"shop.{tab.zone}", "CNAME") == []
+
+
+def test_the_text_tab_warns_of_a_line_until_it_is_corrected(tab: Tab) -> None:
+    tab.edit("", "_dmarc TXT v=DMARC1; p=reject\nshop TXT v=spf1 -all\ncdn CNAME cdn.example.net")
+    warnings = tab.page.locator(".cautions")
+    assert all(name in warnings.inner_text() for name in ("_dmarc", "shop", "cdn"))
+    tab.edit("v=DMARC1; p=reject", '"v=DMARC1; p=reject"')
+    tab.page.reload()
+    tab.person.click("Publish")
+    question = tab.person.answer(is_meant=False)
+    assert "cdn" in question and "_dmarc" not in question
+
+
+def test_the_warnings_of_the_dry_run_come_before_the_change(tab: Tab) -> None:
+    tab.edit("", "lab NS ns.example.net.\nx.lab A 192.0.2.66\nnew A 192.0.2.5")
+    tab.person.click("Publish")
+    assert "x.lab" in tab.person.answer(is_meant=False)
+    assert tab.answers("new") == []
+
+
+def test_lines_pasted_into_a_value_become_one_record_each(tab: Tab) -> None:
+    person, page = tab.person, tab.page
+    person.click("Records")
+    page.locator(".add [name=type]").select_option("TXT")
+    person.paste(page.locator(".add [name=value]"), "v=spf1 -all\r\nkey=a; b\n")
+    person.click("Add to pending changes")
+    person.paste(person.edit("www").get_by_label("IPv4 address"), "192.0.2.2\n192.0.2.3")
+    person.publish()
+    assert sorted(person.cluster.values(0, tab.zone, "TXT")) == ['"key=a; b"', '"v=spf1 -all"']
+    assert tab.answers("www") == ["192.0.2.2", "192.0.2.3"]
+
+
+def test_an_alias_record_is_added(tab: Tab) -> None:
+    tab.person.click("Records")
+    tab.person.add("@", f"www.{tab.zone}", "ALIAS")
+    tab.person.publish()
+    assert tab.api("GET", f"/v1/rrsets/{tab.zone}/ALIAS")["records"] == [f"www.{tab.zone}"]
+
+
+def test_an_unsaved_setting_survives_another_screen_and_a_reload(tab: Tab) -> None:
+    tab.person.open("settings")
+    field = tab.page.get_by_label("(rate_limit.exempt)")
+    field.fill("127.0.0.0/8")
+    tab.person.click("Zones")
+    tab.page.locator(".tray").wait_for()
+    tab.page.go_back()
+    tab.page.reload()
+    tab.person.click("Save")
+    tab.page.get_by_role("button", name="Save", exact=True).wait_for(state="detached")
+    stored = {each["name"]: each["value"] for each in tab.api("GET", "/v1/settings")["settings"]}
+    assert stored["rate_limit.exempt"] == ["127.0.0.0/8"]
+
+
+def test_the_device_dialog_keeps_a_colleagues_change(tab: Tab) -> None:
+    tab.api("PUT", "/v1/devices/tv", {"addresses": ["192.0.2.1"]})
+    tab.person.open("views")
+    tab.person.click("Edit tv")
+    tab.api("PUT", "/v1/devices/tv", {"addresses": ["192.0.2.2"]})
+    tab.page.locator("[name=addresses]").fill("192.0.2.3")
+    tab.person.click("Save")
+    assert "192.0.2.2" in tab.person.answer(is_meant=False)
+    tab.page.locator("[name=addresses]").fill("192.0.2.1")
+    tab.page.locator("[name=ids]").fill("screen")
+    tab.person.click("Save")
+    tab.page.locator("dialog").wait_for(state="detached")
+    (device,) = tab.api("GET", "/v1/devices")["devices"]
+    assert (device["addresses"], device["ids"]) == (["192.0.2.2"], ["screen"])

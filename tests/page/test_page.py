@@ -93,6 +93,9 @@ def test_a_change_is_made_once_although_the_leader_dies_before_it_answers(
     sent = []
 
     def lose_leader(route: Any) -> None:
+        if route.request.post_data_json.get("dry_run"):
+            route.continue_()
+            return
         sent.append(route.request.headers["idempotency-key"])
         if len(sent) == 1:
             running.down(leader)
@@ -101,6 +104,7 @@ def test_a_change_is_made_once_although_the_leader_dies_before_it_answers(
     person.open("zones", "a.test.")
     person.edit("www")
     person.page.get_by_label("IPv4 address").fill("192.0.2.99")
+    person.page.keyboard.press("Enter")
     person.page.get_by_role("button", name="1 pending change").wait_for()
     person.page.route("**/v1/changes", lose_leader)
     person.click("Publish")

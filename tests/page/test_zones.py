@@ -61,7 +61,7 @@ def test_mistakes_keep_nothing_else_from_being_published(person: Person) -> None
     person.add("half", "192.0.")
     person.add("good", "192.0.2.8")
     person.edit("www").get_by_label("IPv4 address").fill("192.0.2.300")
-    page.keyboard.press("Escape")
+    page.keyboard.press("Enter")
     person.click("Publish")
     unfinished = page.locator(".unfinished", has_text="www.a.test. A").first
     person.click(unfinished.locator("button"))

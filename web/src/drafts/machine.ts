@@ -16,6 +16,7 @@ import {
   merge,
   type Place,
   type Update,
+  without,
 } from "./content";
 
 /** A change of one record set. */
@@ -29,6 +30,8 @@ export type Draft = {
   rename?: number | undefined;
   /** What the node has instead of `before`: a conflict that the user has to resolve. */
   theirs?: Content | undefined;
+  /** The node's warnings about typed text, each with the records that the text has added. */
+  warnings?: { text: string; records: string[] }[];
 };
 
 /** Typed text that the node has not turned into records yet, or cannot read. */
@@ -43,6 +46,10 @@ export type Input = {
   /** The values of the form's fields, as JSON. */
   form?: unknown;
   problem?: string | undefined;
+  /** Tells the user how to finish an input that is not about records. */
+  hint?: string;
+  /** The form may hold a password, so it is not written to the browser's storage. */
+  isSecret?: boolean;
 };
 
 /** A request to publish that has no definite reply yet. */
@@ -68,7 +75,7 @@ export type State = {
 
 /** The published content that the user is looking at. */
 export type Seen = { place: Place; seen: Content };
-export type Edit = Seen & { update: Update };
+export type Edit = Seen & { update: Update; warnings?: string[] };
 export type Choice = "mine" | "theirs" | "both";
 
 export type Event =
@@ -107,6 +114,14 @@ export function pendingDrafts({ drafts, attempt }: State): Draft[] {
   return Object.entries(drafts)
     .filter(([key, { before, after }]) => sent.has(key) || !isSame(before, after))
     .map(([, draft]) => draft);
+}
+
+/** Return the warnings about those typed records that `draft` would still add. */
+export function warningsOf({ before, after, warnings = [] }: Draft): string[] {
+  const added = without(after.records, before.records);
+  return warnings
+    .filter(({ records }) => records.some((data) => added.includes(data)))
+    .map(({ text }) => text);
 }
 
 /** Return the other drafts of the rename that `draft` is part of. */
@@ -257,7 +272,11 @@ function dropUnneeded(state: State): void {
 function edit(state: State, edits: Edit[]): void {
   for (const each of edits) {
     const draft = draftFor(state, each);
-    put(state, { ...draft, after: each.update(draft.after) });
+    const after = each.update(draft.after);
+    const records = without(after.records, draft.after.records);
+    const added = (each.warnings ?? []).map((text) => ({ text, records }));
+    const warnings = [...(draft.warnings ?? []), ...added];
+    put(state, { ...draft, after, ...(warnings.length > 0 && { warnings }) });
   }
 }
 

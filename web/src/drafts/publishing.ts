@@ -15,16 +15,31 @@ import { describe, preview, removesMuch } from "../preview";
 import { texts } from "../texts/drafts";
 import { type Content, contentOf, EMPTY, type Place, served, WHOLE_NAME } from "./content";
 import { titleOf } from "./difference";
-import { type Attempt, blockingInputs, type Draft, isOutcomeUnknown, maySend } from "./machine";
+import {
+  type Attempt,
+  blockingInputs,
+  type Draft,
+  isOutcomeUnknown,
+  maySend,
+  warningsOf,
+} from "./machine";
 import { composeRequest, draftAtPointer, isOutdatedByEdit, resultOf } from "./request";
 import { result, showResult } from "./results";
-import { dispatch, drafts, hasUnpublished, inputs, rememberPublished, state } from "./store";
+import {
+  discardInput,
+  dispatch,
+  drafts,
+  hasUnpublished,
+  inputs,
+  rememberPublished,
+  state,
+} from "./store";
 
 const CHANGES = "/v1/changes";
 const RETRY_FOR_MS = 30_000;
 const RETRY_AFTER_MS = 500;
 const READS_AT_ONCE = 6;
-/** If at least this many records would go, a dry run decides whether to ask the user first. */
+/** If at least this many records would go, the dry run decides whether to ask the user first. */
 const LOSS_TO_MEASURE = 10;
 
 /** A reason why the node has refused to publish, and the record set that it concerns. */
@@ -45,6 +60,12 @@ entered.subscribe(() => {
   refusals.value = [];
   const shown = result.peek();
   if (shown && isOutdatedByEdit(shown, wasEditing)) result.value = null;
+});
+
+// The next person at this browser must not find a password in a form.
+me.subscribe((account) => {
+  if (account !== null) return;
+  for (const { id, isSecret } of inputs.peek()) if (isSecret) discardInput(id);
 });
 
 // The login form says what has become of the drafts.
@@ -117,8 +138,6 @@ export async function publish(isForced = false): Promise<boolean> {
       if (!(await publishOnce(false))) return false;
       if (!drafts.value.length) return true;
     }
-    const labels = blockingInputs(state.value).map(({ label }) => label);
-    if (labels.length) refusals.value = [{ problem: { detail: texts.blocked(labels) } }];
     return await publishOnce(isForced);
   } finally {
     isPublishing.value = false;
@@ -126,10 +145,19 @@ export async function publish(isForced = false): Promise<boolean> {
 }
 
 async function publishOnce(isForced: boolean, mayRebase = true): Promise<boolean> {
-  if (!maySend(state.value)) return false;
+  if (!maySend(state.value)) {
+    const labels = blockingInputs(state.value).map(({ label }) => label);
+    if (labels.length) refusals.value = [{ problem: { detail: texts.blocked(labels) } }];
+    return false;
+  }
   let sent = drafts.value;
   try {
-    if (!state.value.attempt && !isForced && !(await isLossConfirmed(sent))) return false;
+    if (!state.value.attempt && !isForced) {
+      const reviewed = entered.value;
+      if (!(await isApproved(sent))) return false;
+      // Edits that were made during the dry run have not been checked yet.
+      if (entered.value !== reviewed) return publishOnce(isForced, mayRebase);
+    }
     const key = [...crypto.getRandomValues(new Uint8Array(16))].join("-");
     dispatch({ is: "sent", key, isForced });
     const { attempt } = state.value;
@@ -186,14 +214,32 @@ async function sendWithRetries({ key, drafts: sent, note, isForced }: Attempt): 
   }
 }
 
-/** Return whether to go on. If many records would go, the user is asked. */
-async function isLossConfirmed(pending: Draft[]): Promise<boolean> {
+/** Return the warnings about what was typed for these drafts, each with its record set. */
+export function describeWarnings(pending: Draft[]): string[] {
+  return pending.flatMap((draft) =>
+    warningsOf(draft).map((text) => `${titleOf(draft.place)}: ${text}`),
+  );
+}
+
+/** Make a dry run, and return whether to go on. Warnings and large losses need a confirmation. */
+async function isApproved(pending: Draft[]): Promise<boolean> {
   const lossOf = ({ before, after }: Draft) => served(before).length - served(after).length;
-  if (pending.reduce((sum, draft) => sum + lossOf(draft), 0) < LOSS_TO_MEASURE) return true;
+  const mayLoseMuch = pending.reduce((sum, draft) => sum + lossOf(draft), 0) >= LOSS_TO_MEASURE;
   const request = { ...composeRequest(pending), dry_run: true };
-  const found = await preview((force) => ask("POST", CHANGES, { ...request, force }));
-  const question = { title: texts.confirm, lines: describe(found.change), yes: texts.publish };
-  return !removesMuch(found) || isConfirmed(question);
+  const found = await preview((force) => ask("POST", CHANGES, { ...request, force })).catch(
+    (error) => {
+      // The change itself is retried during an election, and its reply has the warnings too.
+      if (mayLoseMuch || !isOutcomeUnknown(asApiError(error).status)) throw error;
+    },
+  );
+  const warnings = new Set([
+    ...describeWarnings(pending),
+    ...(found ? resultOf(found.change, pending, titleOf).warnings : []),
+  ]);
+  const loss = found && mayLoseMuch && removesMuch(found) ? describe(found.change) : [];
+  const lines = [...[...warnings].map(texts.warning), ...loss];
+  const title = loss.length ? texts.confirm : texts.confirmWarnings;
+  return !lines.length || isConfirmed({ title, lines, yes: texts.publish });
 }
 
 /** Read the record sets whose preconditions have failed. Return false if that is not possible. */

@@ -48,8 +48,12 @@ export const state = signal(restore());
 export const isSaved = signal(true);
 
 function trySave(value: State): boolean {
+  const storable = Object.entries(value.inputs).filter(([, { isSecret }]) => !isSecret);
   try {
-    sessionStorage.setItem(STORAGE_KEY, JSON.stringify(value));
+    sessionStorage.setItem(
+      STORAGE_KEY,
+      JSON.stringify({ ...value, inputs: Object.fromEntries(storable) }),
+    );
     sessionStorage.removeItem(OLD_STORAGE_KEY);
     return true;
   } catch {

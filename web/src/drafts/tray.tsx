@@ -143,7 +143,7 @@ function Refused({ problem, place }: Refusal) {
   );
 }
 
-function Unfinished({ id, label, text, href, place, problem }: Input) {
+function Unfinished({ id, label, text, href, place, problem, hint }: Input) {
   return (
     <div class="change unfinished">
       <b>{label}</b>{" "}
@@ -160,7 +160,7 @@ function Unfinished({ id, label, text, href, place, problem }: Input) {
       </button>
       <code>{text}</code>
       {problem && <Problems of={[{ detail: problem }]} />}
-      {!place && <p class="dim">{texts.notAdded}</p>}
+      {!place && <p class="dim">{hint ?? texts.notAdded}</p>}
     </div>
   );
 }

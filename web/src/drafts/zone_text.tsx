@@ -3,12 +3,13 @@ import { useState } from "preact/hooks";
 import { get, may, type WrittenSets } from "../api";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
+import { Warnings } from "../parts/warnings";
 import { readZoneText, shownName } from "../reading";
 import { link } from "../route";
 import { texts as allTexts } from "../texts/drafts";
 import { type Content, EMPTY, isSame, keyOf, merge, type Place, without } from "./content";
 import type { Draft, Edit, Input } from "./machine";
-import { readContents, track } from "./publishing";
+import { describeWarnings, readContents, track } from "./publishing";
 import { acceptInput, discardInput, draftAt, drafts, inputAt, keepInput } from "./store";
 
 const texts = allTexts.text;
@@ -78,6 +79,7 @@ function Editor({ zone, file }: { zone: string; file: string }) {
       />
       {isOutdated && <p role="status">{texts.outdated}</p>}
       <Problems of={problems.length ? problems : notes.map((detail) => ({ detail }))} />
+      <Warnings of={describeWarnings(inZone).map((detail) => ({ detail }))} />
       {may("update", zone) && (
         <div class="tools">
           <button
@@ -142,7 +144,10 @@ async function readEdits(zone: string, form: Form): Promise<{ edits: Edit[]; not
     const there = stored[n] ?? EMPTY;
     const isAllDisabled = !old.records.length && !there.records.length;
     const seen = isAllDisabled ? there : { ...old, disabled: there.disabled };
-    return { place, seen, update: (pending) => merge(old, pending, now) };
+    const warnings = reading.warnings
+      .filter(({ name, type }) => keyOf({ zone, name, type }) === keyOf(place))
+      .map(({ detail }) => detail);
+    return { place, seen, update: (pending) => merge(old, pending, now), warnings };
   });
   return { edits, notes };
 }

@@ -1,6 +1,7 @@
 // The settings of the cluster by topic, each with its value in force and where that comes from.
 import { useState } from "preact/hooks";
-import { get, may, type SettingAuthor, type SettingInForce, type SettingTopics } from "../api";
+import { get, may, type SettingAuthor, type SettingForm, type SettingInForce, type SettingTopics } from "../api";
+import { discardInput, inputAt, keepInput } from "../drafts";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
 import { time } from "../parts/revision";
@@ -8,6 +9,7 @@ import { Field, linesFor, valueOf } from "../parts/setting_field";
 import { link, parameters } from "../route";
 import { change } from "../settings";
 import { t } from "../texts";
+import { texts } from "../texts/drafts";
 
 const LINES_MAX = 8;
 
@@ -80,21 +82,36 @@ export function Settings() {
 
 const Description = ({ text }: { text: string }) => <p class="dim">{text.split("`").map((part, n) => (n % 2 ? <code key={n}>{part}</code> : part))}</p>;
 
+type Edit = { before: unknown; draft: unknown };
+
+const hasPassword = ({ kind, parts }: SettingForm): boolean => kind === "password" || Boolean(parts?.some(hasPassword));
+const inputIdOf = ({ name }: SettingForm) => `setting ${name}`;
+const editOf = (form: SettingForm) => inputAt(inputIdOf(form))?.form as Edit | undefined;
+
+/** Keep unsaved input with the drafts, so that it survives a visit to another screen and a reload. */
+function keepEdit(form: SettingForm, edit: Edit): void {
+  const isSecret = hasPassword(form);
+  const text = isSecret ? "" : linesFor(edit.draft).slice(0, LINES_MAX).join("\n");
+  keepInput({ id: inputIdOf(form), label: form.name, text, href: location.hash, form: edit, hint: texts.unsavedSetting, isSecret });
+}
+
 function Row(props: { of: SettingInForce; node: string; author?: SettingAuthor | undefined; isHidden: boolean; onChanged: () => void }) {
   const { form, value, origin, place, screen } = props.of;
   const { problems, isBusy, run } = useAction();
   // *before* is what the user saw: a change that somebody else makes meanwhile is not overwritten.
-  const [edit, setEdit] = useState<{ before: unknown; draft: unknown }>();
+  const edit = editOf(form);
   const save = (before: unknown, after: () => unknown) =>
     run(async () => {
       await change(form.name, before, after()).finally(props.onChanged);
-      setEdit(undefined);
+      const latest = editOf(form);
+      if (latest && latest !== edit) keepEdit(form, { ...latest, before: after() ?? form.default });
+      else discardInput(inputIdOf(form));
     });
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     if (edit) void save(edit.before, () => valueOf(form, edit.draft));
   };
-  const take = (draft: unknown) => (form.kind === "switch" ? save(value, () => draft) : setEdit({ before: edit ? edit.before : value, draft }));
+  const take = (draft: unknown) => (form.kind === "switch" ? save(value, () => draft) : keepEdit(form, { before: edit ? edit.before : value, draft }));
   const usual = linesFor(form.default).join(", ");
   const lines = linesFor(value);
   const reset = async () => {
@@ -120,7 +137,7 @@ function Row(props: { of: SettingInForce; node: string; author?: SettingAuthor |
         {edit && (
           <div class="tools">
             <button class="main" disabled={isBusy}>{t.save}</button>
-            <button type="button" onClick={() => run(async () => setEdit(undefined))}>{t.cancel}</button>
+            <button type="button" onClick={() => run(async () => discardInput(inputIdOf(form)))}>{t.cancel}</button>
           </div>
         )}
         <p class="origin">

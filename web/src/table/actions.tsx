@@ -86,7 +86,8 @@ export function actionsOf(row: Row, table: Table): Action[] {
   };
   if (whyReadOnly(place, table) || isPoolRow(row)) return [history];
 
-  const isChanged = draftAt(place) || inputAt(inputIdOf(place));
+  const isUnfinished = Boolean(inputAt(inputIdOf(place)));
+  const isChanged = draftAt(place) || isUnfinished;
   const undoing = isChanged
     ? [{ label: labels.undo, closesEditor: true, run: () => discard(place) }]
     : [];
@@ -102,12 +103,16 @@ export function actionsOf(row: Row, table: Table): Action[] {
 
   const isEnabled = content.records.length > 0;
   const toggled = isEnabled ? content.records : content.disabled;
-  return [
+  // These would act on the old values, not on those that are being typed.
+  const forFinished = [
     { label: labels.rename, closesEditor: true, run: () => table.rename(row) },
     {
       label: isEnabled ? labels.disable : labels.enable,
       run: () => changeRow(row, setDisabled(toggled, isEnabled)),
     },
+  ];
+  return [
+    ...(isUnfinished ? [] : forFinished),
     history,
     {
       label: labels.remove,

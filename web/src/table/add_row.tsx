@@ -3,6 +3,7 @@
 // comes back as another row, to be corrected or discarded.
 import { batch, signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { sentence } from "../api";
 import {
   acceptInput,
   addRecords,
@@ -25,12 +26,14 @@ import {
   track,
 } from "../drafts";
 import { Problems, problemsOf } from "../parts/loading";
+import { Warnings } from "../parts/warnings";
 import { fieldsOf, type ReadSet, readRecords, shownName, shownValue } from "../reading";
 import { TYPES } from "../record_types";
 import { texts } from "../texts/records";
-import { DraftProblems, PtrOffer, Warnings } from "./advice";
+import { DraftProblems, PtrOffer } from "./advice";
 import { sentences } from "./editing";
 import { VERBATIM } from "./editor";
+import { pastedValues } from "./editor_form";
 import type { Scope } from "./rows";
 
 type Entry = { name: string; type: string; value: string; ttl: string };
@@ -106,7 +109,10 @@ async function read(input: EntryInput): Promise<Outcome | undefined> {
   const before = shown(place, addition.seen);
   const isNew = before.state === "hidden" || !before.records.includes(data);
   const effects = sideEffects(addition);
-  return acceptInput(input, [addition]) ? { place, reading, isNew, effects } : undefined;
+  const isAccepted = acceptInput(input, [
+    { ...addition, warnings: reading.warnings.map(sentence) },
+  ]);
+  return isAccepted ? { place, reading, isNew, effects } : undefined;
 }
 
 /** Has the node read an entry, and adds the record to the drafts if it has no problem. */
@@ -140,6 +146,18 @@ beforePublish(() =>
   ),
 );
 
+/** Returns a line for each of the `values`. Without a name, they may be whole records already. */
+function linesFor({ name, ttl, type }: Entry, values: string[]): string {
+  const hasType = (line: string) =>
+    line
+      .split(/[\s,;]+/)
+      .slice(1, 4)
+      .some((word) => TYPES.includes(word));
+  const start = [name.trim() || "@", ttl.replaceAll(" ", ""), type].filter(Boolean).join(" ");
+  const areRecords = !name.trim() && values.some(hasType);
+  return values.map((value) => (areRecords ? value : `${start} ${value}`)).join("\n");
+}
+
 type FormProps = {
   entry: Entry;
   label: string;
@@ -149,6 +167,7 @@ type FormProps = {
   onSubmit: () => boolean;
   onDiscard?: () => void;
   onPasteLines?: (text: string) => void;
+  onPasteValues: (values: string[]) => void;
 };
 
 function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) {
@@ -175,6 +194,15 @@ function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) 
     event.preventDefault();
     handlers.onPasteLines(text);
   };
+  // The input would join several lines into one value.
+  const onPasteValue = (event: ClipboardEvent) => {
+    const text = event.clipboardData?.getData("text") ?? "";
+    if (pastedValues(text).length < 2) return;
+    event.preventDefault();
+    const { value, selectionStart, selectionEnd } = event.target as HTMLInputElement;
+    const whole = value.slice(0, selectionStart ?? 0) + text + value.slice(selectionEnd ?? 0);
+    handlers.onPasteValues(pastedValues(whole));
+  };
   const hint = fieldsOf(entry.type).map((each) => each.hint);
   return (
     <form
@@ -188,7 +216,12 @@ function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) 
           <option key={type}>{type}</option>
         ))}
       </select>
-      <input {...VERBATIM} {...field("value")} placeholder={labels.valueHint(hint.join(" "))} />
+      <input
+        {...VERBATIM}
+        {...field("value")}
+        placeholder={labels.valueHint(hint.join(" "))}
+        onPaste={onPasteValue}
+      />
       <input {...VERBATIM} {...field("ttl")} placeholder={labels.ttlHint} />
       <div class="buttons">
         <button type="submit" class={handlers.onDiscard ? "" : "main"}>
@@ -265,6 +298,10 @@ export function AddRow({ scope, onAdded, onPasteLines }: Props) {
     });
     return true;
   };
+  const pasteValues = (from: string, values: string[]) => {
+    onPasteLines(linesFor(entryAt(from), values));
+    discardInput(from);
+  };
   useEffect(() => beforePublish(() => void send(id)), []);
 
   const refused = waitingEntries().filter(
@@ -278,6 +315,7 @@ export function AddRow({ scope, onAdded, onPasteLines }: Props) {
         onChange={change}
         onSubmit={() => send(id)}
         onPasteLines={onPasteLines}
+        onPasteValues={(values) => pasteValues(id, values)}
       />
       {refused.map((input, index) => (
         <EntryForm
@@ -289,6 +327,7 @@ export function AddRow({ scope, onAdded, onPasteLines }: Props) {
             keepInput(inputOf(input.id, scope, { ...entryAt(input.id), ...update }, true))
           }
           onSubmit={() => send(input.id)}
+          onPasteValues={(values) => pasteValues(input.id, values)}
           onDiscard={() => discardInput(input.id)}
         />
       ))}

@@ -1,6 +1,6 @@
-// What the editor and the add row say about records that the node could read: warnings, rules of
-// the zone that they break, and the offer of a PTR record.
-import { may, type Problem, sentence } from "../api";
+// What the editor and the add row say about records that the node could read: rules of the zone
+// that they break, and the offer of a PTR record.
+import { may } from "../api";
 import {
   addRecords,
   asPublished,
@@ -16,17 +16,6 @@ import { Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
 import type { ReadSet } from "../reading";
 import { texts } from "../texts/records";
-
-export function Warnings({ of }: { of: Problem[] }) {
-  if (!of.length) return null;
-  return (
-    <div class="cautions" role="status">
-      {[...new Set(of.map(sentence))].map((text) => (
-        <p key={text}>{text}</p>
-      ))}
-    </div>
-  );
-}
 
 /** Says why the node would refuse the draft at `place`, such as a CNAME next to other records. */
 export function DraftProblems({ place }: { place: Place }) {
@@ -44,7 +33,12 @@ export function DraftProblems({ place }: { place: Place }) {
 
 type Reverse = ReadSet["reverse"][number];
 
-function PtrButton({ reverse, host, ttl }: { reverse: Reverse; host: string; ttl: number | null }) {
+/** Makes the address a pending change if it is only typed, and returns whether it is one now. */
+type KeepAddress = (() => Promise<boolean>) | undefined;
+type ButtonProps = { reverse: Reverse; host: string; ttl: number | null; keepAddress: KeepAddress };
+type OfferProps = { reading: ReadSet; addresses: string[]; keepAddress?: KeepAddress };
+
+function PtrButton({ reverse, host, ttl, keepAddress }: ButtonProps) {
   const { problems, isBusy, run } = useAction();
   const { address, name, zone, creates_zone: createsZone } = reverse;
   const place = { zone: createsZone ? undefined : (zone ?? undefined), name, type: "PTR" };
@@ -60,7 +54,11 @@ function PtrButton({ reverse, host, ttl }: { reverse: Reverse; host: string; ttl
       yes: texts.ptr.confirm,
     };
     if (createsZone && !(await isConfirmed(question))) return;
-    const seen = asPublished(place, await track(readContent(place)));
+    const [stored, isKept] = await track(
+      Promise.all([readContent(place), keepAddress?.() ?? true]),
+    );
+    if (!isKept) return;
+    const seen = asPublished(place, stored);
     edit({ place, seen, update: (now) => addRecords([host])({ ...now, ttl: now.ttl ?? ttl }) });
   };
   return (
@@ -74,7 +72,7 @@ function PtrButton({ reverse, host, ttl }: { reverse: Reverse; host: string; ttl
 }
 
 /** Offers PTR records for those `addresses` that `reading` has. A new zone needs a confirmation. */
-export function PtrOffer({ reading, addresses }: { reading: ReadSet; addresses: string[] }) {
+export function PtrOffer({ reading, addresses, keepAddress }: OfferProps) {
   const { name, ttl } = reading;
   if (!name || name.startsWith("*.")) return null;
   // The node lists one reverse record for each value that it could read.
@@ -83,7 +81,13 @@ export function PtrOffer({ reading, addresses }: { reading: ReadSet; addresses: 
   return (
     <>
       {offered.map((reverse) => (
-        <PtrButton key={reverse.name} reverse={reverse} host={name} ttl={ttl} />
+        <PtrButton
+          key={reverse.name}
+          reverse={reverse}
+          host={name}
+          ttl={ttl}
+          keepAddress={keepAddress}
+        />
       ))}
     </>
   );

@@ -1,24 +1,20 @@
 // Connects the record editor to the drafts. Every keystroke is kept as an input at once; the draft
-// changes when the node has read the input.
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+// changes only when the user keeps the edit and the node has read it.
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { type Problem, sentence } from "../api";
 import {
   acceptInput,
   asPublished,
-  beforePublish,
   begin,
   type Content,
   draftAt,
   end,
   type Input,
   inputAt,
-  inputs,
-  isEmpty,
   isSame,
   keepInput,
   merge,
   type Place,
-  readContent,
   refuseInput,
   shown,
   track,
@@ -26,8 +22,8 @@ import {
 import { problemsOf } from "../parts/loading";
 import { fieldsOf, type ReadSet, readRecords, shownName } from "../reading";
 import { link } from "../route";
-import { fromBase } from "./actions";
-import { contentFrom, type Form, formOf, inputIdOf, typedValue } from "./editor_form";
+import { texts } from "../texts/records";
+import { contentFrom, type Form, formOf, inputIdOf, lacksValue, typedValue } from "./editor_form";
 import { describer } from "./record_row";
 import type { Row } from "./rows";
 
@@ -53,74 +49,67 @@ function readForm({ zone = "", view, name, type }: Place, form: Form): Promise<R
 }
 
 /** Returns the function that makes a draft agree with a form that the node has read. */
-async function updateFor({ place, form: { form, from, seen } }: EditorInput, reading: ReadSet) {
+function updateFor({ form, from, seen }: Typed, reading: ReadSet) {
   const to = contentFrom(form, reading.values, reading.ttl);
-  const base = place.view && isEmpty(to) && (await readContent({ ...place, view: undefined }));
   return (now: Content): Content => {
-    // The draft can change while the form has a mistake, for example through the add row.
+    // The draft can change while the user types, for example through the add row.
     const merged = merge(from, now, to);
-    if (base && isEmpty(merged)) return fromBase(base, "hidden");
     const isAsInBase = seen.state === "base" && isSame(merged, { ...seen, state: undefined });
     return isAsInBase ? seen : merged;
   };
 }
 
-type Listener = {
-  onRead: (form: Form, reading: ReadSet | undefined) => void;
-  onAccepted: (form: Form) => void;
-};
+type OnRead = (form: Form, reading: ReadSet | undefined) => void;
 
-/** Has the node read `input`, and then changes the draft or stores the node's objection. */
-async function submit(input: EditorInput, listener?: Listener): Promise<void> {
+/** Returns the node's reading of `input` if that is valid, and otherwise stores the objection. */
+async function validate(input: EditorInput, onRead: OnRead): Promise<ReadSet | undefined> {
   const { place, form: typed } = input;
   const isLatest = () => inputAt(input.id)?.form === typed;
-  if (!isLatest()) return;
+  if (!isLatest()) return undefined;
   try {
     const reading = await readForm(place, typed.form);
-    if (!isLatest()) return;
-    listener?.onRead(typed.form, reading);
-    if (reading.problems.length) return refuseInput(input, sentences(reading.problems));
-    const update = await updateFor(input, reading);
-    const isUndisturbed = isSame(shown(place, typed.seen), typed.from);
-    const isAccepted = acceptInput(input, [{ place, seen: typed.seen, update }]);
-    if (isAccepted && isUndisturbed) listener?.onAccepted(typed.form);
+    if (!isLatest()) return undefined;
+    onRead(typed.form, reading);
+    if (!reading.problems.length && !lacksValue(typed.form, reading.values)) return reading;
+    refuseInput(input, sentences(reading.problems) || texts.editor.noValue);
   } catch (error) {
-    listener?.onRead(typed.form, undefined);
+    onRead(typed.form, undefined);
     refuseInput(input, sentences(problemsOf(error)));
   }
+  return undefined;
 }
 
-// Inputs stay unread if the page was reloaded, or the node was away.
-beforePublish(() => Promise.all(inputs.value.filter(isEditorInput).map((input) => submit(input))));
+/** Makes the input `id` a pending change if it is valid. Returns whether the edit is finished. */
+async function submit(id: string, onRead: OnRead): Promise<boolean> {
+  const input = inputAt(id);
+  if (!isEditorInput(input)) return true;
+  const reading = await validate(input, onRead);
+  if (!reading) return false;
+  const { place, form: typed } = input;
+  const warnings = reading.warnings.map(sentence);
+  return acceptInput(input, [
+    { place, seen: typed.seen, update: updateFor(typed, reading), warnings },
+  ]);
+}
 
 /** Returns a text that is equal for two forms if the node would read them alike. */
 const textOf = ({ values, ttl }: Form) => JSON.stringify([values.map(({ fields }) => fields), ttl]);
 
 /**
- * Returns the editor's form for a row, a function to change it, and the node's last reading.
+ * Returns the editor's form for a row, functions to change and keep it, and the node's last reading.
  * `isRead` says whether that reading is of what the fields hold now.
  */
 export function useForm(row: Row) {
   const { place, loaded } = row;
   const id = inputIdOf(place);
   const [last, setLast] = useState<{ text: string; reading: ReadSet | undefined }>();
-  // The fields keep the user's spelling, such as "1h", for as long as they stand for the draft.
-  const accepted = useRef<{ form: Form; content: Content }>(undefined);
-  const listener: Listener = {
-    onRead: (form, reading) => setLast({ text: textOf(form), reading }),
-    onAccepted: (form) => {
-      accepted.current = { form, content: shown(place, loaded) };
-    },
-  };
+  const onRead: OnRead = (form, reading) => setLast({ text: textOf(form), reading });
 
   const current = (): Typed => {
     const input = inputAt(id);
     if (isEditorInput(input)) return input.form;
     const from = shown(place, loaded);
-    const form =
-      accepted.current && isSame(accepted.current.content, from)
-        ? accepted.current.form
-        : formOf(from, describer(row), fieldsOf(place.type).length);
+    const form = formOf(from, describer(row), fieldsOf(place.type).length);
     return { kind: "editor", form, from, seen: draftAt(place)?.before ?? from };
   };
 
@@ -136,9 +125,9 @@ export function useForm(row: Row) {
       form: { ...typed, form },
     };
     keepInput(input);
-    const pause = new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
-    void track(pause.then(() => submit(input, listener)));
+    setTimeout(() => validate(input, onRead), TYPING_PAUSE_MS);
   };
+  const keep = () => track(submit(id, onRead));
 
   useLayoutEffect(() => {
     begin(place, asPublished(place, loaded));
@@ -146,7 +135,7 @@ export function useForm(row: Row) {
   }, []);
   useEffect(() => {
     const input = inputAt(id);
-    if (isEditorInput(input)) void track(submit(input, listener));
+    if (isEditorInput(input)) void validate(input, onRead);
   }, []);
 
   // The fields also change without typing: when a draft is discarded, or a colleague publishes.
@@ -161,11 +150,11 @@ export function useForm(row: Row) {
     // Without this reading, only the offer of a PTR record and the warnings are missing.
     void readForm(place, form)
       .catch(() => undefined)
-      .then((reading) => isCurrent && listener.onRead(form, reading));
+      .then((reading) => isCurrent && onRead(form, reading));
     return () => {
       isCurrent = false;
     };
   }, [text, needsReading]);
 
-  return { form, change, reading: last?.reading, isRead, input };
+  return { form, change, keep, reading: last?.reading, isRead, input };
 }

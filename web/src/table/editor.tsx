@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import {
+  beforePublish,
   discardInput,
   draftAt,
   EMPTY,
@@ -14,6 +15,7 @@ import {
   WHOLE_NAME,
 } from "../drafts";
 import { Problems, useLoad } from "../parts/loading";
+import { Warnings } from "../parts/warnings";
 import { fieldsOf, type Note, shownValue } from "../reading";
 import { SINGLE } from "../records";
 import { link } from "../route";
@@ -29,9 +31,9 @@ import {
   titleOf,
   whyReadOnly,
 } from "./actions";
-import { DraftProblems, PtrOffer, Warnings } from "./advice";
+import { DraftProblems, PtrOffer } from "./advice";
 import { useForm } from "./editing";
-import { blankValue, type FormValue, inputIdOf } from "./editor_form";
+import { blankValue, contentFrom, type FormValue, inputIdOf, pastedValues } from "./editor_form";
 import { describer } from "./record_row";
 import type { Row } from "./rows";
 
@@ -77,13 +79,20 @@ export function Editor(props: Props) {
   );
 }
 
-function Panel(props: Props & { actions: Action[]; children: ComponentChildren }) {
-  const { row, table, onClose } = props;
+type PanelProps = Props & {
+  actions: Action[];
+  children: ComponentChildren;
+  /** Makes the edit a pending change, and returns whether that has succeeded. */
+  keep?: () => Promise<boolean>;
+};
+
+function Panel(props: PanelProps) {
+  const { row, table, keep, onClose } = props;
   const box = useRef<HTMLFieldSetElement>(null);
   useLayoutEffect(() => {
     const find = (selector: string) => box.current?.querySelector<HTMLElement>(selector);
     const clicked = props.field && find(`[data-field="${props.field}"] :is(input, textarea)`);
-    const first = clicked || find("input, footer > :last-child");
+    const first = clicked || find("input, .closing button");
     first?.focus({ preventScroll: true });
     if (first instanceof HTMLInputElement) first.select();
   }, []);
@@ -96,12 +105,21 @@ function Panel(props: Props & { actions: Action[]; children: ComponentChildren }
     if (published && published !== publishedEarlier.current && isFinished) onClose();
   }, [published]);
 
+  const finish = async () => {
+    // The user may have opened another row while the node was reading.
+    if ((await keep?.()) && box.current) onClose();
+  };
+  const cancel = () => {
+    discardInput(inputIdOf(row.place));
+    onClose();
+  };
   const onKeyDown = (event: KeyboardEvent) => {
-    const isInField = event.target instanceof HTMLInputElement && !event.isComposing;
-    if (event.key === "Escape" || (event.key === "Enter" && isInField && !event.ctrlKey)) {
-      event.preventDefault();
-      onClose();
-    }
+    const isInField = (event.target as HTMLElement).matches("input, textarea");
+    const isFinishing = event.key === "Enter" && isInField && !event.ctrlKey && !event.shiftKey;
+    if (event.isComposing || !(isFinishing || event.key === "Escape")) return;
+    event.preventDefault();
+    if (isFinishing) void finish();
+    else cancel();
   };
   const rowActions = actionsOf(row, table).map((action): Action => {
     if ("href" in action || !action.closesEditor) return action;
@@ -121,9 +139,16 @@ function Panel(props: Props & { actions: Action[]; children: ComponentChildren }
       {props.children}
       <footer>
         <Actions of={[...rowActions, ...props.actions]} />
-        <button type="button" onClick={onClose}>
-          {t.close}
-        </button>
+        <div class="closing">
+          {keep && (
+            <button type="button" class="main" title="Enter" onClick={finish}>
+              {texts.editor.keep}
+            </button>
+          )}
+          <button type="button" title="Escape" onClick={cancel}>
+            {keep ? t.cancel : t.close}
+          </button>
+        </div>
       </footer>
     </fieldset>
   );
@@ -165,9 +190,27 @@ function useViewActions({ row, table, isNameHidden, onClose }: Props) {
   return { actions, sentence, problems: base.problems };
 }
 
+/** Lets Publish finish the edit, unless the user has since typed in another part of the table. */
+function useKeepOnPublish(keep: () => Promise<boolean>): void {
+  useLayoutEffect(() => {
+    let isEditing = true;
+    const follow = ({ target }: Event) => {
+      const element = target as HTMLElement;
+      if (element.matches("main :is(input, textarea)")) isEditing = element.matches(".editor *");
+    };
+    document.addEventListener("input", follow);
+    const removeHook = beforePublish(() => isEditing && keep());
+    return () => {
+      document.removeEventListener("input", follow);
+      removeHook();
+    };
+  }, []);
+}
+
 function RecordForm(props: Props) {
   const { place, loaded } = props.row;
-  const { form, change, reading, isRead, input } = useForm(props.row);
+  const { form, change, keep, reading, isRead, input } = useForm(props.row);
+  useKeepOnPublish(keep);
   const view = useViewActions(props);
   const labels = texts.editor;
   const isSoa = place.type === "SOA";
@@ -187,7 +230,7 @@ function RecordForm(props: Props) {
 
   const isAddress = !place.view && (place.type === "A" || place.type === "AAAA");
   // PTR records are offered for the addresses that the user entered, or else for the only one.
-  const { records } = props.row.content;
+  const records = reading ? contentFrom(form, reading.values, reading.ttl).records : [];
   const published = (draftAt(place)?.before ?? props.row.content).records;
   const reversible = records.filter((data) => records.length === 1 || !published.includes(data));
   const mayBecomePool = isAddress && loaded.records.length > 0 && !draftAt(place) && !input;
@@ -195,7 +238,7 @@ function RecordForm(props: Props) {
     ? [{ label: t.pools.make, href: link("pools", place.name, "new") }]
     : [];
   return (
-    <Panel {...props} actions={[...view.actions, ...poolActions]}>
+    <Panel {...props} actions={[...view.actions, ...poolActions]} keep={keep}>
       <div class="values" ref={values}>
         {form.values.map((value, index) => (
           <ValueFields
@@ -220,8 +263,8 @@ function RecordForm(props: Props) {
             + {labels.another}
           </button>
         )}
-        {isAddress && reading && isRead && !input && (
-          <PtrOffer reading={reading} addresses={reversible} />
+        {isAddress && reading && isRead && !input?.problem && (
+          <PtrOffer reading={reading} addresses={reversible} keepAddress={keep} />
         )}
       </div>
       <div class="fields">
@@ -278,6 +321,16 @@ function ValueFields({ type, value, index, hasButtons, problems, onChange }: Val
     { label: toggling, run: () => onChange((now) => [{ ...now, isDisabled: !now.isDisabled }]) },
     { label: texts.editor.removeValue, isDangerous: true, run: () => onChange(() => []) },
   ];
+  // An input would join the lines into one value.
+  const onPaste = (event: ClipboardEvent) => {
+    const lines = pastedValues(event.clipboardData?.getData("text") ?? "");
+    if (lines.length < 2) return;
+    event.preventDefault();
+    const field = event.target as HTMLInputElement;
+    const isReplaced = field.selectionStart === 0 && field.selectionEnd === field.value.length;
+    const pasted = lines.map((line) => ({ fields: [line], isDisabled: value.isDisabled }));
+    onChange((now) => (isReplaced ? pasted : [now, ...pasted]));
+  };
   return (
     <div
       class={`fields ${type === "SOA" ? "soa" : ""} ${value.isDisabled ? "off" : ""}`}
@@ -290,6 +343,7 @@ function ValueFields({ type, value, index, hasButtons, problems, onChange }: Val
             {...VERBATIM}
             value={value.fields[part]}
             placeholder={hint}
+            onPaste={onPaste}
             aria-invalid={problems.some((note) => (note.part ?? part) === part)}
             onInput={({ currentTarget: { value: typed } }) =>
               onChange((now) => [{ ...now, fields: now.fields.with(part, typed) }])

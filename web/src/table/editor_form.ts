@@ -59,3 +59,17 @@ export function contentFrom(form: Form, values: (Value | null)[], ttl: number | 
   const disabled = [...new Set(collect(true))].filter((data) => !records.includes(data));
   return { ttl, records, disabled, comment: form.comment };
 }
+
+/** Returns whether a record's fields were cleared, or there is no value at all. */
+export function lacksValue(form: Form, values: (Value | null)[]): boolean {
+  return !values.some(Boolean) || form.values.some(({ original }, at) => original && !values[at]);
+}
+
+/** Returns the values in pasted text, one per line. Parentheses join lines, as in a zone file. */
+export function pastedValues(text: string): string[] {
+  const lines = text
+    .split(/[\r\n]+/)
+    .map((line) => line.trim())
+    .filter(Boolean);
+  return lines[0]?.startsWith("(") ? [lines.join(" ")] : lines;
+}

@@ -11,12 +11,12 @@ import {
 } from "../drafts";
 import { Dialog } from "../parts/dialog";
 import { Problems, useLoad } from "../parts/loading";
+import { Warnings } from "../parts/warnings";
 import { type Note, type ReadLines, readLines, shownName } from "../reading";
 import { t } from "../texts";
 import { texts } from "../texts/records";
 import { shortName } from "./actions";
 import { additionAt, sideEffects } from "./add_row";
-import { Warnings } from "./advice";
 import type { Scope } from "./rows";
 
 const TYPING_PAUSE_MS = 200;

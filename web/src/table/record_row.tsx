@@ -50,9 +50,7 @@ function Badges({ row }: { row: Row }) {
           {comment}
         </span>
       )}
-      {inputAt(inputIdOf(place))?.problem && (
-        <span class="badge warning">{texts.badges.unfinished}</span>
-      )}
+      {inputAt(inputIdOf(place)) && <span class="badge warning">{texts.badges.unfinished}</span>}
       {place.view && <span class={`badge ${state}`}>{t.views.states[state]}</span>}
       {rrset?.pool && <span class="badge own">{t.pools.mark}</span>}
       {views && (

@@ -47,7 +47,6 @@ export function RenameDialog({ row, zone, onClose }: Props) {
     // The user may have cancelled or typed on meanwhile.
     if (!field.current || name !== typedName()) return;
     if (reading.problems.length || !reading.name) throw new ApiError(422, reading.problems);
-    if (inputAt(inputIdOf(place))) throw new ApiError(409, [{ detail: texts.rename.unfinished }]);
     const target = { ...place, name: reading.name };
     if (keyOf(target) === row.key) throw new ApiError(422, [{ detail: texts.rename.unchanged }]);
 

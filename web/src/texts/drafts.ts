@@ -19,6 +19,7 @@ export const texts = {
   publishing: "Publishing …",
   force: "Publish anyway",
   confirm: "Publish these changes?",
+  confirmWarnings: "Publish despite the warnings?",
   discardAll: "Discard all",
   discardHelp: (what: string) => `You will lose ${what}. What is published stays as it is.`,
   discardInDoubt: "The node may already have published some of them. The history will tell.",
@@ -41,8 +42,9 @@ export const texts = {
     whole: "the whole name as in the base zone",
   },
   blocked: (labels: string[]) =>
-    `Your changes are not published. First correct or discard what you typed for ${labels.join(", ")}.`,
+    `Your changes are not published. First finish or discard what you typed for ${labels.join(", ")}.`,
   notAdded: "Not yet added to the pending changes, so Publish leaves it out.",
+  unsavedSetting: "This setting is not saved yet. Open it and click Save; Publish leaves it out.",
   inDoubt:
     "The node has not confirmed your changes, so they may or may not be published. " +
     "Click Publish to finish. Nothing will be applied twice.",

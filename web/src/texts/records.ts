@@ -11,7 +11,7 @@ export const texts = {
   defaultTtl: "default",
   badges: {
     disabled: "disabled",
-    unfinished: "needs correction",
+    unfinished: "unfinished edit",
     differs: (views: string) => `differs in ${views}`,
   },
   actions: {
@@ -56,6 +56,8 @@ export const texts = {
     comment: "Comment",
     commentHint: "DNS clients never see it",
     another: "Another value",
+    keep: "Keep",
+    noValue: "Enter a value. To take records away, use Remove or Delete.",
     removeValue: "Remove",
     soaHelp:
       "The serial rises by itself with every change. Times are seconds, or written as 1h or 2w.",
@@ -71,7 +73,6 @@ export const texts = {
     joins: (name: string, type: string) =>
       `${name} already has ${type} records. They stay, and the renamed records join them.`,
     help: (zone: string) => `A name in ${zone} Enter @ for the zone itself.`,
-    unfinished: "Correct the mistake in these records first, or undo it.",
     unchanged: "The records have this name already.",
   },
   paste: {
