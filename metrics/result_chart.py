@@ -1,21 +1,16 @@
 """Draws the results: rate against latency for each node, and the time that a change takes."""
 
 from collections.abc import Sequence
-from itertools import cycle
 
 from drawing import chart
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
-from matplotlib.patches import Patch
 from matplotlib.ticker import LogLocator, NullFormatter
 from propagation import Propagation
 from query_load import LoadResult
 
 Curves = dict[str, dict[int, LoadResult]]
 """The results by node and by the number of queries in flight."""
-
-_MARKERS = "ov^sDP*X<>phd8H"
-"""One for each of the 15 loads up to the highest --in-flight."""
 
 
 def draw_results(
@@ -30,41 +25,38 @@ def draw_results(
         if found:
             draw_propagation(panels[2], node, found)
         figure = panels[0].figure
-        figure.legend(handles=_legend(curves), loc="outside left upper", fontsize="small")
+        figure.legend(
+            handles=_legend(curves), title=_describe_loads(curves), loc="outside left upper",
+            fontsize="small", title_fontsize="small",
+        )  # fmt: skip
         if left_out:
             figure.supxlabel(f"Not measured: {', '.join(left_out)}", fontsize="small", wrap=True)
 
 
-def _markers(curves: Curves) -> dict[int, str]:
-    counts = sorted({count for results in curves.values() for count in results})
-    return dict(zip(counts, cycle(_MARKERS)))
+def _describe_loads(curves: Curves) -> str:
+    counts = [count for results in curves.values() for count in results]
+    return f"{min(counts):,} to {max(counts):,} in flight"
 
 
-def _legend(curves: Curves) -> list[Patch | Line2D]:
-    """Return a colour for each node, and a marker for each load in the order of the points."""
-    entries: list[Patch | Line2D] = []
+def _legend(curves: Curves) -> list[Line2D]:
+    """Return an entry for the line of each node."""
+    entries = []
     for number, (node, results) in enumerate(curves.items()):
         failed = sum(result.lost + result.negative for result in results.values())
         note = f"\n({failed:,} lost or wrong)" if failed else ""
-        entries.append(Patch(color=f"C{number}", label=f"node {node}{note}"))
-    return entries + [
-        Line2D([], [], color="#444", linestyle="", marker=marker, label=f"{count:,} in flight")
-        for count, marker in reversed(_markers(curves).items())
-    ]
+        entries.append(Line2D([], [], marker="o", color=f"C{number}", label=f"node {node}{note}"))
+    return entries
 
 
 def draw_latency(axes: Axes, curves: Curves, percent: int, title: str) -> None:
-    """Draw a percentile of the latency over the rate, with a colour for each node and a marker for
-    each load. A run with no answer has no point. No lines join the points, because the rate of a
-    saturated node goes back and forth."""
-    markers = _markers(curves)
+    """Draw a percentile of the latency over the rate, as one line for each node, from its lightest
+    load to its heaviest. A run with no answer has no point."""
     for number, results in enumerate(curves.values()):
-        for count, result in results.items():
-            if result.latencies_s:
-                axes.plot(
-                    result.rate, result.percentile_ms(percent),
-                    marker=markers[count], markersize=8, color=f"C{number}", alpha=0.75,
-                )  # fmt: skip
+        runs = [results[count] for count in sorted(results) if results[count].latencies_s]
+        axes.plot(
+            [run.rate for run in runs], [run.percentile_ms(percent) for run in runs],
+            marker="o", markersize=4, color=f"C{number}",
+        )  # fmt: skip
     fastest = max(result.rate for results in curves.values() for result in results.values())
     axes.set(
         title=title, xlabel="answers per second", ylabel="latency (ms)",

@@ -1,85 +1,107 @@
-"""The terminal of ``scripts/cluster``: line editing, Tab, and output above the line being typed.
+"""The terminal of ``scripts/cluster``: the line editor, and the choice of lines worth showing.
 
 Where standard input or output is no terminal there is no prompt, no Tab and no question.
 """
 
 import contextlib
+import re
 import sys
 import threading
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
-from typing import Any
 
+from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.printable import say as say_lines
 from dns_node.interfaces.console.ctl import SENT_CHARACTERS_MAX
-from dns_node.interfaces.console.script_reader import ScriptReader, split_lines
-from dns_node.interfaces.console.tab_key import replacements
+from dns_node.interfaces.console.line_reader import STILL_RUNNING, Completer, open_reader
+from dns_node.interfaces.console.script_reader import ScriptReader
 
-PROMPT = "cluster> "
+_INFO = r"\d{4}-\S+ info [\w.]+: "
+_SETTING = re.compile(rf"{_INFO}(set for the cluster: .*)")
+_ROUTINE = re.compile(
+    rf"{_INFO}|Initializing raft|Raft initialized|Loading zonefile|Starting DNS server|"
+    r"Serving \d+ zones? from the store|OK "
+)
+_SAME_ON_ALL = re.compile("Other names are resolved for |data path: ")
+
+
+class OutputFilter:
+    """Drops the lines that every node repeats and, if *is_brief*, the routine steps of a start."""
+
+    def __init__(self, *, is_brief: bool):
+        self._is_brief = is_brief
+        self.is_starting = True
+        self._counts: defaultdict[str, Counter[str]] = defaultdict(Counter)
+        self._lock = threading.Lock()
+
+    def is_shown(self, node_id: str, line: str) -> bool:
+        """Return whether to print this *line* of a node."""
+        is_routine = self._is_brief and self.is_starting and _ROUTINE.match(line)
+        if setting := _SETTING.match(line):
+            return self._is_first(node_id, setting[1]) and not is_routine
+        if self._is_brief and _SAME_ON_ALL.match(line):
+            return self._is_first(node_id, line)
+        return not is_routine
+
+    def _is_first(self, node_id: str, text: str) -> bool:
+        """Return whether no other node has reported this occurrence of *text* yet."""
+        with self._lock:
+            counts = self._counts[text]
+            shown = max(counts.values(), default=0)
+            counts[node_id] += 1
+            return counts[node_id] > shown
 
 
 class Terminal:
-    """Reads lines in the main thread; any thread may `say` something meanwhile.
+    """Reads lines in the main thread; any thread may `say` something meanwhile."""
 
-    *complete* returns what may stand in place of the last word of a line.
-    """
-
-    def __init__(self, complete: Callable[[str], list[str]]):
+    def __init__(self, complete: Completer, history_file: str):
         self.is_interactive = sys.stdin.isatty() and sys.stdout.isatty()
-        self._complete = complete
-        self._candidates: list[str] = []
         self._lock = threading.Lock()
-        self._prompt = ""
-        self._readline = self._set_up_readline() if self.is_interactive else None
+        self._progress: dict[str, str] = {}
+        self._reader = None
+        if self.is_interactive:
+            self._reader = open_reader(complete, history_file, keeps_keyboard=True)
 
     def say(self, line: str) -> None:
         """Print one whole line, above the one that is being typed."""
+        if self._reader is not None:
+            self._reader.say(line)
+            return
         with self._lock, contextlib.suppress(OSError):
-            if not self._prompt:
-                say_lines(line)
-                return
-            typed = self._readline.get_line_buffer() if self._readline else ""
-            sys.stdout.write(f"\r\x1b[K{line}\n{self._prompt}{typed}")
-            sys.stdout.flush()
+            say_lines(line)
 
-    def lines(self) -> Iterator[str]:
+    def show_progress(self, node_id: str, text: str) -> None:
+        """Show the progress of a node's command; '' means that it has ended."""
+        with self._lock:
+            self._progress[node_id] = text and printable(f"[{node_id}] {text}")
+            if self._reader is not None:
+                self._reader.show_progress("  ".join(filter(None, self._progress.values())))
+
+    def lines(self, prompt: Callable[[], str]) -> Iterator[str]:
         """Yield the lines that are typed, up to the end of the input."""
-        if not sys.stdin.isatty():
+        if self._reader is None:
             yield from ScriptReader(sys.stdin.fileno(), SENT_CHARACTERS_MAX)
             return
         while True:
             try:
-                yield from split_lines(self._read(PROMPT if self.is_interactive else ""))
+                yield self._reader.read(prompt())
             except EOFError:
                 return
+            except KeyboardInterrupt:
+                if not any(self._progress.copy().values()):
+                    raise
+                self.say(f"{STILL_RUNNING} EXIT stops all nodes.")
 
     def agrees(self, question: str) -> bool:
         """Return whether the answer is yes; another ctrl-C or ctrl-D is one too."""
-        sys.stdout.write("\n")
+        assert self._reader is not None
         try:
-            return self._read(f"{question} [y/N] ").strip().lower() in ("y", "yes")
+            return self._reader.confirm(question)
         except (EOFError, KeyboardInterrupt):
             return True
 
-    def _read(self, prompt: str) -> str:
-        self._prompt = prompt
-        try:
-            return input(prompt)
-        finally:
-            self._prompt = ""
-
-    def _set_up_readline(self) -> Any:
-        try:
-            import readline
-        except ImportError:  # a Python without it: plain lines
-            return None
-        readline.set_completer_delims(" \t")
-        readline.set_completer(self._candidate)
-        readline.parse_and_bind("tab: complete")
-        readline.parse_and_bind("set enable-bracketed-paste on")  # Else pasted tabs are lost.
-        return readline
-
-    def _candidate(self, text: str, state: int) -> str | None:
-        if state == 0:
-            line = self._readline.get_line_buffer()[: self._readline.get_endidx()]
-            self._candidates = replacements(text, self._complete(line))
-        return self._candidates[state] if state < len(self._candidates) else None
+    def close(self) -> None:
+        """Restore the terminal; `say` keeps working."""
+        if self._reader is not None:
+            self._reader.close()

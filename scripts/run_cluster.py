@@ -2,7 +2,7 @@
 
 A line typed here goes to the node whose id it begins with, else to the first.  The lines of a
 transaction go to the node that got its BEGIN.  EXIT, ctrl-D or ctrl-C stops all nodes together; on
-a terminal it asks first.
+a terminal it asks first, and ctrl-C on a half-typed line only clears the line.
 """
 
 import argparse
@@ -19,12 +19,14 @@ from typing import NoReturn
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
-from cluster_terminal import Terminal  # noqa: E402
+from cluster_terminal import OutputFilter, Terminal  # noqa: E402
 
 from dns_node.config.load import load  # noqa: E402
 from dns_node.config.schema import Settings  # noqa: E402
 from dns_node.diagnostics.errors import DnsNodeError  # noqa: E402
 from dns_node.interfaces.console.ctl import completions  # noqa: E402
+from dns_node.interfaces.console.line_reader import prompt_for  # noqa: E402
+from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, share_terminal  # noqa: E402
 from dns_node.interfaces.console.transaction_lines import (  # noqa: E402
     ends_transaction,
     is_meant_as_begin,
@@ -38,8 +40,8 @@ NODE_PROGRAM = (sys.executable, "-P", "-m", "dns_node")
 PR_SET_PDEATHSIG = 1
 
 
-class _Stopped(BaseException):
-    """The cluster is to stop without a question."""
+class _Stopped(SystemExit):
+    """The cluster is to stop without a question. The editor's event loop lets SystemExit pass."""
 
 
 class RunningNode:
@@ -48,12 +50,13 @@ class RunningNode:
     def __init__(self, node_id: str, words: list[str], cluster: "RunningCluster"):
         self.node_id = node_id
         self._cluster = cluster
+        shared = share_terminal(len(f"[{node_id}] ")) if cluster.terminal.is_interactive else {}
         self.process = subprocess.Popen(
             words,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            env={**os.environ, "PYTHONUNBUFFERED": "1"},
+            env={**os.environ, **shared, "PYTHONUNBUFFERED": "1"},
             # Its own session: ctrl-C must reach the nodes as one orderly stop, not by itself.
             start_new_session=True,
             preexec_fn=_die_with_parent,
@@ -65,9 +68,13 @@ class RunningNode:
         assert self.process.stdout is not None
         for octets in self.process.stdout:
             line = octets.decode(errors="replace").rstrip("\r\n")
-            self._cluster.say(f"[{self.node_id}] {line}")
+            if line.startswith(PROGRESS_MARK):
+                self._cluster.terminal.show_progress(self.node_id, line[1:])
+            elif self._cluster.output.is_shown(self.node_id, line):
+                self._cluster.say(f"[{self.node_id}] {line}")
             if READY_LINE in line:
                 self._cluster.on_ready(self.node_id)
+        self._cluster.terminal.show_progress(self.node_id, "")
         self._cluster.on_exit(self, self.process.wait())
 
     def type_line(self, line: str) -> None:
@@ -96,11 +103,15 @@ class RunningCluster:
         self._default = next(iter(settings.nodes))
         self._in_transaction: str | None = None
         """The node that has an open transaction."""
-        self.terminal = Terminal(self._complete)
+        history = os.path.join(settings.node(self._default).data_dir, "cluster-history")
+        self.terminal = Terminal(self._complete, history)
+        self.output = OutputFilter(is_brief=self.terminal.is_interactive)
         self.say = self.terminal.say
 
     def start(self) -> None:
         """Start every node; returns at once."""
+        if self.terminal.is_interactive:
+            self.say(f"starting nodes {', '.join(self._settings.nodes)} ...")
         for node_id in self._settings.nodes:
             self.nodes[node_id] = RunningNode(node_id, self._words(node_id), self)
 
@@ -115,6 +126,7 @@ class RunningCluster:
             is_news = node_id not in self._ready
             self._ready.add(node_id)
         if is_news and self._ready == set(self._settings.nodes):
+            self.output.is_starting = False
             addresses = ", ".join(
                 f"{node_id} on {entry.query_loc[0]}"
                 for node_id, entry in self._settings.nodes.items()
@@ -140,6 +152,7 @@ class RunningCluster:
 
     def type_line(self, line: str) -> None:
         """Hand one line to the node that it names first, else to the first node."""
+        self.output.is_starting = False  # A reply may look like a routine line.
         first, rest = (*line.split(None, 1), "", "")[:2]
         is_addressed = first in self.nodes and bool(rest)
         if (node_id := self._in_transaction) is not None:
@@ -168,10 +181,13 @@ class RunningCluster:
                      f"{other} ZONES. EXIT stops all nodes. The verbs:")  # fmt: skip
         self.nodes[node_id].type_line(line)
 
+    def _prompt(self) -> str:
+        return prompt_for("cluster", is_in_transaction=self._in_transaction is not None)
+
     def _complete(self, line: str) -> list[str]:
-        first, blank, rest = line.partition(" ")
+        first, blank, rest = line.replace("\t", " ").partition(" ")
         if not blank or first not in self.nodes:
-            first, rest = next(iter(self.nodes)), line
+            first, rest = self._in_transaction or self._default, line
         found = completions(self._settings.node(first).data_dir, rest, "console")
         return found if blank else [f"{one} " for one in self.nodes if one.startswith(line)] + found
 
@@ -181,7 +197,7 @@ class RunningCluster:
         while True:
             reason = ""
             with contextlib.suppress(KeyboardInterrupt):
-                for line in self.terminal.lines():
+                for line in self.terminal.lines(self._prompt):
                     if line.strip().upper() in ("QUIT", "EXIT"):
                         break
                     if line.strip():
@@ -241,7 +257,7 @@ def main(program: tuple[str, ...] = NODE_PROGRAM) -> int:
     # readline misses a signal that arrives just before it begins to wait, until another one comes.
     signal.signal(signal.SIGALRM, lambda *_: None)
     signal.setitimer(signal.ITIMER_REAL, 1, 1)
-    with contextlib.suppress(KeyboardInterrupt, _Stopped):
+    with contextlib.suppress(KeyboardInterrupt, _Stopped), contextlib.closing(cluster.terminal):
         reason = cluster.run()
     signal.setitimer(signal.ITIMER_REAL, 0)
     for number in (signal.SIGINT, signal.SIGTERM):

@@ -4,12 +4,15 @@ import contextlib
 import fcntl
 import os
 import pty
+import re
 import select
 import subprocess
 import termios
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
+
+import pyte
 
 
 class PtyTerminal:
@@ -18,6 +21,9 @@ class PtyTerminal:
     def __init__(self, command: Sequence[str | Path], folder: Path, **environment: str):
         self.master, slave = pty.openpty()
         self.seen = ""
+        self.screen = pyte.Screen(80, 60)
+        self._stream = pyte.ByteStream(self.screen)
+        termios.tcsetwinsize(slave, (self.screen.lines, self.screen.columns))
 
         def own_terminal() -> None:
             os.setsid()
@@ -38,15 +44,35 @@ class PtyTerminal:
         self.type(f"\x1b[200~{text}\x1b[201~")
 
     def wait_for(self, text: str, deadline_s: float = 20.0) -> None:
-        """Wait until *text* has been printed since the last call."""
-        end_s = time.monotonic() + deadline_s
-        while text not in self.seen:
-            left_s = end_s - time.monotonic()
-            assert left_s > 0, f"no {text!r} in:\n{self.seen}"
-            if select.select([self.master], [], [], left_s)[0]:
-                with contextlib.suppress(OSError):  # EIO: everybody has closed it
-                    self.seen += os.read(self.master, 4096).decode(errors="replace")
+        """Wait until *text* has been printed, in any colour, since the last call."""
+        self.wait_until(lambda: text in self.seen, deadline_s)
         self.seen = self.seen.partition(text)[2]
+
+    @property
+    def rows(self) -> list[str]:
+        """The rows of the screen, down to that of the cursor."""
+        return [row.rstrip() for row in self.screen.display[: self.screen.cursor.y + 1]]
+
+    def wait_for_line(self, text: str) -> None:
+        """Wait until the row of the cursor shows exactly *text*."""
+        self.wait_until(lambda: self.rows[-1] == text)
+
+    def wait_until(self, is_reached: Callable[[], bool], deadline_s: float = 20.0) -> None:
+        """Read the program's output until *is_reached* returns true."""
+        end_s = time.monotonic() + deadline_s
+        while not is_reached():
+            left_s = end_s - time.monotonic()
+            assert left_s > 0, "timeout; the screen shows:\n" + "\n".join(self.rows)
+            if select.select([self.master], [], [], left_s)[0]:
+                try:
+                    octets = os.read(self.master, 4096)
+                except OSError:  # EIO: everybody has closed it
+                    end_s = 0
+                    continue
+                self.seen = re.sub(
+                    r"\x1b\[[\d;]*m", "", self.seen + octets.decode(errors="replace")
+                )
+                self._stream.feed(octets)
 
     def press_until(self, key: str, text: str) -> None:
         """Press *key* each second until *text* is printed, at most 20 times."""

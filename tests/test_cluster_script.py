@@ -24,6 +24,9 @@ if node == "bad":
 print("Starting DNS server on port 53...", flush=True)
 for line in sys.stdin:
     print("got", line.strip(), flush=True)
+    if line.startswith("set "):
+        print(f"2026-01-01T00:00:0{node}Z info dns_node: set for the cluster:", line, end="")
+        print("applied")
     if line.strip() == "die":
         sys.exit(3)
 """
@@ -188,6 +191,15 @@ def test_it_stops_at_sigterm_where_a_shell_had_sigint_ignored(tmp_path):
         terminal.process.wait(10)
 
 
+def test_each_change_of_a_setting_is_logged_once(terminal):
+    terminal.until("ready:")
+    for value in "aba":
+        for node in "012":
+            terminal.type(f"{node} set {value}")
+            terminal.until("applied")
+    assert [line[-1] for line in terminal.lines if " info " in line] == list("aba")
+
+
 # ---- on a terminal
 
 
@@ -200,9 +212,18 @@ def typed(tmp_path):
     window.close()
 
 
+def test_the_start_is_brief_and_the_prompt_shows_a_transaction(typed):
+    typed.wait_for("ready:")
+    assert not [row for row in typed.rows if row.startswith("[")]
+    typed.type("1 BEGIN\n")
+    typed.wait_for_line("cluster (transaction)>")
+    typed.type("ABORT\n")
+    typed.wait_for_line("cluster>")
+
+
 def test_pasted_lines_keep_their_tabs(typed):
     typed.wait_for("ready:")
-    typed.wait_for("cluster> ")
+    typed.wait_for_line("cluster>")
     typed.paste("1 ADD:\tpasted.example.net\tA\t192.0.2.1\r1 ZONES")
     typed.type("\n")
     typed.wait_for("[1] got ADD:\tpasted.example.net\tA\t192.0.2.1")
@@ -212,14 +233,14 @@ def test_pasted_lines_keep_their_tabs(typed):
 @pytest.mark.parametrize("leave", ["exit\n", "Quit\n", "\x04", "\x03"])
 def test_on_a_terminal_it_asks_before_it_stops_all_nodes(typed, leave):
     typed.wait_for("ready:")
-    typed.wait_for("cluster> ")
-    typed.press_until(leave, "Stop all 3 nodes? [y/N] ")
+    typed.wait_for_line("cluster>")
+    typed.press_until(leave, "Stop all 3 nodes? [y/N]")
     typed.type("\n")
-    typed.wait_for("cluster> ")
+    typed.wait_for_line("cluster>")
     typed.type("1 ZONES\n")
     typed.wait_for("[1] got ZONES")
-    typed.wait_for("cluster> ")
-    typed.press_until(leave, "Stop all 3 nodes? [y/N] ")
+    typed.wait_for_line("cluster>")
+    typed.press_until(leave, "Stop all 3 nodes? [y/N]")
     typed.type("y\n")
     typed.wait_for("stopping all nodes ...")
     assert typed.popen.wait(20) == 0
@@ -228,7 +249,7 @@ def test_on_a_terminal_it_asks_before_it_stops_all_nodes(typed, leave):
 @pytest.mark.parametrize("again", ["\x03", "\x04"])
 def test_ctrl_c_or_ctrl_d_at_the_question_means_yes(typed, again):
     typed.wait_for("ready:")
-    typed.press_until("\x03", "Stop all 3 nodes? [y/N] ")
+    typed.press_until("\x03", "Stop all 3 nodes? [y/N]")
     typed.press_until(again, "stopping all nodes ...")
     assert typed.popen.wait(20) == 0
 
@@ -262,7 +283,7 @@ def test_tab_completes_from_the_node_that_the_line_is_for(tmp_path):
         window.wait_for("ready:", 40)
         window.type("on\tad\twww.completed.example A 192.0.2.1\n")
         window.wait_for("OK completed.example. serial")
-        window.wait_for("cluster> ")
+        window.wait_for_line("cluster>")
         window.type("sho\tww\t\n")
         window.wait_for("www.completed.example. 3600 IN A 192.0.2.1")
         window.popen.terminate()

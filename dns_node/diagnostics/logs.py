@@ -3,8 +3,11 @@
 Our code uses the standard library's `logging`; Twisted's log messages are forwarded to it.
 """
 
+import contextlib
 import json
 import logging
+import os
+import socket
 import sys
 from collections.abc import Hashable, Mapping
 from datetime import UTC, datetime, tzinfo
@@ -20,6 +23,8 @@ LEVELS = {
     "error": logging.ERROR,
 }
 
+CONSOLE_VARIABLE = "_DNS_NODE_CONSOLE_LOG"
+"""Names the socket at which the console takes log lines, if the node runs in a terminal."""
 
 _time_zone: tzinfo = UTC
 
@@ -87,8 +92,28 @@ class _LossyHandler(logging.StreamHandler[TextIO]):
     """Ignores errors: a full or closed standard error must neither end the process nor fill it with
     tracebacks."""
 
+    def emit(self, record: logging.LogRecord) -> None:
+        """Hand *record* to the console, which prints it above its prompt, or else write it."""
+        if path := os.environ.get(CONSOLE_VARIABLE):
+            with contextlib.suppress(Exception):
+                if self.stream.isatty():
+                    _send_to_console(path, self.format(record))
+                    return
+        super().emit(record)
+
     def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802
         return
+
+
+def _send_to_console(path: str, text: str) -> None:
+    """Send *text* without blocking; raises OSError if the console does not take it."""
+    place = os.open(path, os.O_PATH | os.O_NOFOLLOW)  # The path may not fit a socket address.
+    try:
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET | socket.SOCK_NONBLOCK) as link:
+            link.connect(f"/proc/self/fd/{place}")
+            link.send(text.encode(errors="replace"), socket.MSG_NOSIGNAL)
+    finally:
+        os.close(place)
 
 
 def make_handler(log_format: str, process: str, stream: TextIO | None = None) -> logging.Handler:

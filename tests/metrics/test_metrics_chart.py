@@ -16,16 +16,15 @@ def texts(svg: Path) -> str:
     return "\n".join(each.text or "" for each in ElementTree.parse(svg).findall(".//{*}text"))
 
 
-def test_each_run_with_answers_is_a_point_whose_marker_shows_the_load() -> None:
+def test_each_node_is_one_line_through_its_runs_with_answers() -> None:
     runs = {1: LoadResult(1.0, [0.001] * 3 + [0.004]), 2: LoadResult(1.0, lost=7),
             4: LoadResult(0.5, [0.002] * 10)}  # fmt: skip
-    for percent, points in ((50, [[[4, 1]], [[20, 2]]]), (99, [[[4, 4]], [[20, 2]]])):
+    for percent, points in ((50, [[4, 1], [20, 2]]), (99, [[4, 4], [20, 2]])):
         axes = Figure().subplots()
-        draw_latency(axes, {"a": runs, "b": {4: runs[4]}}, percent, "")
-        light, heavy, other = axes.get_lines()
-        assert [line.get_xydata().tolist() for line in (light, heavy)] == points
-        assert light.get_marker() != heavy.get_marker() == other.get_marker()
-        assert light.get_color() == heavy.get_color() != other.get_color()
+        draw_latency(axes, {"a": dict(reversed(runs.items())), "b": {4: runs[4]}}, percent, "")
+        first, other = axes.get_lines()
+        assert first.get_xydata().tolist() == points
+        assert first.get_color() != other.get_color()
 
 
 def test_the_chart_names_the_loads_the_losses_and_what_is_left_out(tmp_path: Path) -> None:

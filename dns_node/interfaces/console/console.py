@@ -5,30 +5,36 @@ stopped with ctrl-S can block the reactor. The commands themselves run on the re
 """
 
 import contextlib
-import io
-import logging
 import os
 import queue
 import signal
 import sys
 import threading
-from collections import deque
 from collections.abc import Callable, Coroutine, Iterator
 from functools import partial
 from typing import Any, TextIO
 
 from twisted.internet.defer import ensureDeferred
 
+from dns_node.diagnostics.logs import CONSOLE_VARIABLE
 from dns_node.diagnostics.printable import printable_lines, tolerate_encoding
 from dns_node.interfaces.console.completion import complete
-from dns_node.interfaces.console.script_reader import ScriptReader, has_input, split_lines
+from dns_node.interfaces.console.conversation import Terminal
+from dns_node.interfaces.console.line_reader import (
+    STILL_RUNNING,
+    LineReader,
+    has_colour,
+    open_reader,
+    prompt_for,
+    terminal_columns,
+)
+from dns_node.interfaces.console.log_listener import LogListener
+from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.session import LONG_LINE_OCTETS_MAX, Session
-from dns_node.interfaces.console.tab_key import replacements
+from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, shared_columns
 from dns_node.service.actions.progress import SHOWN_EVERY_S, ProgressLine
 from dns_node.service.actions.replies import STALE, VerbReply
 
-HISTORY_LINES = 1000
-PROMPT = "dns-node> "
 BACKGROUND_POLL_S = 1.0
 COMPLETION_S = 1.0
 
@@ -38,7 +44,8 @@ Answering = Callable[[], Coroutine[Any, Any, VerbReply]]
 class Console:
     """Reads lines until the end of the input, QUIT, or `stop`.
 
-    *on_quit* is called on the reactor's thread after QUIT has been answered.
+    *on_quit* is called on the reactor's thread after QUIT has been answered, or when the user
+    has confirmed a Ctrl-C.
     """
 
     def __init__(
@@ -61,14 +68,11 @@ class Console:
         self._progress = ProgressLine(self._out)
         self._is_terminal = os.isatty(descriptor)
         self._script = ScriptReader(descriptor, LONG_LINE_OCTETS_MAX)
-        self._pasted: deque[str] = deque()
         self._terminal_state: Any = None
         self._replies: queue.SimpleQueue[VerbReply | None] = queue.SimpleQueue()
-        self._candidates: list[str] = []
         self._is_stopped = threading.Event()
-        self._is_prompting = False
-        self._readline: Any = None
-        self._has_hook = False
+        self._reader: LineReader | None = None
+        self._logs: LogListener | None = None
         self._thread: threading.Thread | None = None
 
     def start(self) -> None:
@@ -82,6 +86,9 @@ class Console:
             signal.signal(signal.SIGTTOU, signal.SIG_IGN)
             with contextlib.suppress(termios.error):
                 self._terminal_state = termios.tcgetattr(self._descriptor)
+            if path := os.environ.get(CONSOLE_VARIABLE):
+                with contextlib.suppress(OSError):  # Each process then prints its own lines.
+                    self._logs = LogListener(path, self.say)
         # Use a daemon thread: a thread blocked in read() cannot be stopped, and must not delay the
         # exit.
         self._thread = threading.Thread(target=self._run, name="console", daemon=True)
@@ -91,33 +98,24 @@ class Console:
         """Stop answering and put the terminal back as it was."""
         self._is_stopped.set()
         self._replies.put(None)
+        if self._reader is not None:
+            self._reader.close()
+        if self._logs is not None:
+            self._logs.stop()
         if self._terminal_state is not None and self._is_foreground():
             import termios
 
             with contextlib.suppress(termios.error):
                 termios.tcsetattr(self._descriptor, termios.TCSANOW, self._terminal_state)
 
-    def take_logs(self) -> None:
-        """Route this process's log output through `say`, if both stdin and stderr are terminals."""
-        if self._is_terminal and os.isatty(2):
-            for handler in logging.getLogger().handlers:
-                if isinstance(handler, logging.StreamHandler):
-                    handler.setStream(_LogStream(self))
-
     def say(self, text: str) -> None:
         """Print a message from the node. On a terminal, it appears above the line being typed."""
         text = printable_lines(text)
-        self._progress.clear()
-        if self._is_prompting and self._is_stopped.is_set():
-            text = f"\r\x1b[K{text}\n"
-        elif self._is_prompting:
-            typed = self._readline.get_line_buffer() if self._readline is not None else ""
-            text = f"\r\x1b[K{text}\n{PROMPT}{typed}"
+        if self._reader is not None:
+            self._reader.say(text)
         else:
-            text += "\n"
-        with contextlib.suppress(OSError, ValueError):
-            self._out.write(text)
-            self._out.flush()
+            self._progress.clear()
+            self._print((text,))
 
     # ---- the console's thread
 
@@ -125,10 +123,19 @@ class Console:
         from dns_node.system.process import set_title
 
         set_title("console")
-        lines = self._typed_lines() if self._is_terminal else self._piped_lines()
+        try:
+            self._answer_lines(self._typed_lines() if self._is_terminal else self._piped_lines())
+        except KeyboardInterrupt:
+            self._reactor.callFromThread(self._on_quit)
+        finally:
+            if self._reader is not None:
+                self._reader.close()
+
+    def _answer_lines(self, lines: Iterator[str]) -> None:
         for line in lines:
             if self._is_stopped.is_set():
                 return
+            self._session.talk.terminal = self._describe_terminal()
             reply = self._ask(partial(self._session.handle, line))
             if self._session.talk.failed_line is not None and self._is_idle():
                 # The user sees this reply before the next line.
@@ -138,28 +145,47 @@ class Console:
             if reply.is_quit:
                 self._reactor.callFromThread(self._on_quit)
                 return
-        if not self._is_stopped.is_set() and self._session.talk.transaction is not None:
+        if self._is_stopped.is_set():
+            return
+        if self._reader is not None:
+            self._reader.close()
+        if self._session.talk.transaction is not None:
             self._print((self._ask(self._session.end) or VerbReply()).lines)
         if self._is_terminal and not self._session.talk.is_silent:
             self._print(("", "The console is closed, the node keeps running; ctrl-C stops it."))
 
     def _is_idle(self) -> bool:
         """Return whether no further input is pending, which indicates that no script is running."""
-        if self._is_terminal:
-            return not self._pasted and not has_input(self._descriptor)
-        return self._script.is_idle()
+        return (self._reader or self._script).is_idle()
+
+    def _describe_terminal(self) -> Terminal | None:
+        """Return the terminal on which the reply to a typed line appears; None for scripts."""
+        is_typed = self._is_terminal and self._out.isatty()
+        columns = terminal_columns(self._out.fileno()) if is_typed else shared_columns()
+        return None if columns is None else Terminal(columns, has_colour())
 
     def _ask(self, answer: Answering) -> VerbReply | None:
         self._reactor.callFromThread(self._begin, answer)
+        with contextlib.suppress(queue.Empty):
+            return self._replies.get(timeout=SHOWN_EVERY_S)
         while True:
-            try:
+            if self._reader is not None and self._reader.poll_interrupt():
+                self.say(STILL_RUNNING)
+            self._show_progress(self._session.talk.progress.describe())
+            with contextlib.suppress(queue.Empty):
                 reply = self._replies.get(timeout=SHOWN_EVERY_S)
-            except queue.Empty:
-                if not self._session.talk.is_silent:
-                    self._progress.show(self._session.talk.progress.describe())
-                continue
-            self._progress.clear()
-            return reply
+                self._show_progress("")
+                return reply
+
+    def _show_progress(self, text: str) -> None:
+        if self._session.talk.is_silent:
+            return
+        if self._reader is not None:
+            self._reader.show_progress(text)
+        elif shared_columns() is not None:
+            self._print((PROGRESS_MARK + text,))
+        else:
+            self._progress.show(text)
 
     def _begin(self, answer: Answering) -> None:
         done = ensureDeferred(answer())
@@ -181,89 +207,49 @@ class Console:
             yield from self._script
 
     def _typed_lines(self) -> Iterator[str]:
-        """Yield the lines typed at the terminal, with editing and history if readline is
-        available."""
-        readline = self._readline = self._set_up_readline()
-        if isinstance(sys.stdin, io.TextIOWrapper):
-            sys.stdin.reconfigure(errors="surrogateescape")  # Survive invalid UTF-8.
-        prompt = "" if self._session.talk.is_silent else PROMPT
+        """Yield the typed lines. Raises KeyboardInterrupt if the user chooses to stop the node."""
         while not self._is_stopped.is_set():
             if not self._is_foreground():
                 self._is_stopped.wait(BACKGROUND_POLL_S)
-                continue
-            try:
-                # With readline, the pre-input hook sets this flag once the prompt is shown; setting
-                # it earlier would print the prompt twice.
-                self._is_prompting = bool(prompt) and not self._has_hook
-                line = input(prompt)
-            except (EOFError, ValueError):
-                return
-            except OSError:  # EIO: sent to the background while reading
-                self._is_stopped.wait(BACKGROUND_POLL_S)
-                continue
-            finally:
-                self._is_prompting = False
-            if readline is not None and ('"password"' in line or "password=" in line.lower()):
-                readline.remove_history_item(readline.get_current_history_length() - 1)
-            self._pasted += split_lines(line)
-            while self._pasted:
-                yield self._pasted.popleft()
-            if readline is not None and self._history_file:
-                with contextlib.suppress(OSError):
-                    readline.write_history_file(self._history_file)
+            elif self._reader is None:
+                self._reader = open_reader(self._complete, self._history_file, keeps_keyboard=True)
+            else:
+                try:
+                    yield self._reader.read(self._prompt())
+                except KeyboardInterrupt:
+                    if self._confirm_stop(self._reader):
+                        raise
+                except (EOFError, ValueError):
+                    return
+                except OSError:  # EIO: sent to the background while reading
+                    self._is_stopped.wait(BACKGROUND_POLL_S)
 
-    def _set_up_readline(self) -> Any:
+    def _prompt(self) -> str:
+        talk = self._session.talk
+        prompt = prompt_for("dns-node", is_in_transaction=talk.transaction is not None)
+        return "" if talk.is_silent else prompt
+
+    def _confirm_stop(self, reader: LineReader) -> bool:
+        """Ask whether to stop. Another Ctrl-C means no, so a repeating key never stops DNS."""
+        loss = " and discard the open transaction" if self._session.talk.transaction else ""
         try:
-            import readline
-        except ImportError:  # Python without readline: no line editing.
-            return None
-        readline.set_history_length(HISTORY_LINES)
-        readline.set_completer_delims(" \t")
-        readline.set_completer(self._complete)
-        readline.parse_and_bind("tab: complete")
-        # Else a tab in pasted text would complete the word before it, and be lost.
-        readline.parse_and_bind("set enable-bracketed-paste on")
-        if hasattr(readline, "set_pre_input_hook"):
-            readline.set_pre_input_hook(self._on_prompt)
-            self._has_hook = True
-        if self._history_file:
-            with contextlib.suppress(OSError):
-                readline.read_history_file(self._history_file)
-        return readline
+            return reader.confirm(f"Stop this node{loss}?")
+        except (EOFError, KeyboardInterrupt):
+            return False
 
-    def _on_prompt(self) -> None:
-        self._is_prompting = not self._session.talk.is_silent
-
-    def _complete(self, text: str, state: int) -> str | None:
-        """Return candidate number *state* for the word before the cursor; None after the last."""
-        if state == 0:
-            line = self._readline.get_line_buffer()[: self._readline.get_endidx()]
-            found: queue.SimpleQueue[list[str]] = queue.SimpleQueue()
-            api, interface = self._session.talk.api, self._session.talk.actor.interface
-            table = self._session.table
-            self._reactor.callFromThread(lambda: found.put(complete(table, api, line, interface)))
-            candidates: list[str] = []
-            with contextlib.suppress(queue.Empty):  # A busy node offers no completions.
-                candidates = found.get(timeout=COMPLETION_S)
-            self._candidates = replacements(text, candidates)
-        return self._candidates[state] if state < len(self._candidates) else None
+    def _complete(self, line: str) -> list[str]:
+        """Return the completions for the last word of *line*; a busy node offers none."""
+        found: queue.SimpleQueue[list[str]] = queue.SimpleQueue()
+        api, interface = self._session.talk.api, self._session.talk.actor.interface
+        table = self._session.table
+        self._reactor.callFromThread(lambda: found.put(complete(table, api, line, interface)))
+        try:
+            return found.get(timeout=COMPLETION_S)
+        except queue.Empty:
+            return []
 
     def _is_foreground(self) -> bool:
         try:
             return os.tcgetpgrp(self._descriptor) == os.getpgrp()
         except OSError:
             return False
-
-
-class _LogStream:
-    """The stream for log handlers while the console shows a prompt."""
-
-    def __init__(self, console: Console):
-        self._console = console
-
-    def write(self, text: str) -> None:
-        """Print *text*, which is whole lines."""
-        self._console.say(text.removesuffix("\n"))
-
-    def flush(self) -> None:
-        """Do nothing; `write` already flushes."""

@@ -22,6 +22,7 @@ from prompt_toolkit.history import DummyHistory, History, InMemoryHistory
 from prompt_toolkit.input.typeahead import get_typeahead
 from prompt_toolkit.input.vt100 import Vt100Input
 from prompt_toolkit.key_binding import KeyBindings, KeyPress, KeyPressEvent
+from prompt_toolkit.key_binding.bindings.search import accept_search_and_accept_input
 from prompt_toolkit.keys import Keys
 from prompt_toolkit.layout.processors import TabsProcessor
 from prompt_toolkit.output import ColorDepth
@@ -157,6 +158,7 @@ class LineEditor(LineReader):
         keys = KeyBindings()
         keys.add("tab", filter=~is_searching)(self._on_tab)
         keys.add("c-c", filter=~is_searching)(_on_ctrl_c)
+        keys.add("enter")(accept_search_and_accept_input)
         keys.add("c-z")(lambda event: event.app.exit(exception=_SuspendedError()))
         return PromptSession(
             history=history,

@@ -102,10 +102,7 @@ class LineReader:
 
     def show_progress(self, text: str) -> None:
         """Replace the progress line with *text*; '' removes it."""
-        if text:
-            self._progress.show(text)
-        else:
-            self._progress.clear()
+        self._progress.show(text)
 
     def close(self) -> None:
         """Stop showing the prompt."""

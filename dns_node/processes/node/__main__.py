@@ -38,6 +38,7 @@ from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.features.zone_files.verbs import reply_to_load
+from dns_node.interfaces.console import history_file
 from dns_node.interfaces.console.console import Console
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.ctl_listener import ControlListener
@@ -205,10 +206,9 @@ class NodeProcess:
         self._features.get(Listeners).start()
         actor = Actor("console", os.environ.get("USER", ""))
         talk = Conversation(self._api, self._features, actor, is_silent=self._launch.is_silent)
-        history = os.path.join(node.data_dir, "console-history")
+        history = os.path.join(node.data_dir, history_file.NAME)
         self._console = Console(reactor, Session(talk), on_quit=self.stop, history_file=history)
         self._console.start()
-        self._console.take_logs()
 
     def _begin(self, cluster_index: int) -> None:
         self._api.start_index = cluster_index

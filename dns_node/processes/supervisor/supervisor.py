@@ -78,6 +78,7 @@ class Supervisor:
         self._stop_deadline_s = 0.0
         self._exit_status = 0
         self._terminal = Terminal()
+        self._terminal.route_logs(launch.data_dir)
 
     # ---- the loop
 
@@ -104,6 +105,7 @@ class Supervisor:
             return self._exit_status
         finally:
             self._kill_all()
+            self._terminal.restore()
             signal.set_wakeup_fd(old_wakeup)
             for number, handler in old.items():
                 signal.signal(number, handler)

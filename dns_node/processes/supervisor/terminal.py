@@ -5,6 +5,11 @@ import os
 import termios
 from typing import Any
 
+from dns_node.diagnostics.logs import CONSOLE_VARIABLE
+
+_LEAVE_EDITOR = b"\x1b[?2004l\x1b[?7h\x1b[?25h\r\n"
+"""Turns bracketed paste off, and line wrapping and the cursor on."""
+
 
 class Terminal:
     """Standard input, if it is a terminal; without one, the methods do nothing."""
@@ -13,6 +18,12 @@ class Terminal:
         self._state: list[Any] | None = None
         with contextlib.suppress(termios.error, ValueError):
             self._state = termios.tcgetattr(0)
+
+    def route_logs(self, data_dir: str) -> None:
+        """Have this process and its children send their log lines to the console, if they would
+        otherwise be written across its prompt."""
+        if self._state is not None and os.isatty(1) and os.path.sameopenfile(1, 2):
+            os.environ[CONSOLE_VARIABLE] = os.path.abspath(f"{data_dir}/console-log.sock")
 
     def is_lost(self) -> bool:
         """Return whether the terminal's window was closed."""
@@ -32,4 +43,7 @@ class Terminal:
         if self._state is not None and not self.is_lost():
             with contextlib.suppress(termios.error, OSError):
                 if os.tcgetpgrp(0) == os.getpgrp():
+                    was_editing = not termios.tcgetattr(0)[3] & termios.ISIG
                     termios.tcsetattr(0, termios.TCSANOW, self._state)
+                    if was_editing and os.isatty(1):
+                        os.write(1, _LEAVE_EDITOR)

@@ -5,7 +5,7 @@ import time
 from dataclasses import dataclass, field
 from typing import Final, TextIO
 
-SHOWN_EVERY_S: Final = 3.0
+SHOWN_EVERY_S: Final = 1.0
 
 
 @dataclass(slots=True)
@@ -34,8 +34,10 @@ class ProgressLine:
         self._stream, self._is_shown = stream, False
 
     def show(self, text: str) -> None:
-        """Replace the progress line with *text*."""
-        if self._stream.isatty():
+        """Replace the progress line with *text*; '' erases it."""
+        if not text:
+            self.clear()
+        elif self._stream.isatty():
             self._is_shown = True
             self._write(f"\r{text}\x1b[K")
 

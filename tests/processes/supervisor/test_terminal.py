@@ -52,7 +52,7 @@ def terminal(tmp_path: Path) -> Iterator[Terminal]:
     try:
         made.wait_for("Starting DNS server on port")
         made.type("\n")
-        made.wait_for("dns-node> ")
+        made.wait_for_line("dns-node>")
         yield made
     finally:
         made.close()
@@ -68,7 +68,7 @@ def test_pasted_lines_keep_their_tabs(terminal: Terminal) -> None:
 def test_lines_are_edited_and_quit_ends_the_node(terminal: Terminal) -> None:
     terminal.type("ADX\x7fD: edited.example.net A 192.0.2.1\n")
     terminal.wait_for("OK example.net. serial")
-    terminal.wait_for("dns-node> ")
+    terminal.wait_for_line("dns-node>")
     terminal.type("\x10\x10\x10\n")  # ctrl-P: the line before, from the history
     terminal.wait_for("exists already")
     terminal.type("QUIT\n")
@@ -85,16 +85,37 @@ def test_typed_tabs_separate_fields(terminal: Terminal) -> None:
 def test_tab_completes_verbs_zones_and_names(terminal: Terminal) -> None:
     terminal.type("ADD: www.completed.example A 192.0.2.1\n")
     terminal.wait_for("OK completed.example. serial")
-    terminal.wait_for("dns-node> ")
+    terminal.wait_for_line("dns-node>")
     terminal.type("sho\tww\t\n")
     terminal.wait_for("www.completed.example. 3600 IN A 192.0.2.1")
-    terminal.wait_for("dns-node> ")
+    terminal.wait_for_line("dns-node>")
     terminal.type("dro\tcom\t\n")
     terminal.wait_for("OK completed.example. withdrawn")
 
 
-def test_ctrl_c_stops_the_node_in_an_orderly_way(terminal: Terminal) -> None:
-    terminal.type("\x03")
+def test_ctrl_c_clears_the_line_and_asks_before_it_stops_the_node(terminal: Terminal) -> None:
+    terminal.type("REMOVE: www.exa")
+    terminal.wait_for_line("dns-node> REMOVE: www.exa")
+    terminal.type("\x03BEGIN\n")
+    terminal.wait_for_line("dns-node (transaction)>")
+    for no in ("\x03", "\n"):
+        terminal.type("\x03")
+        terminal.wait_until(lambda: terminal.rows[-1].endswith("[y/N]"))
+        terminal.type(no)
+        terminal.wait_for_line("dns-node (transaction)>")
+    terminal.type("\x03y\n")
+    assert terminal.popen.wait(15) == 0
+    assert termios.tcgetattr(terminal.master)[3] & termios.ECHO
+
+
+def test_another_process_logs_above_the_line_and_sigint_stops(terminal: Terminal) -> None:
+    terminal.type("SHOW half")
+    terminal.wait_for_line("dns-node> SHOW half")
+    os.kill(terminal.children()[-1], signal.SIGKILL)
+    terminal.wait_for("worker 0 ended")
+    terminal.wait_for_line("dns-node> SHOW half")
+    assert sum("SHOW half" in row for row in terminal.rows) == 1
+    terminal.popen.send_signal(signal.SIGINT)
     assert terminal.popen.wait(15) == 0
 
 
@@ -114,9 +135,9 @@ def test_a_killed_node_leaves_the_terminal_with_its_echo(terminal: Terminal) -> 
     os.kill(node, signal.SIGKILL)
     eventually(lambda: not is_alive(node), "the node's end")
     terminal.wait_for("the node process ended by signal 9")
-    terminal.wait_for("dns-node> ")
-    terminal.type("HELP QUIT\n")
-    terminal.wait_for("stop this node")
+    terminal.wait_for_line("dns-node>")
+    terminal.type("BEGIN\n")
+    terminal.wait_for_line("dns-node (transaction)>")
     os.kill(terminal.popen.pid, signal.SIGTERM)
     assert terminal.popen.wait(15) == 0
     assert termios.tcgetattr(terminal.master)[3] & termios.ECHO

@@ -1,0 +1,33 @@
+"""Tells the nodes of ``scripts/cluster``, which write to pipes, about the terminal behind them."""
+
+import os
+from typing import Final
+
+from dns_node.interfaces.console.line_reader import terminal_columns
+
+_VARIABLE: Final = "_DNS_NODE_SHARED_TERMINAL"
+PROGRESS_MARK: Final = "\x1e"
+"""Begins an output line that replaces the progress line. Replies never contain this character."""
+
+
+def share_terminal(label_columns: int) -> dict[str, str]:
+    """Return the environment variables for a node whose lines this process prints after a label."""
+    try:
+        return {_VARIABLE: f"{label_columns}:{os.ttyname(1)}"}
+    except OSError:
+        return {}
+
+
+def shared_columns() -> int | None:
+    """Return the width that is left for this node's lines; None if it shares no terminal."""
+    label_columns, _, path = os.environ.get(_VARIABLE, "").partition(":")
+    if not path:
+        return None
+    try:
+        descriptor = os.open(path, os.O_WRONLY | os.O_NOCTTY)
+    except OSError:
+        return None
+    try:
+        return max(1, terminal_columns(descriptor) - int(label_columns))
+    finally:
+        os.close(descriptor)
