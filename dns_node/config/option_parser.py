@@ -39,11 +39,14 @@ class _Parser(argparse.ArgumentParser):
 
 def new_parser(prog: str, description: str) -> argparse.ArgumentParser:
     """Return a parser without options; errors end the process with `EXIT_USAGE`."""
+    # Without a width, argparse imports shutil to find one, which slows down every call of `ctl`.
+    columns = os.environ.get("COLUMNS", "")
+    width = (int(columns) if columns.isdecimal() else 80) - 2
     return _Parser(
         prog=prog,
         description=description,
         allow_abbrev=False,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+        formatter_class=lambda prog: argparse.RawDescriptionHelpFormatter(prog, width=width),
     )
 
 
