@@ -47,7 +47,7 @@ def test_adding_makes_a_zone_and_says_so_and_removing_takes_it_away(console: Ses
         <   - newdomain.com. 3600 NS localhost.
         < OK newdomain.com. withdrawn revision #
         > SHOW newdomain.com
-        < no zone here holds newdomain.com.; ZONES lists the zones
+        < no zone here holds newdomain.com.; ZONE list shows the zones
     """,
     )
 
@@ -120,7 +120,7 @@ def test_a_transaction_is_one_revision_over_its_zones(console: Session) -> None:
         < Read line into resource record a.cats.com. 60 A 192.0.2.1
         > KV SET colour blue
         > SHOW a.example.com
-        < no zone here holds a.example.com.; ZONES lists the zones
+        < no zone here holds a.example.com.; ZONE list shows the zones
         > COMMIT reason="a test"
         < Added resource record for this entry.
         < Added resource record for this entry.
@@ -367,7 +367,7 @@ def test_export_prints_a_zone_file_that_load_takes(console: Session) -> None:
         console,
         """
         > EXPORT www.example.com
-        < there is no zone www.example.com.; ZONES lists the zones
+        < there is no zone www.example.com.; ZONE list shows the zones
     """,
     )
     first, soa, *_, last = ask(console, "EXPORT example.com").lines

@@ -10,6 +10,7 @@ from msgspec import UNSET
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.service.actions import messages
+from dns_node.service.actions.cname_hints import with_cname_hints
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import from_answer
 from dns_node.service.actions.messages import Changed, ChangeOptions, ZoneSerial
@@ -52,7 +53,8 @@ class Change(msgspec.Struct, frozen=True):
 async def submit(call: Call, request: Request) -> Answer:
     """Submit *request* to the write path with the options of *call*, and return the answer."""
     options = options_of(call, call.query if isinstance(call.query, ChangeOptions) else None)
-    return await call.api.store.change(call.actor, request, options, call.progress)
+    answer = await call.api.store.change(call.actor, request, options, call.progress)
+    return with_cname_hints(call.api, request, answer)
 
 
 async def submit_change(call: Call[object, Change]) -> Answer:
@@ -64,7 +66,7 @@ async def make(call: Call, request: Request, wanted: ChangeOptions) -> Changed:
     """Apply the change *request* with the options *wanted* (see `options_of`), and return the API
     reply. Raises ActionError if the change is refused or its outcome is unknown."""
     answer = await call.api.store.change(call.actor, request, options_of(call, wanted))
-    return changed(answer)
+    return changed(with_cname_hints(call.api, request, answer))
 
 
 def options_of(call: Call, wanted: ChangeOptions | None = None) -> Options:
