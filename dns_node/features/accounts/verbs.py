@@ -79,8 +79,9 @@ _FIRST_WORDS: Final = (*TEMPLATES, "allow", "deny")
 _CLAUSES: Final = ("on", "names", "types", "from", "until", "through", "principals")
 
 
-def _account_names(context: Completing) -> Iterator[str]:
-    return (name for name, _ in context.snapshot.accounts())
+def _account_names(context: Completing) -> list[str]:
+    with context.api.store.snapshot() as snapshot:
+        return [name for name, _ in snapshot.accounts()]
 
 
 def _read_new_name(text: str) -> str:

@@ -46,7 +46,7 @@ def test_everything_below_the_cut_moves_in_one_change_that_undo_reverses(
     assert client.ask("POST", "/v1/changes", {"changes": [{"do": "replace", **disabled}]})[0] == 200
     node.do(
         VIEWS % "",
-        f"ADD: {CHILD} MX 10 Mail.{CHILD}.",
+        f"ADD: {CHILD} MX 10 Www.{CHILD}.",
         f"COMMENT db.{CHILD} A the database",
         f"ADD: view=lan secret.{CHILD} A 10.0.0.1",
         f"HIDE db.{CHILD} view=lan",
