@@ -31,7 +31,6 @@ from dns_node.features.settings.list_edits import (
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.errors import from_answer
 from dns_node.service.actions.messages import Changed, ChangeOptions, SetSetting
 from dns_node.service.actions.results import Change, Result, submit, submit_change
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings, stored_value
@@ -170,11 +169,12 @@ async def edit_setting(call: Call[BareItems | None, EditList | EditView]) -> Ans
 async def change_list(call: Call, name: str, edit: Callable[[SettingsDraft], Edited]) -> Answer:
     """Give the setting *name* the list that *edit* returns. Its InputError becomes a refusal."""
 
-    def assign(draft: SettingsDraft) -> None:
+    def assign(draft: SettingsDraft) -> Refused | None:
         try:
             draft[name], draft.notes = edit(draft)
         except InputError as error:
-            raise from_answer(Refused(Code.CONFLICT, error.problems)) from None
+            return Refused(Code.CONFLICT, error.problems)
+        return None
 
     return await edit_settings(call, (name,), assign)
 

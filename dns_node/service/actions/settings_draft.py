@@ -15,7 +15,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ChangeOptions
 from dns_node.service.actions.results import options_of
-from dns_node.service.changes.answer import Answer
+from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.store.rows import StoreSnapshot
@@ -67,16 +67,17 @@ class SettingsDraft:
 
 
 async def edit_settings(
-    call: Call[object, object], names: Iterable[str], edit: Callable[[SettingsDraft], None]
+    call: Call[object, object],
+    names: Iterable[str],
+    edit: Callable[[SettingsDraft], Refused | None],
 ) -> Answer:
     """Make the change that *edit* drafts. It runs after this node has caught up, with the settings
-    *names* locked; its exceptions propagate."""
+    *names* locked. It may return a refusal, and its exceptions propagate."""
     store = call.api.store
 
-    async def plan() -> Edits:
+    async def plan() -> Edits | Refused:
         draft = SettingsDraft(store.shared_snapshot(), call.api.settings)
-        edit(draft)
-        return draft.edits()
+        return edit(draft) or draft.edits()
 
     options = options_of(call, call.query if isinstance(call.query, ChangeOptions) else None)
     resources = tuple(map(Resource.setting, names))

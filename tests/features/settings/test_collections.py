@@ -4,8 +4,9 @@ from contextlib import closing
 
 import pytest
 
+from dns_node.interfaces.console.completion import complete
 from dns_node.service.actions.settings_draft import stored_value
-from tests.interfaces.fake_node import FakeNode, ask, session_at
+from tests.interfaces.fake_node import VERBS, FakeNode, ask, session_at
 
 OFFICE = {"name": "office", "networks": ["10.0.0.0/8"]}
 CORP = {"suffix": "corp.example", "servers": ["192.0.2.1"]}
@@ -103,6 +104,16 @@ def test_replacing_a_whole_list_with_bare_items_gets_the_line_that_adds(node, co
     assert f"{command} add" not in do(node, f"{command} 10.0.0.0/8")
     assert f"{command} add 192.0.2.0/24" in do(node, f"{command} 192.0.2.0/24")
     assert f"{command} add" not in do(node, f'{command} ["10.0.0.0/8"]')
+
+
+def test_names_and_values_are_completed(node):
+    for line, word in {
+        "SETTINGS recursion.mo": "recursion.mode", "SETTINGS recursion.mode forw": "forwarding",
+        "SETTINGS quiet t": "true", "SETTINGS recursion.routes remove c": "corp.example",
+        "VIEW set office safe": "safe_search", "VIEW set office recursion fa": "false",
+        "VIEW set office networks remove 1": "10.0.0.0/8", "ROUTE remove c": "corp.example",
+    }.items():  # fmt: skip
+        assert list(complete(VERBS, node, line, "console")) == [f"{word} "]
 
 
 def test_sections_and_keys_of_the_file_are_explained(node):

@@ -189,8 +189,7 @@ def test_a_view_that_gets_a_block_list_keeps_those_that_it_followed(node):
     "SETTINGS views.a.networks add x", "SETTINGS views.a.networks remove ::1",
     "SETTINGS views add b", "SETTINGS views.a 1", "UNDO example.com 2 view=a",
     *(f"{verb}: example.com TXT secret {end}" for verb in ("ADD", "REPLACE") for end in (
-        "veiw=a", "--view=a", "--view a", "views=a", "view = a", 'view="a"', "view:a",
-        "viw=a force", "view=a dryrun",
+        "veiw=a", "--veiw=a", "views=a", "view = a", "view:a", "viw=a force",
     )),
 ])  # fmt: skip
 def test_a_mistake_about_a_view_changes_nothing(node, line):
@@ -199,6 +198,15 @@ def test_a_mistake_about_a_view_changes_nothing(node, line):
     before = say(node, "HISTORY").lines
     assert say(node, line).exit_status != 0
     assert say(node, "HISTORY").lines == before
+
+
+@pytest.mark.parametrize("option", ["--view=a", "--view a", 'view="a"'])
+def test_other_spellings_of_the_option_keep_a_record_in_its_view(node, option):
+    say(node, "ADD: example.com A 192.0.2.1")
+    set_views(node, view("a", "::1"))
+    assert say(node, f"ADD: example.com TXT secret {option}").exit_status == 0
+    assert "secret" in str(say(node, "SHOW example.com view=a").lines)
+    assert "secret" not in str(say(node, "SHOW example.com").lines)
 
 
 @pytest.mark.parametrize(

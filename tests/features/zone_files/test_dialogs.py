@@ -5,12 +5,14 @@ from pathlib import Path
 
 from twisted.internet.defer import Deferred
 
+from dns_node.config.launch import Arguments
 from dns_node.config.nodes import ZoneFile
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.session import Session
 from dns_node.service.actions.replies import VerbReply
 from dns_node.service.changes.request import Actor
+from tests.features.settings.test_in_force import keeper_of
 from tests.features.zone_files.file_case import FileCase
 from tests.interfaces.fake_node import FakeNode, features_of
 from tests.resolver.signed_zone import SignedZone
@@ -24,11 +26,11 @@ class DialogCase(FileCase):
         super().setUp()
         self.begin(self.node)
 
-    def begin(self, node: FakeNode, *listed: str) -> None:
+    def begin(self, node: FakeNode, *listed: str, reread=lambda: ()) -> None:
         """Talk to *node*, as after a start with these files in its configuration."""
         files = tuple(ZoneFile(str(self.folder / name), None) for name in listed)
         node.settings = replace(node.settings, zone_files=files)
-        managed = ManagedFiles("0", node.store, lambda: node.settings, node.alarms, files)
+        managed = ManagedFiles("0", node.store, lambda: node.settings, node.alarms, files, reread)
         self.session = Session(Conversation(node, features_of(node, managed), Actor("ctl", "me")))
 
     def write(self, name: str, text: str) -> Path:
@@ -99,7 +101,7 @@ class LoadTest(DialogCase):
             self.begin(self.node, *names)
             for line in ("RELOAD dry-run", "RELOAD"):
                 reply = await self.ask(line)
-                assert "30 zones created with 90 records" in reply.lines[0], reply
+                assert "30 zones created with 90 records" in str(reply.lines), reply
             self.write("7.zone", zone_text("z7.example", "192.0.2.9", 2))
             reply = await self.ask("RELOAD")
             assert reply.lines[:-1] == (
@@ -107,6 +109,19 @@ class LoadTest(DialogCase):
                 "  - ns.z7.example. 60 A 192.0.2.1",
                 "  + ns.z7.example. 60 A 192.0.2.9",
             )
+
+        return Deferred.fromCoroutine(story())
+
+    def test_a_reload_of_a_broken_configuration_is_refused_but_loads_the_zone_files(self):
+        async def story() -> None:
+            config = self.write("config.json", '{"workers": "many"}')
+            self.node.launch = replace(self.node.launch, arguments=Arguments(config=str(config)))
+            self.write("a.zone", zone_text("a.example"))
+            self.begin(self.node, "a.zone", reread=keeper_of(self.node).reload)
+            for line, zones in (("RELOAD dry-run", 0), ("RELOAD", 1), ("RELOAD", 1)):
+                reply = await self.ask(line)
+                assert reply.exit_status == 1 and reply.lines[-1].startswith("REFUSED"), reply
+                assert "workers" in str(reply.lines) and len(digests(self.node)) == zones
 
         return Deferred.fromCoroutine(story())
 
