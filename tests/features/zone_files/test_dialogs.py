@@ -115,7 +115,9 @@ class LoadTest(DialogCase):
     def test_a_reload_of_a_broken_configuration_is_refused_but_loads_the_zone_files(self):
         async def story() -> None:
             config = self.write("config.json", '{"workers": "many"}')
-            self.node.launch = replace(self.node.launch, arguments=Arguments(config=str(config)))
+            self.node.launch = replace(
+                self.node.launch, arguments=Arguments(node_id="0", config=str(config))
+            )
             self.write("a.zone", zone_text("a.example"))
             self.begin(self.node, "a.zone", reread=keeper_of(self.node).reload)
             for line, zones in (("RELOAD dry-run", 0), ("RELOAD", 1), ("RELOAD", 1)):
@@ -263,7 +265,7 @@ class SignedZoneTest(DialogCase):
             other = FakeNode(self.folder / "other")
             self.addCleanup(other.close)
             for denial in ("nsec", "nsec3"):
-                lines = "ns A 192.0.2.1\nx.y CNAME www"
+                lines = "ns A 192.0.2.1\nx.y CNAME ns"
                 zone = SignedZone(f"{denial}.", lines, denial=denial)
                 self.begin(self.node)
                 self.write("signed.zone", zone.text())
