@@ -213,6 +213,10 @@ FILTERED = {
 
 LINES = {
     "renew_token": ("ACCOUNT nobody token", ACCOUNTS),
+    "add_account": ("ACCOUNT add nobody viewer", ACCOUNTS),
+    "set_account": ("ACCOUNT set owner viewer", ACCOUNTS),
+    "show_account": ("ACCOUNT show owner", ACCOUNTS),
+    "show_member": ("MEMBER show 0", READ_ALL),
     "login": ("LOGIN owner", ACCOUNTS),
     "note_key_export": ("KEY-EXPORTED 1", MEMBERS),
     "apply_edit": (f"POOL {POOL} pause", UPDATE),

@@ -26,7 +26,7 @@ from tests.interfaces.fake_node import VERBS, FakeNode, ask
         ("LOAD file.zone m", ["merge "]),
         ("FLUSH subtree cat", ["cats.net "]),
         ("REMOVE-MEMBER ", ["0 ", "1 "]),
-        ("KV g", ["GET "]),
+        ("KV g", ["get "]),
         ("help dr", ["DROP "]),
         ("DNSSEC example.com ns", ["nsec3 ", "nsec "]),
         ("nonsense ", []),

@@ -1,6 +1,8 @@
 """One declaration gives an action its route, its verb, its help and its JSON output."""
 
 import json
+import sys
+from typing import Annotated
 
 import msgspec
 import pytest
@@ -14,8 +16,9 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.replies import REFUSED
-from dns_node.service.actions.verb import Verb
+from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.request import Actor
 from dns_node.service.features import Feature, Features
 from tests.interfaces.fake_node import FakeNode, ask
@@ -33,7 +36,6 @@ class Greeter:
         "GET /v1/greetings/{name}",
         Greeting,
         right=Need("read"),
-        verb=Verb("GREET name", "greet somebody", render=lambda found, call: [found.text]),
     )
     async def greet(self, call: Call) -> Greeting:
         if call.path["name"] == "nobody":
@@ -41,9 +43,16 @@ class Greeter:
         return Greeting(f"{self._salutation} {call.path['name']}")
 
 
+@form(Verb("GREET", "greet somebody", topic=Topic.CONSOLE), "NAME", "greet somebody")
+def greet(name: Annotated[str, Kind("NAME")]) -> Invocation:
+    return Invocation(Greeter.greet, {"name": name}, render=lambda found, call: [found.text])
+
+
 @pytest.fixture
 def talk(node: FakeNode) -> Conversation:
-    features = Features([Feature("greetings", (Greeter,))], salutation="hello")
+    features = Features(
+        [Feature("greetings", (Greeter, sys.modules[__name__]))], salutation="hello"
+    )
     return Conversation(node, features, Actor("ctl"))
 
 
@@ -54,8 +63,8 @@ def test_text_and_json_show_the_result_of_the_action_that_has_the_route(talk):
 
 
 def test_help_lists_the_verb_and_a_wrong_number_of_words_shows_its_usage(talk):
-    for line in ("HELP", "GREET", "GREET ada bob"):
-        assert "GREET name" in "\n".join(ask(Session(talk), line).lines)
+    for line in ("HELP GREET", "GREET", "GREET ada bob"):
+        assert "GREET NAME" in "\n".join(ask(Session(talk), line).lines)
 
 
 def test_an_error_of_the_action_is_a_refusal_in_text_and_in_json(talk):

@@ -13,9 +13,8 @@ from dns_node.features.records.record_verbs import Show
 from dns_node.features.zone_files.verbs import Load
 from dns_node.interfaces.console.verb_table import Request
 from dns_node.interfaces.kv_requests import Get, Set, parse_request, refuse_record
-from dns_node.service.actions.options import NAMES, split_options
 from dns_node.service.actions.results import Change
-from dns_node.service.changes.request import FORCE, NAME_ONLY, Undo
+from dns_node.service.changes.request import Undo
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import VERBS
 
@@ -52,10 +51,10 @@ def test_options_are_read_at_the_head_and_at_the_tail_alike(options: list[str]) 
     record = 'www.example.com TXT "wait=node dry-run"'
     head, tail = " ".join([*options, record]), " ".join([record, *options])
     for text in (head, tail):
-        rest, read, given = split_options(text)
-        assert rest == record
-        assert set(given) == {option.partition("=")[0] for option in options}
-        assert read.reason in ("", 'a " b')
+        request = VERBS.parse(f"ADD: {text}")
+        assert request.invocation.body.edit == edit_of(f"ADD: {record}")
+        assert set(request.given) == {option.partition("=")[0] for option in options}
+        assert request.options.reason in ("", 'a " b')
 
 
 def edit_of(line: str) -> object:
@@ -107,8 +106,8 @@ def test_blank_lines_and_comments_ask_for_nothing(line: str) -> None:
     ("FROBNICATE", "HELP"), ("ADDD: x", "ADD"), ("ADD: x.example.com A", "data"),
     ("ADD: x.example.com A 300.1.2.3", "300.1.2.3"), ("UNDO x", "HISTORY"), ("COMMIT now", "now"),
     ("ADD: x.example.com A 192.0.2.1 wait=sometimes", "wait=all"),
-    ("ADD: x.example.com A 192.0.2.1 dry-run dry-run", "twice"), ("KV FOO", "SET"),
-    ("SHOW", "SHOW name"), ("HISTORY a b c", "HISTORY [zone|name]"), (":", "HELP"),
+    ("ADD: x.example.com A 192.0.2.1 wait=all wait=node", "twice"), ("KV FOO", "FOO"),
+    ("SHOW", "SHOW NAME"), ("HISTORY a b c", '"b"'), (":", "HELP"),
 ])  # fmt: skip
 def test_an_error_says_what_to_do(line: str, part: str) -> None:
     with pytest.raises(InputError) as caught:
@@ -118,12 +117,11 @@ def test_an_error_says_what_to_do(line: str, part: str) -> None:
 
 def test_help_names_every_verb_and_explains_each_with_its_options() -> None:
     text = "\n".join(VERBS.help_lines(None))
-    for name, verb in VERBS.verbs.items():
-        assert verb.usage in text
-        assert all(
-            f"{option}" in "\n".join(VERBS.help_lines(name.lower())) for option in verb.options
-        )
-    assert set(VERBS.verbs["ADD"].options) == {*NAMES, FORCE, NAME_ONLY}
+    for form in (form for forms in VERBS.forms.values() for form in forms):
+        if form.summary and form.verb.topic:
+            explained = " ".join(" ".join(VERBS.help_lines(form.verb.name.lower())).split())
+            assert form.verb.name in text
+            assert all(part in explained for part in (form.usage, *form.change_options))
 
 
 # ---- kv

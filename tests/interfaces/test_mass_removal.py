@@ -9,7 +9,6 @@ from twisted.internet.defer import Deferred
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.session import Session
-from dns_node.service.actions.options import split_options
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.mass_removal import Loss, check_mass_removal
 from dns_node.service.changes.request import Edits, Options
@@ -97,9 +96,6 @@ def test_undo_of_a_large_change_needs_force_too(console: Session) -> None:
 def test_force_is_data_in_quotes_and_where_it_means_nothing(console: Session) -> None:
     assert ask(console, 'ADD: t.example.com TXT "force"').exit_status == 0
     assert ask(console, "SHOW t.example.com TXT").lines == ('t.example.com. 3600 IN TXT "force"',)
-    forced = "x", Options(is_forced=True), ("force",)
-    assert split_options("x force", may_force=True) == forced
-    assert split_options("x force") == ("x force", Options(), ())
 
 
 @given(st.integers(0, 10**6), st.integers(0, 10**6), st.integers(1, 100))

@@ -110,4 +110,4 @@ def _quote(reply: VerbReply) -> msgspec.Struct | None:
     if reply.exit_status != DONE:
         code = Code.OUTCOME_UNKNOWN if reply.exit_status == UNKNOWN else Code.CONFLICT
         raise ActionError.of(code, " ".join(reply.lines))
-    return VerbText(list(reply.lines)) if reply.lines else None
+    return VerbText(list(map(str, reply.lines))) if reply.lines else None

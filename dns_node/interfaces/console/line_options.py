@@ -103,7 +103,7 @@ class Separated:
 
 
 def _put_once(values: dict[str, Any], key: str, value: object, name: str) -> None:
-    if key in values:
+    if key in values and name not in (DRY_RUN, FORCE):  # `ctl` adds these to a whole script.
         raise bad_line(f"{name} is given twice.")
     values[key] = value
 

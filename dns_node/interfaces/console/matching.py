@@ -159,7 +159,7 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
     expected = [stop.expected for each in taught for stop in each.last_stops()]
     hint = _usage_hint([each.form for each in taught])
     if not first.words_left:
-        missing = dict.fromkeys(str(each.last_stops()[-1].expected) for each in taught)
+        missing = dict.fromkeys(str(each.last_stops()[-1].expected).rstrip(".") for each in taught)
         return bad_line(f"the line is incomplete; expected {' or '.join(missing)}.", hint)
     word = first.words[-first.words_left]
     keywords = [each.spellings[0] for each in expected if isinstance(each, Keyword)]

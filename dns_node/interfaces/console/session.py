@@ -27,6 +27,7 @@ from dns_node.service.actions.replies import (
     DONE,
     UNKNOWN,
     VerbReply,
+    fold_details,
     parse_error,
     refused,
     reply_to,
@@ -80,6 +81,8 @@ class Session:
             reply = await self._answer(line, arguments)
         except Exception as error:
             reply = await self.explain(line, error)
+        if self.talk.terminal is None:
+            reply = fold_details(reply)
         lines: list[str] = []
         slices = Slices()
         for shown in self.lay_out(reply.lines):
@@ -105,13 +108,11 @@ class Session:
     async def run(self, request: Request) -> VerbReply:
         """Call the action of *request*, and render its result; may raise any error."""
         invocation = request.invocation
-        if request.given and (form := invocation.read_only_form):
-            raise bad_line(f"{form} changes nothing and takes no options.")
         call = self.call_of(request)
         try:
             result = await self.invoke(invocation, call)
         except Exception as error:
-            explain = invocation.explain or request.verb.explain
+            explain = invocation.explain
             if explain is not None and (reply := explain(error, call)) is not None:
                 return reply
             if isinstance(error, ActionError):
@@ -235,7 +236,7 @@ class Session:
             ended = await self.end()
             return VerbReply((*ended.lines, *reply.lines), ended.exit_status, reply.is_quit)
         if not verb.is_collected or not isinstance(change, Change):
-            if verb.is_write:
+            if request.changes_cluster:
                 raise bad_line(f"{verb.name} can't be part of a transaction.",
                                "COMMIT or ABORT comes first.")  # fmt: skip
             return await self._run(request)
@@ -263,9 +264,6 @@ class Session:
         if interface not in verb.interfaces:
             hint = " SIGTERM stops the node." if verb.name == "QUIT" else ""
             raise bad_line(f"{verb.name} works only at: {', '.join(verb.interfaces)}.{hint}")
-        for name in request.given:
-            if name not in verb.options:
-                raise bad_line(f"{verb.name} takes no option {name}.")
         if verb.may_lag or isinstance(request.invocation.body, Change):
             return await self.run(self._with_session_action(request))
         is_current = await self.talk.api.store.is_current()
@@ -353,7 +351,7 @@ class Session:
                 if re.search(r"\w[._]\w", name):
                     raise
             else:
-                if request and request.verb.name == SETTINGS and not request.verb.is_write:
+                if request and request.verb.name == SETTINGS and not request.form.is_write:
                     return await Session.run(self, request)
         return VerbReply(tuple(self.table.help_lines(name or None, *words)))
 
@@ -388,7 +386,7 @@ async def _submit(call: Call[object, Edits]) -> Answer:
 
 async def _render(result: Any, request: Request, call: Call) -> VerbReply:
     """Return the text for the *result* of the action of *request*."""
-    render = request.invocation.render or request.verb.render
+    render = request.invocation.render
     if render is not None:
         result = render(result, call)
         result = await result if inspect.isawaitable(result) else result
@@ -426,7 +424,7 @@ def _is_standalone_write(request: Request) -> bool:
     """Return whether *request* may change something outside of a transaction."""
     if request.verb.name in ("BEGIN", "COMMIT", "ABORT", "QUIT"):
         return False
-    return request.verb.is_write and not request.invocation.read_only_form
+    return request.changes_cluster
 
 
 def _one_line(error: DnsNodeError) -> str:

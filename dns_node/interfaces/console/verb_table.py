@@ -5,11 +5,9 @@ import difflib
 import functools
 import re
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from typing import Any, Final
 
 import msgspec
-from msgspec import structs
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
@@ -17,11 +15,10 @@ from dns_node.interfaces.console import help, session_verbs
 from dns_node.interfaces.console.matching import attempts, usage_error
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.grammar import DEFAULT_TTL, Form
-from dns_node.service.actions.options import bad_line, options_from, split_options
+from dns_node.service.actions.options import DRY_RUN, bad_line, options_from
 from dns_node.service.actions.tokens import Word, shell_word, split_line
 from dns_node.service.actions.verb import Invocation, Verb
-from dns_node.service.actions.words import read_no_words, read_words
-from dns_node.service.changes.request import FORCE, NAME_ONLY, NO_OPTIONS, Options
+from dns_node.service.changes.request import NO_OPTIONS, Options
 from dns_node.service.features import Feature, Features, declarations
 
 SETTINGS: Final = "SETTINGS"
@@ -54,10 +51,21 @@ _BLANK = re.compile(r"[\s\ufeff\u200b\u2060]*")
 class Request(msgspec.Struct, frozen=True):
     """A parsed console command. *given* names the options that were set explicitly."""
 
-    verb: Verb
+    form: Form
     invocation: Invocation
     options: Options = NO_OPTIONS
     given: tuple[str, ...] = ()
+
+    @property
+    def verb(self) -> Verb:
+        """The verb of the line."""
+        return self.form.verb
+
+    @property
+    def changes_cluster(self) -> bool:
+        """Whether the line changes more than the workers' memory, such as their caches."""
+        is_for_workers = self.verb.asks_workers and self.form.change_options == (DRY_RUN,)
+        return self.form.is_write and not is_for_workers
 
     @property
     def ends_transaction(self) -> bool:
@@ -70,22 +78,13 @@ class VerbTable:
     """The verbs of *features* and of the session, in HELP order. Usable without a running node."""
 
     def __init__(self, features: Sequence[Feature]):
-        actions = {run: (each, part) for each, run, part in declarations(features, Action)}
-        self._classes = {run: part for run, (_, part) in actions.items() if isinstance(part, type)}
-        self._actions: dict[str, tuple[Callable[..., Any], str]] = {}
-        """Maps a verb's name to its action's function and HTTP route."""
-        verbs = []
-        for verb, function, _ in declarations(features, Verb):
-            if function in actions:
-                self._actions[verb.name] = function, actions[function][0].route
-            verbs.append(verb if function in actions else replace(verb, read=function))
+        actions = declarations(features, Action)
+        self._classes = {run: part for _, run, part in actions if isinstance(part, type)}
         self.forms: dict[str, list[Form]] = {}
         for form, _, _ in declarations((*features, _SESSION), Form):
             self.forms.setdefault(form.verb.name, []).append(form)
-        verbs += (forms[0].verb for forms in self.forms.values())
-        self.forms |= {verb.name: [] for verb in verbs if verb.name not in self.forms}
-        declared = {verb.name for verb in verbs}
-        assert len(declared) == len(verbs), "two verbs have the same name"
+        verbs = dict.fromkeys(form.verb for forms in self.forms.values() for form in forms)
+        assert len(self.forms) == len(verbs), "two verbs have the same name"
         self.verbs = {verb.name: verb for verb in sorted(verbs, key=lambda verb: verb.rank)}
 
     def names_at(self, interface: str) -> list[str]:
@@ -133,54 +132,28 @@ class VerbTable:
         """Parse one line; return None for a blank line or a ``#`` comment.
 
         *default_ttl_s* applies to a new RRset that is added without a TTL. Raises InputError, with
-        a single problem, if the line is invalid.
+        a single problem, if the line is invalid. *arguments* are shell arguments that follow
+        *line*.
         """
         verb, rest = self._split_verb(line)
         if verb is None:
             return None
         if not verb.has_data and (why := describe_invalid_utf8(" ".join((line, *arguments)))):
             raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
-        if " ".join((rest, *arguments)).strip() == "?":
-            return Request(self.verbs["HELP"], Invocation(body=(verb.name,)))
-        if self.forms[verb.name]:
-            words = [*split_line(rest), *map(shell_word, arguments)]
-            return self._match(verb, words, default_ttl_s)
-        rest = " ".join((rest, *arguments))
-        if not verb.options:
-            return Request(verb, self._read(verb, rest, default_ttl_s))
-        may_force = FORCE in verb.options and (verb.may_force is None or verb.may_force(rest))
-        rest, options, given = split_options(
-            rest, may_force=may_force, may_add=NAME_ONLY in verb.options, scope=verb.scope
-        )
-        return Request(verb, self._read(verb, rest, default_ttl_s), options, given)
+        return self._match(verb, [*split_line(rest), *map(shell_word, arguments)], default_ttl_s)
 
     def _match(self, verb: Verb, words: Sequence[Word], default_ttl_s: int) -> Request:
         tried = attempts(self.forms[verb.name], words)
-        best = tried[0]
-        is_help = best.values is None and [word.raw.lower() for word in words] == ["help"]
-        if best.options.wants_help or is_help:
-            return Request(
-                self.verbs["HELP"], Invocation(body=(verb.name, *(word.text for word in words)))
-            )
+        best, only = tried[0], words[0].raw.lower() if len(words) == 1 else ""
+        if best.options.wants_help or only == "?" or (only == "help" and best.values is None):
+            topic = session_verbs.show_help([verb.name, *(word.text for word in words)])
+            return Request(self.forms["HELP"][0], topic)
         if best.values is None or best.option_errors():
             raise usage_error(tried)
         form, change = best.form, best.options.change
         context = {DEFAULT_TTL: default_ttl_s} if form.needs_default_ttl else {}
         invocation = form.handler(**best.values, **context)
-        verb = replace(verb, is_write=form.is_write, options=form.change_options)
-        return Request(verb, invocation, options_from(change), tuple(change))
-
-    def _read(self, verb: Verb, text: str, default_ttl_s: int) -> Invocation:
-        function, route = self._actions.get(verb.name, (None, ""))
-        if verb.read is not None:
-            found = verb.read(text, default_ttl_s)
-        elif names := re.findall(r"{(\w+)}", route):
-            words = read_words(text, len(names), len(names), verb.usage)
-            found = Invocation(path=dict(zip(names, words, strict=True)))
-        else:
-            read_no_words(text)
-            found = Invocation()
-        return found if found.action else structs.replace(found, action=function)
+        return Request(form, invocation, options_from(change), tuple(change))
 
     def bind(self, function: Callable[..., Any], features: Features) -> Callable[..., Any]:
         """Return the action *function*; a method is first bound to its instance in *features*."""

@@ -1,5 +1,5 @@
-"""Actions: the operations that users can request. Each is declared once, with its HTTP route,
-console verb and required right."""
+"""Actions: the operations that users can request. Each is declared once, with its HTTP route and
+required right."""
 
 import enum
 import functools
@@ -12,7 +12,6 @@ import msgspec
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.results import document_of
-from dns_node.service.actions.verb import Verb
 from dns_node.service.features import declare
 
 Run = TypeVar("Run", bound=Callable[..., Awaitable[Any]])
@@ -34,7 +33,7 @@ class Access(enum.Enum):
     """The right depends on stored data, so the action calls `Call.require` itself."""
 
 
-Right = Access | Need | Callable[[Call], Iterable[Need]]
+Right = Access | Need | Callable[[Call[Any, Any]], Iterable[Need]]
 """The permission that an action requires: an `Access` mode, a fixed right, or a function that
 returns the rights for one call."""
 
@@ -87,7 +86,6 @@ def action(
     reply: Any = None,
     *,
     right: Right,
-    verb: Verb | None = None,
     **options: Unpack[RouteOptions],
 ) -> Callable[[Run], Run]:
     """Declare a function or method that takes a `Call` as an action. The *right* is checked on
@@ -100,7 +98,6 @@ def action(
             declaration.authorize(arguments[-1])
             return await run(*arguments, **named)
 
-        declared = declare(declaration)(authorized)
-        return cast(Run, declared if verb is None else declare(verb)(declared))
+        return cast(Run, declare(declaration)(authorized))
 
     return decorate

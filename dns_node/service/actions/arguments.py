@@ -44,7 +44,7 @@ def read_type(text: str) -> int:
     try:
         return parse_type(text)
     except ParseError as error:
-        raise bad_line(f"{error}.") from None
+        raise bad_line(f"{error}.".replace("?.", "?")) from None
 
 
 def read_view(text: str) -> str:

@@ -25,8 +25,8 @@ from dns_node.wire.rrset import WireName
 FIXED_PARTS = 3
 """Number of leading path segments, including the empty first one, that are never variables."""
 
-Query_co = TypeVar("Query_co", covariant=True, default=Any)
-Body_co = TypeVar("Body_co", covariant=True, default=Any)
+Query_co = TypeVar("Query_co", covariant=True, default=object)
+Body_co = TypeVar("Body_co", covariant=True, default=object)
 _ABSENT: Any = None
 
 

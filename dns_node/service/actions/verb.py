@@ -1,13 +1,10 @@
-"""Declarations of console commands (verbs): how to parse their arguments and print results.
-
-A verb that stands for one action is declared with it, as ``@action(..., verb=Verb(...))``.  A verb
-with several forms is declared with `verb` on the function that reads its line and picks the action.
-"""
+"""Console commands (verbs), and the call of an action that a line stands for. `grammar` declares
+the forms of a verb."""
 
 import enum
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
 
@@ -16,29 +13,31 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.replies import REFUSED, VerbReply, parse_error
-from dns_node.service.features import declare
 
 ALL_INTERFACES: Final = ("console", "ctl", "http")
 INTERACTIVE: Final = ("console", "ctl")
 """The interfaces that keep a session from one line to the next."""
 
-Render = Callable[[Any, Call], Iterable[str] | VerbReply | Awaitable[VerbReply]]
-"""Turns the result of a call into lines; a `VerbReply` also sets the exit status."""
+Query = TypeVar("Query")
+Body = TypeVar("Body")
+Result = TypeVar("Result")
 
-Explain = Callable[[Exception, Call], VerbReply | None]
+Rendered = Iterable[str] | VerbReply | Awaitable[VerbReply]
+"""The lines for the result of a call; a `VerbReply` also sets the exit status."""
+Render = Callable[[Any, Call[Any, Any]], Rendered]
+
+Explain = Callable[[Exception, Call[Any, Any]], VerbReply | None]
 """A verb's custom error formatter; it returns None to use the standard text."""
 
 
 class Invocation(msgspec.Struct, frozen=True):
     """A parsed console line: the *path*, *query* and *body* of a `Call`, and how to show the
-    result.
+    result. The type checker compares *query*, *body* and *render* with the action's signature.
 
-    - *action* is the function to call; by default, the action that declares the verb.
+    - *action* is the function or unbound method to call; None for the session's own verbs.
     - *subject* names the request in error messages; by default, the verb and the values of *path*.
-    - *render* and *explain* override those of the verb.
+    - *render* is not needed if the result is an `Answer` or a `VerbReply`.
     - *is_text_only* makes ``ctl -o json`` print the rendered lines instead of the result.
-    - *read_only_form* names a read-only form of a writing verb, such as ``KV GET``, which accepts
-      no options.
     - *for_json* is called instead by ``ctl -o json``, for the few listings whose text is truncated
       or much cheaper to produce than their JSON document.
     - *warnings* are about the line itself, and are shown with the result.
@@ -46,21 +45,32 @@ class Invocation(msgspec.Struct, frozen=True):
 
     action: Callable[..., Awaitable[Any]] | None = None
     path: Mapping[str, str] = {}
-    query: Any = None
-    body: Any = None
+    query: object = None
+    body: object = None
     subject: str = ""
     render: Render | None = None
     explain: Explain | None = None
     is_text_only: bool = False
-    read_only_form: str = ""
     for_json: "Invocation | None" = None
     warnings: tuple[str, ...] = ()
 
+    if TYPE_CHECKING:
 
-Read = Callable[[str, int], Invocation]
-"""A verb's argument parser, called with the text and the default TTL. Raises InputError."""
-
-Reader = TypeVar("Reader", bound=Read)
+        def __init__(
+            self,
+            action: Callable[[Call[Query, Body]], Awaitable[Result]]
+            | Callable[[Any, Call[Query, Body]], Awaitable[Result]]
+            | None = None,
+            path: Mapping[str, str] = ...,
+            query: Query | None = None,
+            body: Body | None = None,
+            subject: str = "",
+            render: Callable[[Result, Call[Query, Body]], Rendered] | None = None,
+            explain: Explain | None = None,
+            is_text_only: bool = False,
+            for_json: "Invocation | None" = None,
+            warnings: tuple[str, ...] = (),
+        ): ...
 
 
 class Topic(enum.Enum):
@@ -78,9 +88,10 @@ class Topic(enum.Enum):
 
 @dataclass(frozen=True, slots=True)
 class Verb:
-    """A verb of the console and of ``ctl``.  Its name is the first word of *usage*."""
+    """A verb of the console and of ``ctl``."""
 
-    usage: str
+    spelling: str
+    """The verb as help shows it, such as ``ADD:``."""
     summary: str
     details: str = ""
     """More text for ``HELP verb``."""
@@ -88,20 +99,6 @@ class Verb:
     """HELP lists the verbs in the order of their ranks."""
     topic: Topic | None = None
     """HELP leaves out a verb without a topic, which is only an older spelling of another one."""
-    read: Read | None = None
-    """Parses the arguments. By default, one word is read for each variable in the action's
-    route."""
-    render: Render | None = None
-    """Formats the result. Not needed if the result is an `Answer` or a `VerbReply`."""
-    explain: Explain | None = None
-    is_write: bool = False
-    options: tuple[str, ...] = ()
-    """The change options that the verb accepts; the action finds them in `Call.options`."""
-    may_force: Callable[[str], bool] | None = None
-    """A function that is given the text after the verb, and returns whether the word ``force`` in
-    it is an option rather than part of a value."""
-    scope: tuple[str, ...] = ()
-    """Which of ``view=`` and ``zone=`` the verb accepts."""
     has_data: bool = False
     """Whether the verb accepts record data, which may contain any octets."""
     is_collected: bool = False
@@ -112,27 +109,11 @@ class Verb:
     """Whether the verb sends requests to the worker processes. Status 503 is then reported as an
     unknown outcome, because a worker that did not reply in time may still do the work."""
     interfaces: tuple[str, ...] = ALL_INTERFACES
-    places: str = ""
-    """The arguments, for tab completion. Each word is a kind, such as ``zone``, or a list of
-    choices, such as ``on|off``."""
-    flags: tuple[str, ...] = ()
-    """For tab completion, other words that may follow the arguments."""
-
-    @property
-    def spelling(self) -> str:
-        """The verb as help shows it, such as ``ADD:``."""
-        return self.usage.partition(" ")[0]
 
     @property
     def name(self) -> str:
         """The verb itself, such as ``ADD``."""
-        return self.usage.partition(" ")[0].removesuffix(":")
-
-
-def verb(declaration: Verb) -> Callable[[Reader], Reader]:
-    """Declare a function as the argument parser of a console verb that has several forms. The
-    function returns an `Invocation`, which must name the action to call."""
-    return declare(declaration)
+        return self.spelling.removesuffix(":")
 
 
 def if_missing(line: str) -> Explain:
