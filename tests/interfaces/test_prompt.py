@@ -44,7 +44,7 @@ def window(tmp_path: Path) -> Iterator[PtyTerminal]:
 
 
 def test_tab_completes_or_lists_above_a_line_of_several_rows(window: PtyTerminal) -> None:
-    window.type('"two w\tz\t v\t\r')
+    window.type('"tw\tz\t v\t\r')
     window.wait_for("""got '"two words" zones/ view='""")
     window.type("x" * 78 + "y k\t\t")
     window.wait_for("kitchen")
@@ -73,6 +73,7 @@ def test_a_fatal_signal_restores_the_terminal(window: PtyTerminal) -> None:
     assert termios.tcgetattr(window.master)[3] & termios.ECHO
 
 
+@pytest.mark.needs("bash")
 def test_a_job_keeps_its_line_while_it_is_in_the_background(tmp_path: Path) -> None:
     script = f"set -m; {shlex.join(COMMAND)}; bg >/dev/null; echo away; read; fg >/dev/null"
     with contextlib.closing(PtyTerminal(["bash", "-c", script], tmp_path, PYTHONPATH=ROOT)) as job:

@@ -30,7 +30,7 @@ from prompt_toolkit.output.vt100 import Vt100_Output
 
 from dns_node.diagnostics.printable import counted
 from dns_node.interfaces.console.history_file import read_history
-from dns_node.interfaces.console.line_reader import (
+from dns_node.interfaces.console.plain_reader import (
     Completer,
     LineReader,
     is_background,

@@ -1,0 +1,125 @@
+"""Reads typed lines without moving the cursor. The line editor extends this reader."""
+
+import contextlib
+import os
+import sys
+from collections import deque
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from dns_node.interfaces.console.history_file import append_history, read_history
+from dns_node.interfaces.console.script_reader import has_input, split_lines
+from dns_node.interfaces.console.tab_key import last_word, replacements
+from dns_node.service.actions.progress import ProgressLine
+
+DEFAULT_COLUMNS: Final = 80
+
+Completer = Callable[[str], Sequence[str]]
+"""Returns the replacements for the last word of an unfinished line."""
+
+
+def terminal_columns(descriptor: int = 1) -> int:
+    """Return the current width of the terminal at *descriptor*."""
+    try:
+        return os.get_terminal_size(descriptor).columns or DEFAULT_COLUMNS
+    except OSError:
+        return DEFAULT_COLUMNS
+
+
+def is_background() -> bool:
+    """Return whether the terminal on standard input currently belongs to another job."""
+    try:
+        return os.tcgetpgrp(0) != os.getpgrp()
+    except OSError:
+        return False
+
+
+class LineReader:
+    """Reads lines from a dumb terminal, or from one whose output is redirected. Ctrl-C remains a
+    signal here. One thread reads; any thread may call `say`, `show_progress` and `close`."""
+
+    def __init__(self, complete: Completer, history_file: str | None = None):
+        self._complete = complete
+        self._history_file = history_file
+        self._pasted: deque[str] = deque()
+        self._progress = ProgressLine(sys.stdout)
+        self._prompt = ""
+        self._typed: Callable[[], str] = str
+
+    def read(self, prompt: str) -> str:
+        """Return the next line; pasted text is returned line by line. Raises EOFError for Ctrl-D,
+        and KeyboardInterrupt for Ctrl-C on an empty line."""
+        self.poll_interrupt()
+        if not self._pasted:
+            text = self._read_text(prompt)
+            if text.strip():
+                append_history(self._history_file, text)
+            self._pasted += split_lines(text)
+        return self._pasted.popleft()
+
+    def confirm(self, question: str) -> bool:
+        """Ask *question*, and return whether the answer is yes. Raises as `read` does."""
+        self._pasted.clear()
+        return self._read_answer(f"{question} [y/N] ").strip().lower() in ("y", "yes")
+
+    def is_idle(self) -> bool:
+        """Return whether no input is pending, so the user sees a reply before the next line."""
+        return not self._pasted and not has_input(0)
+
+    def poll_interrupt(self) -> bool:
+        """Return whether Ctrl-C has arrived as a key since the last line was read."""
+        return False
+
+    def say(self, text: str) -> None:
+        """Print *text*, which must be safe for a terminal, above the line being typed."""
+        self._progress.clear()
+        prompt = self._prompt
+        self._write(f"\r\x1b[K{text}\n{prompt}{self._typed()}" if prompt else f"{text}\n")
+
+    def show_progress(self, text: str) -> None:
+        """Replace the progress line with *text*; '' removes it."""
+        self._progress.show(text)
+
+    def close(self) -> None:
+        """Stop showing the prompt."""
+        self._prompt = ""
+
+    def use_readline(self) -> None:
+        """Offer completion and history through readline, if this Python has it."""
+        try:
+            import readline
+        except ImportError:
+            return
+        found: list[str] = []
+
+        def candidate(text: str, state: int) -> str | None:
+            if state == 0:
+                line = readline.get_line_buffer()[: readline.get_endidx()]
+                found[:] = replacements(
+                    text, self._complete(line) if text == last_word(line) else ()
+                )
+            return found[state] if state < len(found) else None
+
+        self._typed = readline.get_line_buffer
+        readline.set_completer_delims(" \t")
+        readline.set_completer(candidate)
+        readline.parse_and_bind("tab: complete")
+        for line in read_history(self._history_file):
+            with contextlib.suppress(ValueError):
+                readline.add_history(line)
+
+    def _read_text(self, prompt: str) -> str:
+        self._prompt = prompt
+        try:
+            return input(prompt)
+        finally:
+            self._prompt = ""
+
+    def _read_answer(self, prompt: str) -> str:
+        self._write("\n")
+        return self._read_text(prompt)
+
+    def _write(self, text: str) -> None:
+        with contextlib.suppress(OSError, ValueError):
+            sys.stdout.write(text)
+            sys.stdout.flush()
