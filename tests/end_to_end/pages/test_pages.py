@@ -141,14 +141,14 @@ PLANS = {
     ),
     "pools.md": Plan(
         before={
-            "ctl POOL www.example.com 192": """
+            "ctl POOL add": """
                 ctl ADD: example.com TXT here
                 ip address add 192.0.2.102/24 dev lo
                 tests_python -m http.server -b 192.0.2.102 80 >/dev/null 2>&1 </dev/null &
             """,
             "api -X PUT": TOKEN,
         },
-        left_out={"$ ctl POOL www.example.com": "the reader's cluster has one node"},
+        left_out={"$ ctl POOL show": "the reader's cluster has one node"},
     ),
     "dnssec.md": Plan(
         before={"$ cat anchors": ANCHORS},
@@ -172,7 +172,7 @@ PLANS = {
     "blocking.md": Plan(
         needs=(*INTERNET, "tsig-keygen"),
         before={
-            "ctl BLOCKING add https": "resolve_for_the_office",
+            "ctl LIST add https://lists.example/hosts": "resolve_for_the_office",
             "api -X PUT": f"{TOKEN}\necho ads.example >hosts.txt",
             "install -m640": "add_the_user",
         },
@@ -251,7 +251,7 @@ PLANS = {
                 export DNS_NODE_PASSPHRASE='correct horse battery staple'
             """,
         },
-        checked={"ctl REMOVE-MEMBER": Check("the reader's cluster has one node")},
+        checked={"ctl MEMBER remove": Check("the reader's cluster has one node")},
     ),
     "cluster.md": Plan(
         before={
@@ -314,7 +314,7 @@ PLANS = {
     "directadmin.md": Plan(
         needs=("jq",),
         before={
-            "$ ctl ACCOUNT da1": "systemctl restart dns-node",
+            "$ ctl ACCOUNT add da1": "systemctl restart dns-node",
             "$ ctl ZONES": "ip address add 203.0.113.5/32 dev lo; save_a_zone da1_e3e7…",
             "$ dns-node import": "install_directdnsonly",
         },
