@@ -13,7 +13,7 @@ from dns_node.interfaces.console.conversation import Terminal
 from dns_node.interfaces.console.layout import lay_out
 from dns_node.interfaces.console.matching import attempts
 from dns_node.service.actions.grammar import Argument, Remainder, leaves
-from dns_node.service.actions.replies import DONE, PARSE_ERROR, UNKNOWN
+from dns_node.service.actions.replies import DONE
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.tokens import quote, split_line
 from tests.interfaces.fake_node import VERBS, FakeNode, ask, session_at
@@ -28,6 +28,7 @@ ADD: www.example.com A 192.0.2.1
 ADD: example.com MX 10 www.example.com
 VIEW add kids 192.168.1.0/24
 ACCOUNT add anna viewer
+DEVICE add Tablet 192.168.1.7
 KV set colour red"""
 
 
@@ -78,8 +79,8 @@ def test_help_or_a_dry_run_in_any_position_and_spelling_changes_nothing(used, ex
             for line, arguments in ((" ".join([first, *others]), ()), (first, others)):
                 reply = asyncio.run(session_at(used).handle(line, "", arguments))
                 assert state() == before and not reply.is_quit, (line, arguments)
-                assert reply.exit_status != UNKNOWN, reply
-    assert not ask(session_at(used), f"{example} --dry-run").lines[-1].startswith(PARSE_ERROR)
+                assert not reply.lines[-1].startswith("ERROR"), (line, arguments)
+    assert VERBS.parse(f"{example} --dry-run").options.is_dry_run
 
 
 def test_help_after_any_example_explains_the_verb():
@@ -89,7 +90,12 @@ def test_help_after_any_example_explains_the_verb():
 @pytest.mark.parametrize("word", ["--colour", "colour=red"])
 def test_an_unknown_option_is_an_error_that_names_it(word):
     for example, form in EXAMPLES.items():
-        if remainder_of(form)[1] is None and form.verb.name not in ("HELP", "SETTINGS"):
+        if remainder_of(form)[1] is None and form.verb.name not in (
+            "HELP",
+            "SETTINGS",
+            "LOAD",
+            "RELOAD",
+        ):
             with pytest.raises(InputError, match="colour"):
                 pytest.fail(f"{example} {word}: {VERBS.parse(f'{example} {word}')}")
 

@@ -47,7 +47,7 @@ async def show_key(call: Call) -> Key:
     may_create=True,
     may_lag=True,
 )
-async def put_key(call: Call) -> Changed:
+async def put_key(call: Call[ChangeOptions, messages.NewText]) -> Changed:
     """Set a key of the key-value store."""
     key = call.path["key"]
     operations = (PutKey(key, call.body.value),)
@@ -58,6 +58,6 @@ async def put_key(call: Call) -> Changed:
 
 
 @action("DELETE /v1/keys/{key}", Changed, right=Access.BY_CHANGE, query=ChangeOptions, may_lag=True)
-async def delete_key(call: Call) -> Changed:
+async def delete_key(call: Call[ChangeOptions]) -> Changed:
     """Delete a key of the key-value store."""
     return await make(call, Edits((DeleteKey(call.path["key"]),)), call.query)

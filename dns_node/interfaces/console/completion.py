@@ -77,11 +77,16 @@ def _option_names(attempt: Attempt, has_prefix: bool) -> Iterator[str]:
     """Yield the options of the form. Without a prefix, these are only its own options, and only
     if the line is complete: they would otherwise pass for the argument that is missing."""
     form, given = attempt.form, attempt.options
-    if not has_prefix and attempt.values is None:
+    if not has_prefix and (attempt.values is None or _ends_in_remainder(attempt)):
         return
     own = [name for name, each in form.options.items() if each.parameter not in given.values]
     for name in (*form.options, *form.change_options) if has_prefix else own:
         yield name + "=" * given.takes_value(name)
+
+
+def _ends_in_remainder(attempt: Attempt) -> bool:
+    arguments = (stop.expected for stop in attempt.stops if isinstance(stop.expected, Argument))
+    return any(isinstance(each.kind, Remainder) for each in arguments)
 
 
 def _option_values(tried: Sequence[Attempt], name: str, context: Completing) -> Iterator[str]:

@@ -26,6 +26,7 @@ from dns_node.service.actions.progress import Progress
 from dns_node.service.actions.replies import (
     DONE,
     UNKNOWN,
+    Detail,
     VerbReply,
     fold_details,
     parse_error,
@@ -119,7 +120,8 @@ class Session:
                 return _render_error(error, request)
             raise
         reply = await _render(result, request, call)
-        warnings = (f"warning: {each}" for each in invocation.warnings)
+        kind = Detail if reply.lines and reply.lines[-1].startswith("OK ") else str
+        warnings = (kind(f"warning: {each}") for each in invocation.warnings)
         reply = structs.replace(reply, lines=(*reply.lines[:-1], *warnings, *reply.lines[-1:]))
         if isinstance(invocation.body, Change) and invocation.body.legacy:
             change = invocation.body
@@ -283,7 +285,7 @@ class Session:
             case "ABORT":
                 invocation = Invocation(self._abort)
             case "HELP":
-                invocation = Invocation(self._help, body=request.invocation.body)
+                invocation = structs.replace(request.invocation, action=self._help)
             case "QUIT":
                 invocation = Invocation(_return_body, body=VerbReply(("OK bye",), is_quit=True))
             case _:

@@ -63,7 +63,7 @@ class Action:
     right: Right
     options: RouteOptions
 
-    def endpoint(self, run: Callable[[Call], Awaitable[Any]]) -> Endpoint:
+    def endpoint(self, run: Callable[[Call[Any, Any]], Awaitable[Any]]) -> Endpoint:
         """Return the HTTP endpoint at which *run* carries out the action."""
         method, path = self.route.split()
         is_open = self.right is Access.ANYBODY

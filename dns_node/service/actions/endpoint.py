@@ -160,7 +160,7 @@ class Endpoint:
 
     method: str
     path: str
-    run: Callable[[Call], Awaitable[Any]]
+    run: Callable[[Call[Any, Any]], Awaitable[Any]]
     reply: Any
     query: type[msgspec.Struct] = NoQuery
     body: Any = None

@@ -180,7 +180,7 @@ PLANS = {
     "family.md": Plan(
         needs=INTERNET,
         before={
-            "ctl SETTINGS views add": "resolve_for_the_office",
+            "ctl VIEW add": "resolve_for_the_office",
             "$ ctl WHY": """
                 clock() { TZ=Europe/Oslo date -d "$1" +%H:%M; }
                 ctl BLOCKING view=kids schedule add "$(clock '1 hour ago')-$(clock '1 hour')" all
