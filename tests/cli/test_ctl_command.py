@@ -92,7 +92,8 @@ class ShellTest(InterfaceTest):
                 terminal.type("half a line\x03BEGI\t\r")
                 terminal.wait_for("(transaction)>")
                 terminal.type("KV SET one v\rCOMMIT\rquit\r")
-                terminal.wait_for("mOK")
+                rows = terminal.screen.buffer.values()
+                terminal.wait_until(lambda: any(row[0].fg == "green" for row in rows))
                 return terminal.popen.wait(30)
 
         assert (await in_thread(converse), keys(self.node)) == (0, {"one": "v"})
