@@ -69,7 +69,7 @@ def test_begin_collects_the_lines_into_one_change(session, node, begin):
 @pytest.mark.parametrize("begin", [
     "BEGIN;", "BEGIN TRANSACTION", "begin work;", "START TRANSACTION", "START", "BEGIN_TRANSACTION",
     "BEGIN dry run", "BEGIN --dry-rn", "BEGIN wait=never", 'BEGIN reason="open', "BEGIN view=a",
-    "BEGIN wait=all wait=node", "BEGIN # move", "dry-run BEGIN", "BEIGN", "BGIN", "BEGINN", "BEG IN",
+    "BEGIN reason= reason=", "BEGIN # move", "dry-run BEGIN", "BEIGN", "BGIN", "BEGINN", "BEG IN",
     '"BEGIN"', "ctl BEGIN", "dns-node> BEGIN", "1 BEGIN", "zone-begin example.com", ":BEGIN",
     "\uff22\uff25\uff27\uff29\uff2e", "\u0412\u0415GIN", "BEGIN\u200b", "\udcffBEGIN",
     "BEGIN \udcff", "\u00ef\u00bb\u00bfBEGIN",
