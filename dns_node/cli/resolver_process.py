@@ -46,8 +46,9 @@ from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.resolver.policy.policy import Policy, PolicySettings
 from dns_node.resolver.question import Server
 from dns_node.resolver.settings import CacheSettings, ResolverSettings, Route
+from dns_node.system.local_addresses import location
 from dns_node.system.privileges import confine
-from dns_node.system.sockets import bind_worker, location
+from dns_node.system.sockets import bind_worker
 from dns_node.transports.answering import Answering
 from dns_node.transports.tcp import TcpFactory
 from dns_node.transports.udp import UdpReader

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from twisted.internet.error import CannotListenError
 
-from dns_node.system.sockets import location
+from dns_node.system.local_addresses import location
 
 RETRY_S: Final = 5.0
 BACKLOG: Final = 256

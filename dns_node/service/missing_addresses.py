@@ -2,7 +2,7 @@
 
 from dns_node.config.address import Address
 from dns_node.config.nodes import NodeSettings
-from dns_node.system.sockets import is_local_address
+from dns_node.system.local_addresses import is_local_address
 
 
 def missing_addresses(node: NodeSettings) -> list[Address]:

@@ -15,8 +15,8 @@ from dns_node.config.address import Address, parse_address
 from dns_node.config.launch import Launch
 from dns_node.config.setting_origin import config_path
 from dns_node.store.rows import Member
-from dns_node.system.data_directory import LOCK_NAME
-from dns_node.system.sockets import socket_address
+from dns_node.system.local_addresses import socket_address
+from dns_node.system.running_nodes import LOCK_NAME
 
 KEY_FILE: Final = "cluster-key.json"
 ADDRESS: Final = "ADDRESS"

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.system.privileges import User, acting_as
-from dns_node.system.running_nodes import LOCK_NAME as LOCK_NAME
+from dns_node.system.running_nodes import LOCK_NAME
 
 LOCK_WAIT_S = 3.0
 """Timeout for acquiring the lock. The children of a supervisor that was just killed hold it until

@@ -10,10 +10,10 @@ from types import MappingProxyType
 
 from dns_node.config.address import lacks_interface
 from dns_node.diagnostics.errors import InputError, Problem, UnavailableError
-from dns_node.system.local_addresses import is_local_address as is_local_address
-from dns_node.system.local_addresses import location as location
-from dns_node.system.local_addresses import reachable_here as reachable_here
-from dns_node.system.local_addresses import socket_address as socket_address
+from dns_node.system.local_addresses import (
+    location,
+    socket_address,
+)
 from dns_node.wire.transport import ENCRYPTED, TRANSPORTS
 
 BUFFER_OCTETS = 1 << 20

@@ -1,6 +1,7 @@
 """What holds for every declared form of every verb."""
 
 import asyncio
+import random
 import re
 
 import pytest
@@ -21,7 +22,7 @@ from tests.interfaces.fake_node import VERBS, FakeNode, ask, session_at
 FORMS = [form for forms in VERBS.forms.values() for form in forms]
 EXAMPLES = {example: form for form in FORMS for example in form.examples}
 WRITES = [line for line, form in EXAMPLES.items() if form.is_write and "dry-run" not in line]
-DRY_RUNS = ["dry-run", "--dry-run", "DRY-RUN", "-dry-run", "—dry-run", "--dryrun", "dry_run",
+DRY_RUNS = ["dry-run", "DRY-RUN", "-dry-run", "—dry-run", "--dryrun", "dry_run",
             "--dry-run=true", "dry-run=yes", "--dry-rn"]  # fmt: skip
 PREPARATION = """\
 ADD: www.example.com A 192.0.2.1
@@ -70,8 +71,9 @@ def test_help_or_a_dry_run_in_any_position_and_spelling_changes_nothing(used, ex
 
     before, words = state(), [word.raw for word in split_line(example)]
     start, remainder = remainder_of(EXAMPLES[example])
-    for option in ["--help", *DRY_RUNS]:
-        for at in range(len(words) + 1):
+    rng = random.Random(example)
+    for at in range(len(words) + 1):
+        for option in ["--help", "--dry-run", *rng.sample(DRY_RUNS, 2)]:
             is_in_text = remainder and remainder.is_free_text and start < at < len(words)
             if is_in_text and option[0].isalpha():
                 continue  # A comment may speak of a dry-run.

@@ -42,7 +42,7 @@ from dns_node.service.signing.parent_ds import ParentDs, ask_parent
 from dns_node.service.signing.zone_keys import WANTED, ParentSet, ds_rdata
 from dns_node.service.status import find_outdated
 from dns_node.store.reader import LmdbReader
-from dns_node.system.sockets import reachable_here
+from dns_node.system.local_addresses import reachable_here
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, NS, A

@@ -8,7 +8,7 @@ from dns_node.config.nodes import NodeSettings
 from dns_node.config.schema import Settings
 from dns_node.features.pools.votes import Report
 from dns_node.store.rows import Member
-from dns_node.system.sockets import is_local_address
+from dns_node.system.local_addresses import is_local_address
 
 
 def places_of(node: NodeSettings) -> tuple[Address, ...]:

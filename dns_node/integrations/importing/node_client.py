@@ -37,8 +37,8 @@ from dns_node.integrations.importing.plan_lines import (
 from dns_node.interfaces.console.ctl import DONE, NO_NODE, run_ctl
 from dns_node.service.changes.extent import Extent
 from dns_node.service.reading import rrsets_of
+from dns_node.system.local_addresses import reachable_here
 from dns_node.system.privileges import User, acting_as
-from dns_node.system.sockets import reachable_here
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import canonical_key, name_text, parse_name
 from dns_node.wire.rdata import parse_rdata, parse_type

@@ -80,7 +80,7 @@ def _colour(line: str) -> str:
 def _fit_table(rows: Sequence[Row], columns: int) -> Iterator[str]:
     """Yield *rows* with wrapped cells or, if that is not enough, with one line for each cell."""
     heads = rows[0].heads
-    if all(len(row) <= columns for row in rows):
+    if all(len(printable(row)) <= columns for row in rows):
         yield from (Heading(row) if row.cells is heads else printable(row) for row in rows)
     elif widths := _widths(rows[:_ROWS_MEASURED], columns):
         for row in rows:

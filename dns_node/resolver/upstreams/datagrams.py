@@ -19,7 +19,7 @@ from zope.interface import implementer
 from dns_node.resolver.question import Server
 from dns_node.resolver.upstreams.message import is_reply
 from dns_node.resolver.upstreams.random_numbers import RandomBits
-from dns_node.system.sockets import socket_address
+from dns_node.system.local_addresses import socket_address
 
 BINDS_MAX: Final = 16
 """Maximum number of random ports to try when binding fails."""

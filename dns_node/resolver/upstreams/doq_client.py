@@ -19,7 +19,7 @@ from zope.interface import implementer
 from dns_node.resolver.failure_causes import BAD_CERTIFICATE, NO_TLS
 from dns_node.resolver.question import Fault, Server
 from dns_node.resolver.upstreams.faults import QueryError
-from dns_node.system.sockets import socket_address
+from dns_node.system.local_addresses import socket_address
 from dns_node.transports.framing import frame, take_message
 from dns_node.wire.transport import QUIC
 

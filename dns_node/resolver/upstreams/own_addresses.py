@@ -6,7 +6,8 @@ import time
 from collections.abc import Iterable
 from typing import Final
 
-from dns_node.system.sockets import WILDCARDS, socket_address
+from dns_node.system.local_addresses import socket_address
+from dns_node.system.sockets import WILDCARDS
 from dns_node.wire.netblock import address_octets
 
 KNOWN_S: Final = 60.0

@@ -239,7 +239,7 @@ PLANS = {
             "2026-12-22T18:00:00Z": "$(date -ud @$GOOD +%FT%TZ)",
             "2026-12-20T18:00:00Z": "$BACKED_UP",
             "# says what will be lost": "|| [ \\$? = 1 ]",
-            "dns-node -c rehearsal.json": "echo exit | dns-node -c rehearsal.json",
+            "dns-node -n 0 -c rehearsal.json": "echo exit | dns-node -n 0 -c rehearsal.json",
         },
     ),
     "key-rotation.md": Plan(

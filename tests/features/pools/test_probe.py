@@ -21,7 +21,7 @@ from dns_node.config.address import Address
 from dns_node.dns.zone.pool_checks import REPLY_OCTETS_MAX, HttpCheck, PoolCheck
 from dns_node.features.pools.own_ports import listens_at
 from dns_node.features.pools.probe import run_check
-from dns_node.system.sockets import is_local_address
+from dns_node.system.local_addresses import is_local_address
 from tests.end_to_end.ports import free_ports
 
 HERE = "127.0.0.1"

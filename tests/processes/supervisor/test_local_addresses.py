@@ -19,7 +19,7 @@ exec "$@"
 """
 PROGRAM = """
 import sys
-from dns_node.system.sockets import is_local_address
+from dns_node.system.local_addresses import is_local_address
 print(*filter(is_local_address, sys.argv[1:]))
 """
 

@@ -24,7 +24,7 @@ from dns_node.store.history import parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import compose_u64
 from dns_node.store.shared_store import SharedStore
-from dns_node.system.sockets import is_local_address
+from dns_node.system.local_addresses import is_local_address
 from dns_node.transfers.notify_schedule import NotifyScheduler, Secondary, Task
 from dns_node.transfers.secondary_state import SecondaryState, describe_states
 from dns_node.transports.source_addresses import Sources

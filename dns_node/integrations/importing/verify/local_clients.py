@@ -13,7 +13,7 @@ from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
 from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.service.access.rules import plain_pattern
-from dns_node.system.sockets import socket_address
+from dns_node.system.local_addresses import socket_address
 from dns_node.transfers.client import Primary, TransferError, transfer
 from dns_node.transfers.parts import BadTransfer
 from dns_node.transfers.tsig_key import BadKey
