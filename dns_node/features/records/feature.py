@@ -7,7 +7,6 @@ from dns_node.features.records import (
     entries,
     record_verbs,
     zone_text,
-    zone_verbs,
     zones,
 )
 from dns_node.features.records.name_server_reminder import NameServerWatch
@@ -19,7 +18,6 @@ FEATURE = Feature(
     (
         change_verbs,
         record_verbs,
-        zone_verbs,
         actions,
         changes,
         entries,
