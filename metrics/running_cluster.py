@@ -139,7 +139,7 @@ class RunningCluster:
             apex = _absolute(chosen)
             if apex not in zones or (first := self._question_in(apex)) is None:
                 what = f"node {self.node} serves no such zone to this client."
-                raise InputError([Problem(f"--zone {chosen}", what, "ZONES lists the zones.")])
+                raise InputError([Problem(f"--zone {chosen}", what, "ZONE list shows the zones.")])
             order.remove(apex)
         found = filter(None, map(self._question_in, islice(order, _ZONES_TRIED)))
         first = first or next(found, None)

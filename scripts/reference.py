@@ -138,7 +138,8 @@ def verbs() -> Iterator[str]:
         names = (name for name, verb in declared.verbs.items() if verb.topic is topic)
         forms = (form for name in names for form in declared.forms[name] if form.summary)
         yield from [""] * bool(number)
-        yield from table((topic.value, ""), ((f"`{form.usage}`", form.summary) for form in forms))
+        yield from (f"### {topic.value}", "")
+        yield from table(("form", "effect"), ((f"`{form.usage}`", form.summary) for form in forms))
 
 
 def rights() -> Iterator[str]:

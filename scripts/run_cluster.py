@@ -170,7 +170,7 @@ class RunningCluster:
             self.nodes[node_id].type_line(line)
             return
         if first in self.nodes:
-            self.say(f"what is node {first} to do? For example: {first} ZONES")
+            self.say(f"what is node {first} to do? For example: {first} ZONE list")
             return
         if first.isdigit():
             self.say(f"there is no node {first}; the nodes are {', '.join(self.nodes)}")
@@ -178,7 +178,7 @@ class RunningCluster:
         if line.strip().upper() in ("HELP", "?"):
             other = list(self.nodes)[-1]
             self.say(f"Lines go to node {node_id}, or to the node whose id they begin with: "
-                     f"{other} ZONES. EXIT stops all nodes. The verbs:")  # fmt: skip
+                     f"{other} ZONE list. EXIT stops all nodes. The verbs:")  # fmt: skip
         self.nodes[node_id].type_line(line)
 
     def _prompt(self) -> str:

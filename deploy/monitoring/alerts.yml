@@ -15,7 +15,7 @@ groups:
           description: >-
             Prometheus can't read the metrics of this node. Its DNS service may be down too. Start
             the node or repair the network. If the node is running, check http_loc in its
-            configuration. If it is gone for good, run REMOVE-MEMBER on another node.
+            configuration. If it is gone for good, run MEMBER remove on another node.
 
       - alert: DnsNodeNoMajority
         expr: dns_node_has_majority == 0
@@ -52,7 +52,7 @@ groups:
           description: >-
             The last message arrived {{ $value | humanizeDuration }} ago. The cluster can afford to
             lose fewer nodes until this one is back. Start it or repair the network. If it is gone
-            for good, run REMOVE-MEMBER {{ $labels.member }}.
+            for good, run MEMBER remove {{ $labels.member }}.
 
       - alert: DnsNodeMemberLagging
         expr: >-

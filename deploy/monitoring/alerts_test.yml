@@ -42,7 +42,7 @@ tests:
               description: >-
                 The last message arrived 5m 0s ago. The cluster can afford to lose fewer nodes until
                 this one is back. Start it or repair the network. If it is gone for good, run
-                REMOVE-MEMBER 2.
+                MEMBER remove 2.
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 5m

@@ -53,7 +53,7 @@ def run_command(words: list[str]) -> int:
     )
     parser.add_argument(
         "--token-file", metavar="FILE",
-        help="with --join: the file whose first line is the join token that JOIN-TOKEN printed on "
+        help="with --join: the file whose first line is the join token that MEMBER add printed on "
              f"a member, - for standard input; else {TOKEN.variable} or a prompt",
     )  # fmt: skip
     parser.add_argument(

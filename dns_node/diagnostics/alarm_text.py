@@ -6,7 +6,8 @@ from typing import Final, Self
 _LABEL: Final = re.compile(r"^[A-Z]{2,}( [A-Z]+)*(?=[:,])")
 """A label in capitals, such as ``NO MAJORITY``, which makes an alarm stand out in a log."""
 _COMMAND: Final = (
-    r"(?:(?:LOAD|RELOAD|DROP|RETRANSFER|UNDO|REPLACE|POOL|STATUS|MEMBERS)(?![^\s.,:;)])"
+    r"(?:(?:LOAD|RELOAD|DROP|RETRANSFER|UNDO|REPLACE|POOL|STATUS|MEMBERS?|ZONE remove)"
+    r"(?![^\s.,:;)])"
     r"|DNSSEC \S*\. (?=[a-z]))"
 )
 """The beginning of a console command that an error message may recommend."""

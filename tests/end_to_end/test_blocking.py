@@ -164,7 +164,8 @@ def test_a_list_takes_the_place_of_a_list_and_of_no_other_zone(blocking: Blockin
     node.done(0, "ADD:", "www.example.net", "A", "192.0.2.1")
     before = node.say(0, "EXPORT", "example.net").out, node.say(0, "SETTINGS").out
     status, refused = blocking.upload("example.net", "ads.example")
-    assert status == 409 and "this cluster" in refused["detail"] and "DROP" in refused["detail"]
+    assert status == 409 and "this cluster" in refused["detail"]
+    assert "ZONE remove" in refused["detail"]
     assert before == (node.say(0, "EXPORT", "example.net").out, node.say(0, "SETTINGS").out)
     for number in range(2):
         assert blocking.upload("office.rpz", f"ads{number}.test-zone")[0] == 200

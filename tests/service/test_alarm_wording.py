@@ -27,7 +27,7 @@ def test_the_text_keeps_its_command_and_the_summary_keeps_the_facts():
     )
     alarms.note("member 2", find_conditions(partition)["member 2"])
     (alarm,) = alarms.listed()
-    assert "REMOVE-MEMBER 2" in alarm.text and "REMOVE-MEMBER" not in alarm.summary
+    assert "MEMBER remove 2" in alarm.text and "MEMBER remove" not in alarm.summary
     assert "192.0.2.3:4321" in alarm.summary
     assert msgspec.json.decode(msgspec.json.encode(alarms.texts())) == [alarm.text]
 
@@ -60,6 +60,7 @@ def test_a_summary_is_a_sentence(text, summary):
     ("text", "summary"),
     [
         ("a.test. was dropped; say LOAD a.zone to bring it back.", "A.test. was dropped."),
+        ("it exists (ZONE remove a.test.); see MEMBER list.", "It exists."),
         (
             "it is gone. Say DROP a.test. to end it. It expires soon.",
             "It is gone. It expires soon.",

@@ -37,7 +37,7 @@ async def join(
     within *deadline_s*.
     """
     if not is_token(token.strip()):
-        what, hint = "expected 64 hexadecimal digits.", "JOIN-TOKEN makes one."
+        what, hint = "expected 64 hexadecimal digits.", "MEMBER add makes one."
         raise InputError([Problem("join token", what, hint)])
     until_s = reactor.seconds() + deadline_s
     location, said = seed, ""

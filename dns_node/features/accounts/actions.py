@@ -72,6 +72,7 @@ class AccountSaved(Result):
     done: Done
     effects: tuple[str, ...]
     tsig_clause: str = ""
+    keeps_token: bool = False
 
     def document(self) -> messages.Credentials:
         """Return the account with its new secrets."""
@@ -185,10 +186,9 @@ class AccountActions:
         had_token = before is not None and bool(before.token_hash)
         if wants_token:
             effects += tuple(_describe_secret(call, "token", is_replaced=had_token))
-        elif had_token:
-            effects = (f"the token stays; ACCOUNT set {name} token makes a new one", *effects)
         credentials = messages.Credentials(made.name, made.token or None, rules)
-        return AccountSaved(credentials, made.done, effects)
+        keeps_token = had_token and not wants_token
+        return AccountSaved(credentials, made.done, effects, keeps_token=keeps_token)
 
 
 def _describe_rules(

@@ -31,7 +31,7 @@ from dns_node.service.actions.arguments import TYPE_NAMES, zone_names
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Completing, Kind, Remainder, form
 from dns_node.service.actions.options import DRY_RUN, NAMES, bad_line
-from dns_node.service.actions.replies import REFUSED, VerbReply, refused, reply_to
+from dns_node.service.actions.replies import REFUSED, Detail, VerbReply, refused, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import (
@@ -76,6 +76,8 @@ _MISPLACED: Final = {
 }
 """Hints for words that people write in the place of a name or among the rules."""
 _FIRST_WORDS: Final = (*TEMPLATES, "allow", "deny")
+_ROLES: Final = [name + " ZONE" * ("{zone}" in rules[0]) for name, rules in TEMPLATES.items()]
+_ROLES_HINT: Final = f"Write a role ({', '.join(_ROLES)}), or rules as HELP ACCOUNT explains."
 _CLAUSES: Final = ("on", "names", "types", "from", "until", "through", "principals")
 
 
@@ -122,7 +124,7 @@ def _complete_rules(context: Completing) -> Iterable[str]:
 Account = Annotated[str, Kind("NAME", canonical_key_name, _account_names)]
 NewName = Annotated[str, Kind("NAME", _read_new_name)]
 Secret = Annotated[str, Kind("SECRET", _read_secret)]
-Rules = Annotated[str, Remainder(_join_rules, _complete_rules)]
+Rules = Annotated[str, Remainder(_join_rules, _complete_rules, hint=_ROLES_HINT)]
 
 
 @form(ACCOUNT, "list", "list the accounts and their rules", example="ACCOUNT list", also=("", "ls"))
@@ -323,14 +325,16 @@ def _render_list(found: actions.Accounts, call: Call) -> Iterator[str]:
 def _render_saved(saved: actions.AccountSaved, call: Call, warning: str = "") -> Iterator[str]:
     name = saved.credentials.name
     yield from filter(None, (saved.credentials.token, saved.tsig_clause, saved.credentials.tsig))
-    yield from filter(None, (*saved.effects, warning))
+    if saved.keeps_token:
+        yield f"the token stays; ACCOUNT set {name} token makes a new one"
+    yield from map(Detail, filter(None, (*saved.effects, warning)))
     yield from reply_to(saved.done, f"ACCOUNT {name}", options_of(call)).lines
 
 
 def _render_deleted(deleted: actions.AccountDeleted, call: Call) -> Iterator[str]:
     name, options = call.path["name"], options_of(call)
     what = "would remove" if options.is_dry_run else "removed"
-    yield f"{what} the account {name} with the rules: {'; '.join(deleted.rules)}"
+    yield Detail(f"{what} the account {name} with the rules: {'; '.join(deleted.rules)}")
     yield from reply_to(deleted.done, f"ACCOUNT {name}", options).lines
 
 

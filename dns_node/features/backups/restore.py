@@ -249,7 +249,7 @@ def _key_warning(directory: Path, keyring: Keyring | None) -> list[str]:
 def _join_hint(place: FirstNode) -> str:
     return (
         f"start node {place.node} now; the others join it with EMPTY data directories: those on "
-        "this machine by themselves, others with --join and a token (JOIN-TOKEN)"
+        "this machine by themselves, others with --join and a token (MEMBER add)"
     )
 
 

@@ -222,7 +222,7 @@ def _condition(zone: ZoneHeader | None, apex: WireName, *, is_listed: bool) -> P
         Code.CONFLICT,
         f"{belonging(apex, owner_of(zone))} It has {records}, and was not uploaded as a block "
         "list.",
-        f"Choose another name, such as {name}rpz, or DROP {name} first.",
+        f"Choose another name, such as {name}rpz, or run ZONE remove {name} first.",
     )
 
 

@@ -80,7 +80,7 @@ def find_zone(snapshot: LmdbSnapshot, apex: WireName) -> ZoneHeader:
     header = snapshot.zone(apex)
     if header is None:
         raise InputError(
-            [Problem(name_text(apex), "is not a zone on this server.", "ZONES lists them.")]
+            [Problem(name_text(apex), "is not a zone on this server.", "ZONE list shows them.")]
         )
     return header
 

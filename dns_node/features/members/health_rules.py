@@ -92,7 +92,7 @@ def find_conditions(state: ClusterState) -> dict[str, str]:
             found["majority"] = f"{facts} {hint}"
         else:  # Their connections have not ended yet.
             facts += " The other voters or the network are not responding"
-            found["majority"] = AlarmText(f"{facts}: see MEMBERS.", facts)
+            found["majority"] = AlarmText(f"{facts}: see MEMBER list.", facts)
     elif state.leader is None:
         found["leader"] = (
             f"NO LEADER, although {state.count}. No changes are accepted; {ANSWERS} "
@@ -110,7 +110,7 @@ def find_conditions(state: ClusterState) -> dict[str, str]:
         elif state.has_majority:
             text += f"Changes go on: {state.count}. Start it or repair the network; if it is gone"
             text = AlarmText.with_hints(
-                text, console=f"for good: REMOVE-MEMBER {node}", page="for good, remove it."
+                text, console=f"for good: MEMBER remove {node}", page="for good, remove it."
             )
         else:
             text += f"No changes are accepted: {state.count}."

@@ -24,7 +24,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Completing, Kind, form
 from dns_node.service.actions.messages import JoinToken
 from dns_node.service.actions.options import DRY_RUN, NAMES, bad_line
-from dns_node.service.actions.replies import VerbReply, refused, reply_to
+from dns_node.service.actions.replies import Detail, VerbReply, refused, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
@@ -239,7 +239,7 @@ def _render_revoked(revoked: actions.TokensRevoked, call: Call) -> VerbReply:
     answer, options = revoked.answer, options_of(call)
     if isinstance(answer, Done) and revoked.count:
         what = "would revoke" if options.is_dry_run else "revoked"
-        note = f"{what} {counted(revoked.count, 'join token')}"
+        note = Detail(f"{what} {counted(revoked.count, 'join token')}")
         answer = structs.replace(answer, notes=(note, *answer.notes))
     return reply_to(answer, "join tokens", options)
 

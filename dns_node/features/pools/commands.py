@@ -36,6 +36,7 @@ from dns_node.features.pools.own_ports import describe_owned
 from dns_node.features.pools.state import PoolStates
 from dns_node.features.pools.stored import StoredPool, find_obstacle, find_pool, read_view_nodes
 from dns_node.features.pools.votes import Verdict, health_of, target_of, verdicts_on
+from dns_node.service.actions.replies import Detail
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.overlay_wording import describe_check, describe_member
 from dns_node.service.changes.request import Actor, Edits, Options
@@ -216,9 +217,9 @@ def _change_notes(before: Pool, pool: Pool) -> Iterator[str]:
         yield f"these are no longer members: {', '.join(gone)}"
     for old in before.members:
         if (new := pool.member(old.address)) and replace(new, paused=old.paused) != old:
-            yield f"the member was: {describe_member(old)}"
+            yield Detail(f"the member was: {describe_member(old)}")
     if (pool.check, pool.ttl) != (before.check, before.ttl):
-        yield f"the pool had: {describe_check(before.check)} ttl={before.ttl}"
+        yield Detail(f"the pool had: {describe_check(before.check)} ttl={before.ttl}")
     if pool == before and (paused := [each.address for each in pool.members if each.paused]):
         yield f"these members stay paused until they are resumed by address: {', '.join(paused)}"
 

@@ -32,6 +32,7 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import Changed, ChangeOptions, SetSetting
+from dns_node.service.actions.replies import Detail
 from dns_node.service.actions.results import Change, Result, submit, submit_change
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings, stored_value
 from dns_node.service.changes.answer import Answer, Done, Refused
@@ -143,7 +144,7 @@ class BareItems:
         if not isinstance(before, list) or not is_replacement(before, self.items):
             return []
         hint = f"The line that adds to it instead is: {self.adding_line}"
-        return [f"warning: this replaces the whole list. {hint}"]
+        return [Detail(f"warning: this replaces the whole list. {hint}")]
 
 
 @action(right=Access.BY_CHANGE)

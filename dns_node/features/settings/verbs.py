@@ -16,6 +16,7 @@ from dns_node.config.cluster_settings import DEFAULT, PRIVATE, VIEWS, parse_sett
 from dns_node.config.setting_origin import config_path, find_override
 from dns_node.config.shared_settings import ALL, is_in_file
 from dns_node.config.typed_values import read_loosely
+from dns_node.diagnostics.errors import InputError
 from dns_node.features.settings import actions
 from dns_node.features.settings.arguments import (
     FILE_KEYS,
@@ -25,6 +26,7 @@ from dns_node.features.settings.arguments import (
     Value,
     is_within,
     key_names,
+    read_as,
     read_key,
     read_target,
     target_names,
@@ -44,11 +46,24 @@ from dns_node.service.reading import SettingState
 GUARDED: Final = (*NAMES, FORCE)
 """The options of a change of `views`. In the value of another setting, ``force`` is a word."""
 _ASSIGNMENT: Final = re.compile(r"([^\s=]+)=\s*(.+)", re.DOTALL)
+_LIST_EDIT: Final = re.compile(r"(add|remove)(?:\s+(.+))?", re.DOTALL | re.IGNORECASE)
 _ECHO_CHARACTERS_MAX: Final = 200
 
 
 def _read_any_name(text: str) -> str:
     read_key(text)  # The handler says why a section or a key of the file can't be changed.
+    return text
+
+
+def _read_name_before_keyword(text: str) -> str:
+    """Reject a setting whose value is a text, so that it may begin with a word such as list."""
+    try:
+        shape = read_target(text).shape
+        read_as(shape, "list")
+    except InputError:
+        return _read_any_name(text)
+    if not shape.is_list:
+        raise bad_line(f"{text[:80]} is not a list.", f"Give only its value: {shape.expected}.")
     return text
 
 
@@ -67,6 +82,7 @@ def _read_assignment(words: Sequence[Word], *, is_guarded: bool = False) -> tupl
 
 Key = Annotated[str, Kind("NAME", read_key, key_names)]
 AnyName = Annotated[str, Kind("NAME", _read_any_name, target_names)]
+BeforeKeyword = Annotated[str, Kind("NAME", _read_name_before_keyword, target_names)]
 Unguarded = Annotated[str, Kind("NAME", _read_name, target_names)]
 Guarded = Annotated[str, Kind("NAME", partial(_read_name, is_guarded=True))]
 Assignment = Annotated[tuple[str, str], Remainder(_read_assignment)]
@@ -109,7 +125,7 @@ def list_all() -> Invocation:
 @form(
     SETTINGS, "NAME", "explain a setting, or all settings of a section",
     example=("SETTINGS recursion.mode", "SETTINGS access"),
-    also=("show|get|list NAME", "NAME show|list"),
+    also=("show|get|list NAME",),
 )  # fmt: skip
 def show_key(name: Key) -> Invocation:
     return Invocation(
@@ -118,6 +134,11 @@ def show_key(name: Key) -> Invocation:
         render=partial(_render_key, name),
         is_text_only=not any(is_within(each, name) for each in ALL),
     )
+
+
+@form(SETTINGS, "NAME show|list")
+def show_named(name: BeforeKeyword) -> Invocation:
+    return show_key(read_key(name))
 
 
 @form(
@@ -129,6 +150,10 @@ def set_value(name: Unguarded, value: Value) -> Invocation:
     target, value = read_target(name), value.strip().removeprefix("=").lstrip()
     if not value:
         raise bad_line("the value is missing.", f"Expected {target.shape.expected}.")
+    if target.shape.is_list and (edit := _LIST_EDIT.fullmatch(value)):  # As in NAME=add ITEMS.
+        if edit[2] is None:
+            raise bad_line(f"{edit[1]} needs an item.", f"Expected {target.shape.expected}.")
+        return _edit(target, read_list_edit(target, edit[2], is_added=edit[1].lower() == "add"))
     bare = find_bare_items(target, value, f"SETTINGS {target}")
     if target.key:
         return _edit(target, read_view_value(target, value), bare)
@@ -162,7 +187,7 @@ def reset_value(name: AnyName) -> Invocation:
     SETTINGS, "NAME add ITEMS", "add to a setting that is a list",
     example="SETTINGS access.recursion add 192.0.2.0/24", also=("add NAME ITEMS",), writes=GUARDED,
 )  # fmt: skip
-def add_items(name: AnyName, items: NewItems) -> Invocation:
+def add_items(name: BeforeKeyword, items: NewItems) -> Invocation:
     target = read_target(name)
     return _edit(target, read_list_edit(target, items, is_added=True))
 
@@ -172,7 +197,7 @@ def add_items(name: AnyName, items: NewItems) -> Invocation:
     example="SETTINGS access.recursion remove 192.0.2.0/24",
     also=("NAME delete|del|rm ITEMS", "remove|delete|del|rm NAME ITEMS"), writes=GUARDED,
 )  # fmt: skip
-def remove_items(name: AnyName, items: PresentItems) -> Invocation:
+def remove_items(name: BeforeKeyword, items: PresentItems) -> Invocation:
     target = read_target(name)
     return _edit(target, read_list_edit(target, items, is_added=False))
 

@@ -192,7 +192,7 @@ def add_view(
 
 
 @form(
-    VIEW, "remove NAME", "remove a view; its records stay until you DROP them",
+    VIEW, "remove NAME", "remove a view, but keep its records",
     example="VIEW remove kids", also=("delete|del|rm NAME",), writes=GUARDED,
 )  # fmt: skip
 def remove_view(name: View) -> Invocation:
@@ -250,7 +250,7 @@ def _render_view(found: OneView, call: Call) -> Iterator[str]:
 def _heading(summary: ViewSummary) -> Iterator[str]:
     yield summary.name
     if summary.section is None:
-        yield f"  not in the setting views: DROP view={summary.name} removes its records"
+        yield f"  not in the setting views: ZONE remove view={summary.name} removes its records"
 
 
 def _render_views(found: ViewList, call: Call) -> list[str]:

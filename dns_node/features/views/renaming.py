@@ -109,4 +109,4 @@ def _find_conflicts(
         left = [apex for apex, header in zones.items() if header.overlay(new)]
         if left and any(header.overlay(old) for header in zones.values()):
             what = f"the zone {name_text(left[0])} still has records for an earlier view {new}."
-            yield Problem(VIEWS, what, f"Choose another name, or remove them: DROP view={new}")
+            yield Problem(VIEWS, what, f"Choose another name, or run ZONE remove view={new}")

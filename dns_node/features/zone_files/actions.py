@@ -8,7 +8,7 @@ from msgspec import structs
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.owner import describe_owner, owner_of
+from dns_node.dns.zone.owner import describe_owner, is_upload, owner_of
 from dns_node.features.delegations.actions import delegate
 from dns_node.features.delegations.plans import find_parent_servers
 from dns_node.features.records.edits import EditReader
@@ -76,10 +76,10 @@ class ZoneUploads:
             raise ActionError(Code.INVALID, item)
         with call.api.store.snapshot() as snapshot:
             if (zone := snapshot.zone(apex)) is not None:
-                owner = f"It belongs to {describe_owner(owner_of(zone))}."
-                raise ActionError.of(
-                    Code.ALREADY_EXISTS, f"The zone {name_text(apex)} exists already. {owner}"
-                )
+                what = f"The zone {name_text(apex)} exists already."
+                if not is_upload(owner := owner_of(zone), apex):
+                    what += f" It belongs to {describe_owner(owner)}."
+                raise ActionError.of(Code.ALREADY_EXISTS, what)
             if body.delegate and not servers:
                 servers = find_parent_servers(snapshot, apex, call.api.settings)
         text, notes = _fill_template(call, apex, servers) if body.file is None else (body.file, [])

@@ -364,7 +364,7 @@ class ZoneFileReader:
             hint = "To make it a zone of this cluster, take it out of that list first."
             return Problem(key.path, what, hint)
         how = "add force" if load.mode else f"run LOAD {key.path} replace force"
-        hint = f"To take it over, {how}, or DROP {name_text(key.origin)} first."
+        hint = f"To take it over, {how}, or run ZONE remove {name_text(key.origin)} first."
         return None if load.is_forced else NeedsForce(key.path, what, hint)
 
     def _unchanged_condition(self, apex: WireName) -> ZoneIs:

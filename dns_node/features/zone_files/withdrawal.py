@@ -72,9 +72,7 @@ def plan_withdrawal(
             if key.origin in loaded:
                 gone.append(key)  # The file has moved, or was one of two.
             elif key.origin not in waiting:
-                hint = (
-                    f"Restore the file, or run DROP {name_text(key.origin)} to withdraw the zone."
-                )
+                hint = f"Restore the file, or run ZONE remove {name_text(key.origin)}"
                 missing[key.path] = Problem("", f"{key.path} is missing; {still_served}.", hint)
         elif unread:
             what = f"{still_served} until {unread} can be read, which may be its new file."

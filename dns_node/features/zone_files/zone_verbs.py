@@ -5,7 +5,7 @@ from typing import Annotated, Final
 
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.zone.entered_names import read_zone_name
-from dns_node.dns.zone.owner import Owner, Secondary, compose_owner
+from dns_node.dns.zone.owner import Owner, Secondary, compose_owner, is_upload
 from dns_node.features.records.change_verbs import change_records
 from dns_node.features.records.zones import ZoneListing, ZoneQuery
 from dns_node.features.views.actions import ClearQuery, delete_differences
@@ -26,8 +26,11 @@ from dns_node.service.known_views import find_private, find_sections
 from dns_node.service.reading import list_zones
 from dns_node.service.slices import Slices
 from dns_node.wire.names import ParseError, name_text
+from dns_node.wire.rrset import WireName
 
 NO_LIMIT: Final = 2**62
+_CLUSTER: Final = "cluster"
+"""The source of a zone that was created or uploaded, and has no file that users could edit."""
 _OPTIONS: Final = (*NAMES, FORCE)
 
 NewName = Annotated[str, Kind("ZONE")]
@@ -112,7 +115,7 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
         "zone": zone.name,
         "serial": str(zone.serial),
         "records": f"{zone.records} (EXPORT {zone.name} prints them)",
-        "source": zone.file or zone.source,
+        "source": zone.file or (_CLUSTER if zone.source == "http" else zone.source),
         "signed": "yes" if zone.signed else "no",
         "views": ", ".join(zone.views or ()),
         "private to": ", ".join(zone.private_to or ()),
@@ -142,7 +145,7 @@ async def zones(call: Call) -> VerbReply:
         private = find_private(find_sections(snapshot, call.api.settings))
         for zone in list_zones(snapshot):
             await slices.rest()
-            name, source = name_text(zone.apex), _owner_text(zone.owner)
+            name, source = name_text(zone.apex), _owner_text(zone.owner, zone.apex)
             if zone.apex in private:
                 source += f" (private to {', '.join(private[zone.apex])})"
             rows.append((name, str(zone.serial), str(zone.records), source))
@@ -154,11 +157,11 @@ async def zones(call: Call) -> VerbReply:
     return VerbReply(tuple(lines))
 
 
-def _owner_text(owner: Owner) -> str:
+def _owner_text(owner: Owner, apex: WireName) -> str:
     """Return the listed text for a zone's *owner* (the source that manages the zone), or
     "-" if it has none."""
     match owner:
         case Secondary(catalog, _, serial):
             listing = "secondary" if catalog is None else f"secondary {name_text(catalog)}"
             return listing if serial is None else f"{listing}, serial {serial} there"
-    return compose_owner(owner) or "-"
+    return _CLUSTER if is_upload(owner, apex) else compose_owner(owner) or "-"

@@ -57,7 +57,7 @@ _ROWS: Final[Rows] = {
     "api.cors_origins": "the page comes from the node itself.",
     "api.auth": _LOGIN,
     "control_plane": "every node takes changes.", "control": "every node takes changes.",
-    "worker": "a node joins with a token: see ctl HELP JOIN-TOKEN.",
+    "worker": "a node joins with a token: see ctl HELP MEMBER.",
     "high_availability": "the nodes elect their leader themselves.",
 }  # fmt: skip
 

@@ -107,7 +107,7 @@ class ResolverImport:
         zones = {name_text(zone.apex) for zone in configuration.zones}
         gone = (self._last.zones - zones) & self._node.zone_names()
         self._run.notes += (
-            f"the old server no longer has {name} Remove it with: dns-node ctl DROP {name}"
+            f"the old server no longer has {name} To remove it: dns-node ctl ZONE remove {name}"
             for name in sorted(gone)
         )
         self._last.zones = gone | (zones & (self._run.taken | self._last.zones))

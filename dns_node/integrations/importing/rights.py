@@ -210,7 +210,7 @@ def _without_long_lists(
     if not _fits(name, wide):
         lines.append("  Write rules with patterns for these zones, such as: on *.example")
     else:
-        command = f"ACCOUNT {_word(name)} {shlex.quote('; '.join(wide))}"
+        command = f"ACCOUNT set {_word(name)} {shlex.quote('; '.join(wide))}"
         if not name:
             command = f"SETTINGS {SETTING} add {shlex.quote(json.dumps(wide))}"
         lines.append(f"  To grant them for all zones, also for later ones: dns-node ctl {command}")

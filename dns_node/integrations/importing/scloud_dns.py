@@ -37,7 +37,7 @@ _ROWS: Final[Rows] = {
     "metrics.health_bind": "metrics_loc answers health checks too.",
     "admin.enabled": "", "admin.enable_tls": "",
     "admin.bind": ("http_loc", place),
-    "admin.auth_token": "make a token here: dns-node ctl ACCOUNT admin administrator",
+    "admin.auth_token": "make a token here: dns-node ctl ACCOUNT add admin administrator",
     "root_hints.file": ("recursion.root_hints", str),
     "cache._comments": "", "cache.enabled": "", "cache.eviction_policy": "",
     "cache.max_entries": "recursion.cache.rrsets_mib limits the cache by its size.",

@@ -160,6 +160,8 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
     hint = _usage_hint([each.form for each in taught])
     if not first.words_left:
         missing = dict.fromkeys(str(each.last_stops()[-1].expected).rstrip(".") for each in taught)
+        kinds = (each.kind for each in expected if isinstance(each, Argument))
+        hint = next((kind.hint for kind in kinds if isinstance(kind, Remainder)), "") or hint
         return bad_line(f"the line is incomplete; expected {' or '.join(missing)}.", hint)
     word = first.words[-first.words_left]
     keywords = [each.spellings[0] for each in expected if isinstance(each, Keyword)]

@@ -338,7 +338,7 @@ class NodeProcess:
         lines = (await reply_to_load(report, "zone files")).lines
         if report.loaded > LOADED_SHOWN_MAX:
             lines = tuple(line for line in lines if not line.startswith("OK "))
-            lines += (f"OK {counted(report.loaded, 'zone')} loaded from files; ZONES lists them",)
+            lines += (f"OK {counted(report.loaded, 'zone')} loaded from files; see ZONE list",)
         for line in lines:
             self._print(line, is_always=True)
 

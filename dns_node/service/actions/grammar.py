@@ -84,6 +84,8 @@ class Remainder:
     """Whether words with dashes that are not options belong to the value."""
     data_keys: tuple[str, ...] = ()
     """Options that belong to the value if they follow it as ``key=value``."""
+    hint: str = ""
+    """Says what to write if the argument is missing."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -78,7 +78,7 @@ def describe_hiding(hiding: Hiding) -> Iterator[str]:
             yield (
                 f"{_in_view(view_name)}the zone {_plain(apex)} hides the route for "
                 f"{_plain(suffix)}: names in this zone are not sent to the servers of the route. "
-                "To use both, DROP the zone and add single names with name-only."
+                "To use both, remove the zone and add single names with name-only."
             )
         case NamesBelowHidden(apex):
             yield (

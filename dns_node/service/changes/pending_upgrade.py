@@ -56,8 +56,8 @@ def _describe_wait(needed: int, schema: int, replica: ReplicaStatus) -> str:
     if absent:
         sentences.append(f"Not connected, so start or remove: {_list(absent)}.")
     if unseen:
-        sentences.append(f"This node can't see {_list(unseen)}; run MEMBERS on the leader.")
-    ready = "All members are ready; try again in a moment, or run MEMBERS on the leader."
+        sentences.append(f"This node can't see {_list(unseen)}; run MEMBER list on the leader.")
+    ready = "All members are ready; try again in a moment, or run MEMBER list on the leader."
     return " ".join(sentences) or ready
 
 

@@ -44,7 +44,8 @@ def find_replaced(
     snapshot: LmdbSnapshot, row: HistoryRow, may: _May, options: Options
 ) -> Replaced | None:
     """Return what the change in *row* removed or replaced, as far as the actor *may* read it; None
-    if it only added data. Records are left out if *options* ask for the change's `Extent`."""
+    if it only added data. Records are left out if *options* ask for the change's `Extent`.
+    A dry run also reports what it would add to settings."""
     if not (row.keys or row.settings or any(map(_loses_records, row.zones))):
         return None
     zones = [_readable_part(zone, may) for zone in row.zones]
@@ -138,16 +139,20 @@ def _quoted(text: str) -> str:
 def _describe_setting(diff: KeyDiff, may: _May, options: Options) -> Iterator[str]:
     if diff.key not in ALL or not may(Need("read")):
         return
-    old, new = (json.loads(shown_value(ALL[diff.key], each)) for each in (diff.before, diff.after))
-    if diff.before is None and not isinstance(old, list):
-        return  # Nobody had chosen the value. A default list, however, can lose items unnoticed.
-    has_notice = not options.is_dry_run and any(find_items_gone([diff]))
-    if has_notice and all(isinstance(item, str) for item in old):
-        return
-    if not _is_kept(old, new):
+    if options.is_dry_run or _loses_value(diff):
         sentences = describe_setting_change(diff.key, diff.before, diff.after)
         # The reply is cut short, and additions must not crowd out what is gone.
         yield from sorted(sentences, key=lambda sentence: ": added " in sentence)
+
+
+def _loses_value(diff: KeyDiff) -> bool:
+    """Return whether a setting loses something that no other notice reports."""
+    old, new = (json.loads(shown_value(ALL[diff.key], each)) for each in (diff.before, diff.after))
+    if diff.before is None and not isinstance(old, list):
+        return False  # Nobody had chosen the value. But a default list can lose items unnoticed.
+    if any(find_items_gone([diff])) and all(isinstance(item, str) for item in old):
+        return False
+    return not _is_kept(old, new)
 
 
 def _is_kept(old: object, new: object) -> bool:

@@ -193,7 +193,7 @@ def seal_for_voters(
     key = None if keyring is None else keys.get(keyring.voters)
     if key is None:
         what = "this node does not have the cluster key, with which passwords are encrypted."
-        hint = "Do it on a voter (see MEMBERS); a new voter gets the key within seconds."
+        hint = "Do it on a voter (see MEMBER list); a new voter gets the key within seconds."
         raise InputError([Problem(where, what, hint)])
     return seal(plain, name, key, os.urandom(NONCE_SIZE_OCTETS))
 

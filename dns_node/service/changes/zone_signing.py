@@ -141,7 +141,7 @@ def open_keys(snapshot: StoreSnapshot, apex: WireName, keys: Mapping[str, bytes]
     found = None if sealed is None else unseal_keys(sealed, name, keys)
     if found is None:
         what = f"this node does not have the keys that sign {name_text(apex)}."
-        hint = "Make the change on a voter (see MEMBERS)."
+        hint = "Make the change on a voter (see MEMBER list)."
         raise InputError([Problem("", what, hint)])
     return found
 

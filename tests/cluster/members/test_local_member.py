@@ -145,7 +145,7 @@ class TestLocalMember(MemberCase):
         try:
             await joiner.join(configured["0"], "wrong")
         except InputError as error:
-            assert "JOIN-TOKEN" in str(error)
+            assert "MEMBER add" in str(error)
         else:
             raise AssertionError("it was let in with a wrong token")
         token = await self.token(seed)

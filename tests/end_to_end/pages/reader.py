@@ -12,7 +12,6 @@ LOOKS = (
     "delv ",
     "kdig ",
     "api http",
-    "ctl MEMBERS",
     "ctl MEMBER list",
     "ctl POLICY",
     "ctl STATUS",

@@ -156,7 +156,7 @@ PLANS = {
             "ctl DNSSEC example.com on RSASHA256": "the zone is signed already",
             "$ dns-node import @127.0.0.1": "there is no old server",
             "$ dns-node import-keys": "there is no old server",
-            "$ ctl ZONES": "there is no primary server",
+            "$ ctl ZONE list": "there is no primary server",
             "YOUR TURN:": "it takes an hour",
             "$ ctl DNSSEC example.com step": "it takes an hour",
             "example.com. is not signed; it is being signed": "there is no large zone",
@@ -315,7 +315,7 @@ PLANS = {
         needs=("jq",),
         before={
             "$ ctl ACCOUNT add da1": "systemctl restart dns-node",
-            "$ ctl ZONES": "ip address add 203.0.113.5/32 dev lo; save_a_zone da1_e3e7…",
+            "$ ctl ZONE list": "ip address add 203.0.113.5/32 dev lo; save_a_zone da1_e3e7…",
             "$ dns-node import": "install_directdnsonly",
         },
         files={"SETTINGS directadmin.servers": "servers.txt"},
@@ -355,7 +355,7 @@ PLANS = {
         },
         after={
             "docker build": "answers 127.0.0.1 github.com; answers 127.0.0.1 www.example.com",
-            "export PATH=": "env -u DNS_NODE_ID -u DNS_NODE_CONFIG dns-node ctl ZONES",
+            "export PATH=": "env -u DNS_NODE_ID -u DNS_NODE_CONFIG dns-node ctl ZONE list",
             "systemctl enable --now dns-node@0": "soon has_member '^2 *voter'; back_to_one_node",
             "systemctl kill": "soon is_ready_dns-node dns-node",
         },

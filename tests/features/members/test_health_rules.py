@@ -36,13 +36,13 @@ def test_a_lost_member_names_its_addresses_and_what_it_means_for_changes():
     assert text == (
         "node 2 is not reachable at 127.77.1.3:4321 or 127.77.2.3:4321. Changes go on: 2 of 3 "
         "voters are connected. Start it or repair the network; if it is gone for good: "
-        "REMOVE-MEMBER 2"
+        "MEMBER remove 2"
     )
 
 
 def test_a_voter_that_only_the_leader_reaches_is_not_called_lost():
     [text] = find_conditions(replace(WELL, missing={"2": AT})).values()
-    assert "this node can't reach node 2" in text and "REMOVE-MEMBER" not in text
+    assert "this node can't reach node 2" in text and "MEMBER remove" not in text
     assert "3 of 3" not in text
 
 
@@ -60,7 +60,7 @@ def test_a_lost_majority_is_said_with_what_it_means_for_changes_and_answers():
 
 def test_voters_that_hang_are_not_asked_to_be_started():
     found = find_conditions(replace(WELL, reachable=1, leader=None))
-    assert "()" not in found["majority"] and "MEMBERS" in found["majority"]
+    assert "()" not in found["majority"] and "MEMBER list" in found["majority"]
 
 
 def test_the_end_tells_a_member_that_came_back_from_one_that_was_removed():

@@ -211,7 +211,7 @@ def test_records_of_a_view_that_is_gone_are_listed_and_can_be_dropped(console):
         < lab
         <   networks: 192.168.0.0/16
         < office
-        <   …DROP view=office…
+        <   …ZONE remove view=office…
         <   … example.com. (1 name), example.net. (1 name)
         """,
     )

@@ -201,7 +201,7 @@ def test_a_zone_bomb_ends_at_the_limit(site):
 
 def test_a_zone_of_somebody_else_is_not_even_asked_for(site):
     site.store.do(add("www.example.com A 192.0.2.1"), candidates=candidates("example.com"))
-    with pytest.raises(ForeignZone, match="DROP"):
+    with pytest.raises(ForeignZone, match="ZONE remove"):
         site.fetcher.check(WANTED, Primary("127.0.0.1", 1))
 
 

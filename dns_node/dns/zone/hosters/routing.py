@@ -57,7 +57,7 @@ def suggest_pool(addresses: Sequence[ExportedRecord]) -> str:
             weight = weight / max(weights) * _WEIGHT_MAX if needs_scaling else weight
             options = f" weight={max(1, round(weight))}"
         members.setdefault(record.value, record.value + options)
-    command = f"POOL {name_text(addresses[0].owner)} {' '.join(members.values())}"
+    command = f"POOL add {name_text(addresses[0].owner)} {' '.join(members.values())}"
     if has_backup:
         return f"to restore the failover, adapt the check and run: {command} check=tcp:443"
     return f"to restore the weights, run: {command}"

@@ -121,7 +121,7 @@ class Fetcher:
             header = snapshot.zone(wanted.apex)
         if header is not None and not is_listed_as(header, wanted.owner):
             name, owner = name_text(wanted.apex), describe_owner(owner_of(header))
-            hint = f"To make it a secondary zone, delete the zone here first (DROP {name})"
+            hint = f"To make it a secondary zone, delete the zone here first (ZONE remove {name})"
             raise ForeignZone(f"it belongs to {owner}. {hint}")
         serial = soa_serial(fetch_soa(wanted.apex, primary, wanted.key, CHECK_LIMITS).rdata)
         return compare_serials(serial, None if header is None else primary_serial(header)), serial
