@@ -42,11 +42,11 @@ EDITS = {
     "features/key_values/verbs.py": [
         ("import DeleteKey, PutKey\n", "import DeleteKey, PutKey, RenameKey\n"),
         (
-            '    if form not in ("GET", "DEL"):\n',
-            '    if form == "RENAME":\n'
-            "        key, to = rest.split()\n"
-            '        return Invocation(change_key, body=Change(RenameKey(key, to), f"key {key}"))\n'
-            '    if form not in ("GET", "DEL"):\n',
+            '@form(KV, "get KEY"',
+            '@form(KV, "rename KEY TO", writes=NAMES)\n'
+            "def rename_key(key: Key, to: Key) -> Invocation:\n"
+            '    return Invocation(change_key, body=Change(RenameKey(key, to), f"key {key}"))\n\n\n'
+            '@form(KV, "get KEY"',
         ),
     ],
 }
