@@ -4,6 +4,7 @@ import pytest
 
 from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.session import Session
+from dns_node.interfaces.console.tab_key import last_word
 from tests.interfaces.fake_node import VERBS, FakeNode, ask
 
 
@@ -39,6 +40,13 @@ def test_a_word_is_completed_by_its_place(
     for record in ("www.example.com A 192.0.2.1", "www.example.com TXT x", "a.cats.net TXT x"):
         assert ask(console, f"ADD: {record}").exit_status == 0
     assert sorted(complete(VERBS, node, line, "console")) == sorted(found)
+
+
+@pytest.mark.parametrize("word", ['"my', '"my ', '"my old z'])
+def test_a_word_is_completed_inside_an_open_quote(node: FakeNode, tmp_path, word: str) -> None:
+    (tmp_path / "my old zone").touch()
+    assert complete(VERBS, node, f"LOAD {word}", "ctl", str(tmp_path)) == ['"my old zone" ']
+    assert last_word(f"LOAD {word}") == word
 
 
 def test_verbs_that_a_door_has_not_are_not_offered_there(node: FakeNode) -> None:

@@ -11,7 +11,7 @@ from dns_node.interfaces.console.matching import Attempt, attempts
 from dns_node.interfaces.console.session_verbs import HELP
 from dns_node.interfaces.console.verb_table import SETTINGS, VerbTable
 from dns_node.service.actions.grammar import Argument, Completing, Keyword, Remainder
-from dns_node.service.actions.tokens import Word, quote, split_line
+from dns_node.service.actions.tokens import Word, quote, split_unfinished
 from dns_node.service.changes.request import WAITS
 from dns_node.service.node import NodeApi
 
@@ -27,7 +27,7 @@ def complete(
     completion ends with a space, or with ``=`` or ``/`` if the word goes on. Never raises."""
     if len(line) > LINE_CHARACTERS_MAX:
         return []
-    *words, last = split_line(line + _CURSOR)
+    *words, last = split_unfinished(line + _CURSOR)
     prefix = last.text.removesuffix(_CURSOR).replace('"', "")
     if not words:
         return _matching(prefix, table.names_at(interface))

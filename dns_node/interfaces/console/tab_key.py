@@ -10,9 +10,9 @@ LISTED_ROWS_MAX: Final = 20
 
 def last_word(line: str) -> str:
     """Return the word at the end of *line* as it was typed; '' after a separator."""
-    from dns_node.service.actions.tokens import split_line  # `ctl` starts faster without msgspec.
+    from dns_node.service.actions import tokens  # `ctl` starts faster without msgspec.
 
-    words = split_line(line)
+    words = tokens.split_unfinished(line)
     length = sum(len(word.space) + len(word.raw) for word in words)
     return words[-1].raw if words and length == len(line) else ""
 

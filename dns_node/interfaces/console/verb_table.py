@@ -16,7 +16,7 @@ from dns_node.interfaces.console.matching import attempts, usage_error
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.grammar import DEFAULT_TTL, Form
 from dns_node.service.actions.options import DRY_RUN, bad_line, options_from
-from dns_node.service.actions.tokens import Word, shell_word, split_line
+from dns_node.service.actions.tokens import Word, shell_words, split_line
 from dns_node.service.actions.verb import Invocation, Verb
 from dns_node.service.changes.request import NO_OPTIONS, Options
 from dns_node.service.features import Feature, Features, declarations
@@ -140,7 +140,7 @@ class VerbTable:
             return None
         if not verb.has_data and (why := describe_invalid_utf8(" ".join((line, *arguments)))):
             raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
-        return self._match(verb, [*split_line(rest), *map(shell_word, arguments)], default_ttl_s)
+        return self._match(verb, [*split_line(rest), *shell_words(arguments)], default_ttl_s)
 
     def _match(self, verb: Verb, words: Sequence[Word], default_ttl_s: int) -> Request:
         tried = attempts(self.forms[verb.name], words)

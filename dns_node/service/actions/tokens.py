@@ -9,6 +9,7 @@ import msgspec
 _QUOTED: Final = re.compile(r'"((?:\\.|[^"\\])*+)"', re.DOTALL)
 _WORD: Final = re.compile(rf'(\s*+)((?:[^\s"\\]++|\\.|{_QUOTED.pattern}|(")|\\)++)', re.DOTALL)
 _QUOTED_ARGUMENT: Final = re.compile(rf"(?:[\w-]+=)?{_QUOTED.pattern}", re.DOTALL)
+_OPENING_ARGUMENT: Final = re.compile(r'(?:[\w-]+=)?"(?:\\.|[^"\\])*+', re.DOTALL)
 _ESCAPE: Final = re.compile(r'\\(["\\])')
 
 
@@ -36,6 +37,29 @@ def split_line(text: str) -> list[Word]:
         space, raw, start = match[1], match[2], match.end()
         words.append(Word(_unquote(raw), raw, space, raw[0] == '"', has_open_quote=bool(match[4])))
     return words
+
+
+def split_unfinished(text: str) -> list[Word]:
+    """Like `split_line`, but a quote that is still open holds the rest of the line."""
+    words = split_line(text)
+    if not any(word.has_open_quote for word in words):
+        return words
+    *words, last = split_line(f'{text}"')
+    return [*words, msgspec.structs.replace(last, raw=last.raw[:-1])]
+
+
+def shell_words(arguments: Sequence[str]) -> list[Word]:
+    """Return one word for each shell argument. A quoted text that the shell has split at its
+    spaces, as it does in ``ctl $line``, is joined again."""
+    joined: list[str] = []
+    start = None
+    for argument in arguments:
+        joined.append(argument)
+        if start is None:
+            start = len(joined) - 1 if _OPENING_ARGUMENT.fullmatch(argument) else None
+        elif '"' in _ESCAPE.sub("", argument):
+            joined[start:], start = [" ".join(joined[start:])], None
+    return list(map(shell_word, joined))
 
 
 def shell_word(argument: str) -> Word:
