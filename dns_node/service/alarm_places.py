@@ -1,22 +1,8 @@
 """Maps an alarm's subject to the place in the web interface where an operator can fix it."""
 
-from typing import Final, Literal
+from typing import Final
 
-from msgspec import Struct
-
-PlaceKind = Literal[
-    "accounts", "alias", "backups", "block_lists", "cluster", "dnssec", "history", "pool",
-    "secondary_zone", "setting", "upstreams", "view", "zone_check", "zones",
-]  # fmt: skip
-
-
-class Place(Struct, frozen=True):
-    """Where to inspect or fix a problem. *name* identifies the zone, ALIAS record, pool, view or
-    setting, and is empty if the alarm is not about a specific one."""
-
-    kind: PlaceKind
-    name: str = ""
-
+from dns_node.service.alarms import Place
 
 _BY_SUBJECT: Final = {
     **dict.fromkeys(

@@ -5,20 +5,113 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
+from enum import Enum, IntEnum, auto
 from functools import cached_property
 from types import MethodType
-from typing import Any, Final, TypeVar
+from typing import Any, Final, Literal, Self, TypeVar
+
+from msgspec import Struct
 
 from dns_node.cluster.event import Event
 from dns_node.diagnostics.alarm_text import summary_of
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.service.features import Features, Function, declare
 
-REMOVAL: Final = "removal"
-KEYS_LOST: Final = "keys"
+PlaceKind = Literal[
+    "accounts", "alias", "backups", "block_lists", "cluster", "dnssec", "history", "pool",
+    "secondary_zone", "setting", "upstreams", "view", "zone_check", "zones",
+]  # fmt: skip
+_SINGLE_PLACES: Final = (
+    "accounts", "backups", "block_lists", "cluster", "history", "upstreams", "zones",
+)  # fmt: skip
+"""The places that exist only once, and so have no name."""
+
+
+class Place(Struct, frozen=True):
+    """Where to inspect or fix a problem. *name* identifies the zone, ALIAS record, pool, view or
+    setting, and is empty if the alarm is not about a specific one."""
+
+    kind: PlaceKind
+    name: str = ""
+
+
+class Audience(Enum):
+    """Which nodes show an alarm."""
+
+    NODE = auto()
+    """Only the node that raised it: the fault is local, or each node finds it by itself."""
+    CLUSTER = auto()
+    """All nodes: the alarm is about work that one node does for the whole cluster."""
+
+
+class Urgency(IntEnum):
+    """The order in which alarms are listed, most urgent first."""
+
+    NO_ANSWERS = auto()
+    """The node does not answer DNS."""
+    NO_REPLICATION = auto()
+    """The node no longer follows its cluster."""
+    NO_CHANGES = auto()
+    """The cluster accepts no changes."""
+    OUTAGE = auto()
+    """Some clients, names or changes fail, or soon will."""
+    NORMAL = auto()
+    MINOR = auto()
+    """Advice; nothing fails."""
+
+
+@dataclass(frozen=True, slots=True)
+class AlarmKind:
+    """A kind of alarm, declared once as a constant in its feature.
+
+    *subject* is the first part of each alarm's subject, which users see in metrics and webhooks.
+    *place* is None if the fault can't be fixed on the web page.
+    """
+
+    subject: str
+    audience: Audience = Audience.NODE
+    place: Place | None = None
+    urgency: Urgency = Urgency.NORMAL
+
+    def about(self, detail: str = "", *, name: str | None = None) -> "Subject":
+        """Return the subject of the alarm about *detail*, such as a zone. If the kind's place has
+        no name, it is given *name*, which defaults to *detail*."""
+        place = self.place
+        if place is not None and not place.name and place.kind not in _SINGLE_PLACES:
+            place = Place(place.kind, detail if name is None else name)
+        return Subject(f"{self.subject} {detail}" if detail else self.subject, self, place)
+
+
+class Subject(str):
+    """The name of one alarm, with its *kind* and *place*; see `AlarmKind.about`. Convert it with
+    `str` before encoding it, because msgspec rejects subclasses."""
+
+    kind: AlarmKind
+    place: Place | None
+
+    def __new__(cls, text: str, kind: AlarmKind, place: Place | None) -> Self:
+        """Return *text* with *kind* and *place* attached."""
+        self = super().__new__(cls, text)
+        self.kind, self.place = kind, place
+        return self
+
+
+_FAILURE_PREFIX: Final = "duty "
+
+
+def failure_of(
+    work: str, audience: Audience = Audience.NODE, place: Place | None = None
+) -> AlarmKind:
+    """Return the kind of alarm for a failure of *work*, such as ``trimming the history``. The
+    scheduler does this for tasks; features need it for single items, and for event handlers."""
+    return AlarmKind(_FAILURE_PREFIX + work, audience, place)
+
+
+REMOVAL: Final = AlarmKind("removal", place=Place("cluster")).about()
+KEYS_LOST: Final = AlarmKind("keys", place=Place("backups"), urgency=Urgency.OUTAGE).about()
+DISK: Final = AlarmKind("disk", place=Place("cluster"), urgency=Urgency.OUTAGE).about()
 HANGING: Final = "hanging workers"
 _URGENT: Final = ("workers", HANGING, "replication", "majority", "leader", KEYS_LOST, "disk")
-"""The alarm subjects that STATUS lists first, most important first."""
 
 Result = TypeVar("Result")
 
@@ -33,7 +126,9 @@ class Alarm:
     subject: str
     text: str
     since_ms: int
-    summary: str = ""
+    summary: str
+    kind: AlarmKind
+    place: Place | None
 
 
 class Alarms:
@@ -54,7 +149,11 @@ class Alarms:
         before = self._alarms.pop(subject, None)
         if text:
             since_ms = before.since_ms if before else time.time_ns() // 1_000_000
-            self._alarms[subject] = Alarm(subject, str(text), since_ms, summary_of(text))
+            if not isinstance(subject, Subject):
+                subject = AlarmKind(subject).about()
+            self._alarms[subject] = Alarm(
+                str(subject), str(text), since_ms, summary_of(text), subject.kind, subject.place
+            )
         if text and before is None:
             _log.warning("ALARM: %s", text)
             self.raised.emit(self._alarms[subject])
@@ -63,16 +162,27 @@ class Alarms:
             _log.info("%s", ended)
             self.cleared.emit(before, ended)
 
+    def replace(self, kind: AlarmKind, texts: Mapping[Subject, str]) -> None:
+        """Make *texts* the only active alarms of *kind*."""
+        for alarm in list(self._alarms.values()):
+            if alarm.kind == kind and alarm.subject not in texts:
+                self.note(Subject(alarm.subject, kind, alarm.place), "")
+        for subject, text in texts.items():
+            self.note(subject, text)
+
     def note_task(self, task: str, error: BaseException | None) -> None:
-        """Raise an alarm that the background *task* (such as ``trimming the history``) failed with
-        *error*, or clear it if *error* is None. Unexpected exceptions are logged with a
-        traceback."""
-        subject = f"duty {task}"
+        """Like `note_failure`, for work that the scheduler does not run yet."""
+        self.note_failure(AlarmKind("duty").about(task), error)
+
+    def note_failure(self, subject: Subject, error: BaseException | None) -> None:
+        """Raise the alarm *subject*, of a kind made by `failure_of`, because of *error*; or clear
+        it if *error* is None. Unexpected exceptions are logged with a traceback."""
+        task = subject.removeprefix(_FAILURE_PREFIX)
         if error is None:
             if subject in self._alarms:
                 self.note(subject, "", f"{task} works again")
             return
-        if subject not in self._alarms and self.is_on("disk") and _may_lack_space(error):
+        if subject not in self._alarms and self.is_on(DISK) and _may_lack_space(error):
             return  # The alarm about the disk names the cause.
         if subject not in self._alarms and not isinstance(error, DnsNodeError):
             _log.error("internal error", exc_info=error)

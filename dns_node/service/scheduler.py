@@ -1,13 +1,18 @@
 """Background tasks: how features declare them, and when they run."""
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
+from inspect import isawaitable
+from types import MethodType
 from typing import Any, Final
+
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.ticker import Ticker, until_next
 from dns_node.diagnostics.errors import StoreError
+from dns_node.service.alarms import Alarms, Audience, Place, Subject, failure_of
 from dns_node.service.features import Features, Function, declare
 from dns_node.service.node import NodeApi
 
@@ -19,16 +24,20 @@ RESTING_S: Final = 1.0
 AWAKE_S: Final = 3.0
 SPARE_S: Final = 30.0
 """Interval at which an idle scheduler runs even the tasks that report no work."""
+RETRY_S_MAX: Final = 30.0
 
 
 @dataclass(frozen=True, slots=True)
 class Task:
     """The options of a background task, as given to the `task` decorator."""
 
-    name: str
     interval_s: float
     has_work: Callable[[Any], object] | None
     follows_settings: bool
+    is_leader_only: bool
+    on_step_down: Callable[[Any], object] | None
+    retry_s_max: float
+    alarm: Subject
 
 
 def task(
@@ -37,14 +46,31 @@ def task(
     interval_s: float,
     has_work: Callable[[Any], object] | None = None,
     follows_settings: bool = False,
+    is_leader_only: bool = False,
+    on_step_down: Callable[[Any], object] | None = None,
+    retry_s_max: float = RETRY_S_MAX,
+    place: Place | None = None,
 ) -> Callable[[Function], Function]:
     """Declare a method without parameters as a background task that runs every *interval_s*.
 
-    If it raises an exception, the alarm ``duty NAME`` is active until it succeeds again. While the
-    cluster is idle, a task for which *has_work(self)* is false runs only every `SPARE_S`. With
-    *follows_settings*, the task also runs before a change of settings is acknowledged.
+    The method may be a coroutine; its runs never overlap. If it returns True, work remains, and it
+    runs again as soon as the reactor has served others. If it raises an exception, it is retried at
+    doubling intervals of up to *retry_s_max*, and the alarm ``duty NAME``, which links to *place*,
+    is active until it succeeds.
+
+    While the cluster is idle, a task for which *has_work(self)* is false runs only every `SPARE_S`.
+    With *follows_settings*, the task is also started before a change of settings is acknowledged.
+
+    With *is_leader_only*, only the leader runs the task, and all nodes show its alarm. When the
+    node is found not to lead, the alarm ends and *on_step_down(self)* is called once, between runs,
+    to drop caches and the task's other alarms.
     """
-    return declare(Task(name, interval_s, has_work, follows_settings))
+    alarm = failure_of(name, Audience.CLUSTER if is_leader_only else Audience.NODE, place).about()
+    return declare(
+        Task(
+            interval_s, has_work, follows_settings, is_leader_only, on_step_down, retry_s_max, alarm
+        )
+    )
 
 
 def never(part: object) -> bool:
@@ -72,7 +98,7 @@ class Scheduler:
     wake-up."""
 
     def __init__(self, clock: Any):
-        self._clock = clock
+        self.clock = clock
         self._entries: list[_Entry] = []
         self._intervals_s = {BUSY_S}
         self._spare_s = 0.0
@@ -92,14 +118,14 @@ class Scheduler:
         """Run all tasks once now, and start scheduling them."""
         self.ticker.start()
         for entry in self._entries:
-            entry.last_s = self._clock.seconds()
+            entry.last_s = self.clock.seconds()
             entry.step()
 
     def _idle_delay_s(self, now_s: float) -> float:
         return min([until_next(now_s, interval_s) for interval_s in self._intervals_s])
 
     def _run_due(self) -> None:
-        now_s = self._clock.seconds()
+        now_s = self.clock.seconds()
         if not self.ticker.is_resting:
             self._intervals_s = {BUSY_S}
             for number, entry in enumerate(self._entries):
@@ -116,42 +142,138 @@ class Scheduler:
                 entry.run_if_due(now_s)
 
 
-class BackgroundTasks:
-    """Runs the tasks of *features* with *scheduler*, and turns their failures into alarms.  Every
-    change in *replica* wakes the scheduler."""
+class TaskRunner:
+    """Runs *method* as `task` describes. *is_explained(error)* returns whether another alarm
+    already reports the cause of a failure."""
 
-    def __init__(self, scheduler: Scheduler, api: NodeApi, replica: Replica, features: Features):
+    def __init__(
+        self,
+        declared: Task,
+        method: MethodType,
+        clock: Any,
+        alarms: Alarms,
+        is_leading: Callable[[], bool],
+        is_explained: Callable[[Exception], bool] = never,
+    ):
+        self.declared, self._method, self._clock = declared, method, clock
+        self._alarms, self._is_leading, self._is_explained = alarms, is_leading, is_explained
+        self._is_running = self._is_stopped = self._has_stepped_down = False
+        self._delay_s = self._retry_at_s = 0.0
+
+    def has_work(self) -> bool:
+        """Return whether the task must run although the cluster is idle."""
+        if not self._may_run():
+            return not self._has_stepped_down
+        has_work = self.declared.has_work
+        return bool(self._delay_s or has_work is None or has_work(self._method.__self__))
+
+    def start(self) -> None:
+        """Start a run, unless one is in progress or the task is backing off."""
+        if self._is_running or self._is_stopped:
+            return
+        if self._delay_s and self._clock.seconds() < self._retry_at_s and self._may_run():
+            return
+        self._is_running = True
+        ensureDeferred(self._run_and_continue())
+
+    def stop(self) -> None:
+        """Start no more runs, and ignore a failure of the current one."""
+        self._is_stopped = True
+
+    def end_back_off(self) -> None:
+        """Let a failed task run at its next interval."""
+        self._retry_at_s = 0.0
+
+    async def run_once(self) -> bool:
+        """Run the task if this node may, and update its alarm. Return whether work remains."""
+        try:
+            if self._may_run():
+                self._has_stepped_down = False
+                result = self._method()
+                if result is not None and isawaitable(result):
+                    result = await result
+            else:
+                result = False
+                self._step_down()
+        except Exception as error:
+            is_ignored = self._is_stopped or self._is_explained(error) or not self._may_run()
+            self._note(None if is_ignored else error)
+            return False
+        self._note(None)
+        return result is True
+
+    async def _run_and_continue(self) -> None:
+        try:
+            if await self.run_once():
+                self._clock.callLater(0, self.start)
+        finally:
+            self._is_running = False
+
+    def _may_run(self) -> bool:
+        return not self.declared.is_leader_only or self._is_leading()
+
+    def _step_down(self) -> None:
+        if not self._has_stepped_down and self.declared.on_step_down:
+            self.declared.on_step_down(self._method.__self__)
+        self._has_stepped_down = True
+
+    def _note(self, error: Exception | None) -> None:
+        declared = self.declared
+        if error is None:
+            self._delay_s = 0.0
+        else:
+            self._delay_s = min(2 * self._delay_s or declared.interval_s / 2, declared.retry_s_max)
+            self._retry_at_s = self._clock.seconds() + self._delay_s
+        self._alarms.note_failure(declared.alarm, error)
+
+
+class BackgroundTasks:
+    """Runs the tasks of *features* with *scheduler*, which every change in *replica* wakes."""
+
+    def __init__(
+        self,
+        scheduler: Scheduler,
+        api: NodeApi,
+        replica: Replica,
+        features: Features,
+        is_leading: Callable[[], bool],
+    ):
         self._scheduler, self._api, self._replica = scheduler, api, replica
         self._settings: object = None
-        self._following_settings: list[Callable[[], None]] = []
+        self._runners = [
+            TaskRunner(
+                declared, method, scheduler.clock, api.alarms, is_leading, self._is_explained
+            )
+            for declared, method in features.methods(Task)
+        ]
         replica.followers.append(scheduler.ticker)
-        scheduler.add(partial(self._run, "following the settings", self._wake_if_busy), RESTING_S)
-        for declared, method in features.methods(Task):
-            step = partial(self._run, declared.name, method)
-            has_work = declared.has_work and partial(declared.has_work, method.__self__)
-            scheduler.add(step, declared.interval_s, has_work)
-            if declared.follows_settings:
-                self._following_settings.append(step)
+        scheduler.add(self._wake_if_busy, RESTING_S)
+        for runner in self._runners:
+            scheduler.add(runner.start, runner.declared.interval_s, runner.has_work)
 
     def follow_settings(self) -> None:
-        """Run the tasks declared with `follows_settings` now, unless the scheduler is stopped."""
+        """Start the tasks declared with `follows_settings` now, unless the scheduler is stopped.
+        New settings may cure a failure, so all back-off ends."""
         if self._scheduler.ticker.is_running:
-            for step in self._following_settings:
-                step()
+            for runner in self._runners:
+                runner.end_back_off()
+                if runner.declared.follows_settings:
+                    runner.start()
+
+    def stop(self) -> None:
+        """Stop the scheduler, and the tasks that have work left."""
+        self._scheduler.ticker.stop()
+        for runner in self._runners:
+            runner.stop()
 
     def _wake_if_busy(self) -> None:
         """Wake the scheduler during startup and on new settings, which the replica does not
         signal."""
-        if self._api.settings is not self._settings or self._api.waiting():
-            self._settings = self._api.settings
-            self._scheduler.ticker.wake()
+        with suppress(StoreError):  # The tasks report it.
+            if self._api.settings is not self._settings or self._api.waiting():
+                self._settings = self._api.settings
+                self._scheduler.ticker.wake()
 
-    def _run(self, name: str, step: Callable[[], object]) -> None:
-        why: Exception | None = None
-        try:
-            step()
-        except Exception as error:
-            # Replication that has stopped has an alarm of its own.
-            is_known = isinstance(error, StoreError) and self._replica.failure
-            why = None if is_known else error
-        self._api.alarms.note_task(name, why)
+    def _is_explained(self, error: Exception) -> bool:
+        # Replication that has stopped has an alarm of its own.
+        return isinstance(error, StoreError) and bool(self._replica.failure)

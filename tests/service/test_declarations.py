@@ -46,7 +46,7 @@ def node():
         alarms=alarms,
         scheduler=scheduler,
         sweeper=features.get(Sweeper),
-        tasks=BackgroundTasks(scheduler, api, replica, features),
+        tasks=BackgroundTasks(scheduler, api, replica, features, lambda: True),
     )
 
 

@@ -156,7 +156,11 @@ class NodeProcess:
         self._reported = ReportedFields(self._features, NodeStatus)
         self._hooks = Hooks(self._features)
         self._tasks = BackgroundTasks(
-            self._scheduler, self._api, self._member.replica, self._features
+            self._scheduler,
+            self._api,
+            self._member.replica,
+            self._features,
+            self._member.log.is_leading,
         )
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
             self._scheduler.add(partial(sd_notify.notify, "WATCHDOG=1"), interval_s)
@@ -270,7 +274,7 @@ class NodeProcess:
         self._files.stop()
         self._hooks.run(NodeEvent.STOP)
         self._api.store.large_signing.stop()
-        self._scheduler.ticker.stop()
+        self._tasks.stop()
         if self._console is not None:
             self._console.stop()
         await self._features.get(Listeners).stop()
