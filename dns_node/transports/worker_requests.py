@@ -60,9 +60,11 @@ class FindHostName(_Request, frozen=True, tag="host"):
 
 
 class AnswerQuery(_Request, frozen=True, tag="answer"):
-    """Answer *query*, a message in hexadecimal, as for a client that is in no view."""
+    """Answer *query*, a message in hexadecimal, as for a client that is in no view. A name in a
+    private zone is resolved only if it *is_published*."""
 
     query: str
+    is_published: bool = False
 
 
 class CheckExistence(_Request, frozen=True, tag="exists"):

@@ -11,7 +11,7 @@ bootstrapping signals and backends.  The native core has the same rules in ``vie
 Clients in no view have the view name `PUBLIC`.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from copy import copy
 from functools import lru_cache
 from typing import Final, Self
@@ -70,6 +70,16 @@ class ZoneVisibility:
         """Return the closest apex at or above *name* that is listed as private, whether or not the
         zone exists."""
         return next((each for each in ancestors(name) if each in self.private), None)
+
+    def is_private_name(
+        self, snapshot: ZoneSnapshot, name: WireName, routes: Container[WireName] = ()
+    ) -> bool:
+        """Return whether the node must keep *name* from other servers, because it is in a private
+        zone. Names in a public zone, or below one of the *routes*, within that zone are exempt."""
+        if (apex := self.closest_private(name)) is None:
+            return False
+        within = (each for each in ancestors(name) if len(each) >= len(apex))
+        return not any(each in routes or (each != apex and snapshot.zone(each)) for each in within)
 
     def zones_for(
         self, snapshot: ZoneSnapshot, view_name: str, records_of: str | None = None

@@ -172,9 +172,10 @@ class Lookups(BaseLookups):
         with self._store.snapshot() as snapshot:
             visibility = find_visibility(snapshot, self._settings)
             zone = zones_around(snapshot, self._apex, visibility).enclosing_zone(name)
+            is_private = visibility.is_private_name(snapshot, name)
         apex = zone[0] if zone else None
         above = (each for each in ancestors(name) if len(each) > len(apex or ROOT))
-        return apex, any(each in visibility.private or each in self._routed for each in above)
+        return apex, is_private or not self._routed.isdisjoint(above)
 
     def _read(self, apex: WireName, name: WireName, rrtype: int) -> Found | None:
         """Return the answer of the cluster's zone at *apex*, or None if it delegates *name*."""

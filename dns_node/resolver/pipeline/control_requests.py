@@ -58,7 +58,7 @@ def _dispatch(resolving: Resolving, request: ResolverRequest, answer: SendReply)
     if isinstance(request, FindHostName):
         find_host_name(resolving, request, answer)
         return
-    if pipelines is None:
+    if pipelines is None or not resolving.has_had_clients:
         # Without a resolver, there is still something to explain about views and clients.
         if isinstance(request, Explain) and (
             settings.views or (request.address, request.view, request.device) != (None,) * 3

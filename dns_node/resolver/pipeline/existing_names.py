@@ -4,6 +4,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from dns_node.dns.answer.respond import Client
+from dns_node.resolver.pipeline.own_queries import is_private_name
 from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.shared_questions import SharedQuestion
 from dns_node.resolver.policy.decision import Answered, Decision, PolicyRequest, Resolve
@@ -30,7 +31,7 @@ def check_existence(
 
     The result is ``zone`` for a zone apex, ``name`` for a name inside another zone, '' if the name
     does not exist, or None after `request.timeout_s`. Answers made up by policy and stale answers
-    count as nonexistent.
+    count as nonexistent, and so do names in private zones, which are not sent to other servers.
     """
     question = Question(parse_name(request.name), SOA)
     policy_check = pipeline.policy.check(PolicyRequest(question, _CLIENT))
@@ -53,7 +54,7 @@ def check_existence(
         follow(policy_check.take(outcome))
 
     first = policy_check.begin()
-    if isinstance(first, Resolve):
+    if isinstance(first, Resolve) and not is_private_name(resolving, question.qname):
         resolving.call_later(request.timeout_s, lambda: report(None))
         follow(first)
     else:

@@ -1,8 +1,7 @@
-"""Answers the queries that the node makes for itself: for the targets of ALIAS records, and for
-the names of clients.
+"""Answers the queries that the node makes for itself; see `service.own_lookups`.
 
-If these queries were sent over a socket, they would be answered from the view of the node's address
-and filtered by the block lists.
+If these queries were sent over a socket, they would be subject to the access lists, answered from
+the view of the node's address, and filtered by the block lists.
 """
 
 import time
@@ -13,12 +12,15 @@ from typing import TYPE_CHECKING, Any
 import dns.message
 from msgspec.structs import replace
 
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.stored_views import listed_zones
 from dns_node.dns.answer.access import ANYONE
-from dns_node.dns.answer.respond import Recurse, Reply, respond
+from dns_node.dns.answer.respond import DROP, Decision, Recurse, Reply, respond
 from dns_node.resolver.pipeline.explain_views import simulate_client_in
 from dns_node.transports.worker_requests import AnswerQuery, FindHostName
 from dns_node.wire.codes import NOERROR, NXDOMAIN, RD, REFUSED
 from dns_node.wire.names import ancestors, parse_name
+from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import PTR
 from dns_node.wire.transport import TCP
 
@@ -31,9 +33,30 @@ def answer_in_no_view(
 ) -> None:
     """Answer `request.query` as for a client in no view, and call *answer* once with the result
     under the key ``reply``. Query and reply are in hexadecimal; the reply is empty if there is
-    none."""
+    none. If a name in a private zone would have to be resolved, the key is ``is_private``."""
     octets = bytes.fromhex(request.query)
-    _ask(resolving, "", octets, lambda reply: answer({"reply": (reply or b"").hex()}))
+    decision = _decide(resolving, "", octets)
+    if (
+        isinstance(decision, Recurse)
+        and not (request.is_published and decision.name == decision.query.qname)
+        and is_private_name(resolving, decision.name)
+    ):
+        answer({"is_private": True})
+    else:
+        _reply(resolving, decision, octets, lambda reply: answer({"reply": (reply or b"").hex()}))
+
+
+def is_private_name(resolving: "Resolving", name: WireName) -> bool:
+    """Return whether resolving *name* would reveal a private zone to other servers."""
+    settings, reader = resolving.answering.settings, resolving.answering.reader
+    if reader is None:
+        return settings.views.closest_private(name) is not None
+    reader.renew()
+    try:
+        views = settings.views.hiding(listed_zones(reader.setting(VIEWS)))
+        return views.is_private_name(reader, name, settings.routes)
+    finally:
+        reader.reset()
 
 
 def find_host_name(
@@ -58,28 +81,34 @@ def find_host_name(
         names = [str(rdata).removesuffix(".") for rrset in rrsets for rdata in rrset]
         answer({"name": min(names, default="")})
 
-    _ask(resolving, view_name, query.to_wire(), send)
+    octets = query.to_wire()
+    _reply(resolving, _decide(resolving, view_name, octets), octets, send)
 
 
-def _ask(
-    resolving: "Resolving", view_name: str, octets: bytes, send: Callable[[bytes | None], None]
-) -> None:
-    """Call *send* once with the unfiltered reply that the view *view_name* gets to *octets*."""
+def _decide(resolving: "Resolving", view_name: str, octets: bytes) -> Decision:
+    """Decide how to answer the query *octets* in the view *view_name*, without access lists."""
     answering = resolving.answering
     asking, reader = simulate_client_in(answering.settings, view_name), answering.reader
-    client = replace(asking.client, transport=TCP, is_own=True)
-    has_resolver = answering.recursion is not None
-    settings = replace(asking.settings, recursion=ANYONE, has_resolver=has_resolver)
     if reader is None:
-        send(None)
-        return
+        return DROP
+    client = replace(asking.client, transport=TCP, is_own=True)
     reader.renew()
     try:
-        decision = respond(octets, reader, client, time.time(), settings)
+        # The worker's settings may lag behind the store.
+        views = asking.settings.views.hiding(listed_zones(reader.setting(VIEWS)))
+        settings = replace(asking.settings, recursion=ANYONE, views=views)
+        return respond(octets, reader, client, time.time(), settings)
     finally:
         reader.reset()
-    if isinstance(decision, Recurse) and resolving.pipelines is not None:
-        place = client.address, client.port
-        resolving.pipelines.by_view[view_name].take_unfiltered(decision, octets, place, send)
+
+
+def _reply(
+    resolving: "Resolving", decision: Decision, octets: bytes, send: Callable[[bytes | None], None]
+) -> None:
+    """Carry out the *decision* about the query *octets*; call *send* with the unfiltered reply."""
+    if isinstance(decision, Recurse):
+        client = decision.client
+        pipeline = resolving.start_for_own_lookups().by_view[client.view_name]
+        pipeline.take_unfiltered(decision, octets, (client.address, client.port), send)
     else:
         send(decision.octets if isinstance(decision, Reply) else None)

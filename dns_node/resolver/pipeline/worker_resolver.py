@@ -69,7 +69,8 @@ _log = logging.getLogger("dns_node.recursion")
 
 
 class Resolving:
-    """Sets up and runs recursive resolution in one worker, if any client is allowed recursion.
+    """Sets up and runs recursive resolution in one worker, once a client is allowed recursion or
+    the node needs it for a lookup of its own.
 
     *clock* is the reactor; *listening* are the node's own DNS addresses and ports. *count_waiting*
     returns the number of client datagrams queued in the sockets.
@@ -112,6 +113,10 @@ class Resolving:
         pauses, schedules or temporary names."""
         self._clock = clock
         self._clients = Networks(())
+        self._section = Section()
+        self._has_own_lookups = False
+        self.has_had_clients = False
+        """Whether any client has been allowed recursion since the worker started."""
         self._settings: dict[str, ResolverSettings] = {}
         """The resolver settings by view name, starting with '' (no view)."""
         self._rng = RandomBits()
@@ -128,12 +133,13 @@ class Resolving:
 
     @property
     def pipeline(self) -> Pipeline | None:
-        """The pipeline for clients in no view; None until recursion is first enabled."""
+        """The pipeline for clients in no view; None until the resolver is first needed."""
         return None if self.pipelines is None else self.pipelines.first
 
     def apply(self, clients: Networks, section: Section) -> None:
         """Apply new settings: the *clients* that may use recursion, and the `recursion` *section*
         with the overrides of the worker's current views."""
+        self._section = section
         self.is_persistent = section.cache.persistent
         self._prefetch = Prefetch(section.cache.prefetch_uses, section.cache.prefetch_percent)
         views = self.answering.settings.views.sections
@@ -155,6 +161,14 @@ class Resolving:
         if self.sharing is not None:
             self.sharing.apply(section.shared_cache)
 
+    def start_for_own_lookups(self) -> Pipelines:
+        """Return the pipelines. If no client has needed them yet, they are built now."""
+        if self.pipelines is None:
+            self._has_own_lookups = True
+            self.apply(self._clients, self._section)
+        assert self.pipelines is not None
+        return self.pipelines
+
     def configure(
         self, clients: Networks, settings: ResolverSettings, limits: LimitsSection
     ) -> None:
@@ -170,7 +184,8 @@ class Resolving:
         self._clients, self._settings = clients, settings
         views = self.answering.settings.views
         is_on, is_first = is_resolving(clients.texts, views.sections), self.pipelines is None
-        if is_on and is_first:
+        self.has_had_clients |= is_on
+        if is_first and (is_on or self._has_own_lookups):
             self._build_pipelines(settings[""])
         if self.pipelines is not None:
             self.pipelines.first.admission.limits = limits

@@ -1,0 +1,75 @@
+"""Looks names up for the node itself: ALIAS targets, parent zones and name servers.
+
+A worker answers as for a client in no view, without block lists, and even if no client may use the
+resolver (`resolver.pipeline.own_queries`). It sends no name of a private zone to other servers.
+"""
+
+from dataclasses import dataclass
+from ipaddress import ip_address
+from typing import Final
+
+import dns.message
+import dns.rcode
+import dns.rdatatype
+
+from dns_node.service.known_views import find_visibility
+from dns_node.service.node import NodeApi
+from dns_node.transports.worker_requests import AnswerQuery
+from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, CNAME, A
+
+TIMEOUT_S: Final = 5.0
+
+
+@dataclass(frozen=True, slots=True)
+class Lookup:
+    """The result of a lookup: the sorted *rdatas* at the end of any CNAME chain, and the lowest TTL
+    on the way. *problem* says why the lookup failed; it is '' for NXDOMAIN and NODATA."""
+
+    rdatas: tuple[bytes, ...] = ()
+    ttl_s: int = 0
+    is_alias: bool = False
+    problem: str = ""
+    is_private: bool = False
+    """Whether the lookup failed because it led into a private zone."""
+
+
+async def look_up(
+    api: NodeApi, name: WireName, rrtype: int, *, is_published: bool = False
+) -> Lookup:
+    """Look up the records of *rrtype* at *name*. *is_published* means that other servers know the
+    name already, so that it may be sent to them even if a private zone covers it."""
+    query = dns.message.make_query(name_text(name), dns.rdatatype.RdataType.make(rrtype))
+    request = AnswerQuery(query.to_wire().hex(), is_published)
+    result = (await api.ask_workers(request, TIMEOUT_S, 0)).get(0, {})
+    if result.get("is_private"):
+        return Lookup(problem="the name has no public records", is_private=True)
+    if not result.get("reply"):
+        return Lookup(problem="no answer")
+    reply = dns.message.from_wire(bytes.fromhex(result["reply"]))
+    if reply.rcode() not in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
+        return Lookup(problem=dns.rcode.to_text(reply.rcode()))
+    records = (each for rrset in reply.answer if rrset.rdtype == rrtype for each in rrset)
+    return Lookup(
+        tuple(sorted({each.to_digestable() for each in records})),
+        min((rrset.ttl for rrset in reply.answer), default=0),
+        is_alias=any(rrset.rdtype == CNAME for rrset in reply.answer),
+    )
+
+
+async def find_addresses(api: NodeApi, name: WireName, *, is_published: bool = False) -> list[str]:
+    """Return the addresses of the server *name* that can be found, in the IP versions that the
+    resolver may use. *is_published* is as in `look_up`."""
+    recursion, addresses = api.settings.recursion, []
+    for rrtype, is_on in ((A, recursion.ipv4), (AAAA, recursion.ipv6)):
+        if is_on:
+            found = await look_up(api, name, rrtype, is_published=is_published)
+            addresses += [str(ip_address(rdata)) for rdata in found.rdatas]
+    return addresses
+
+
+def is_private(api: NodeApi, name: WireName) -> bool:
+    """Return whether *name* is in a private zone, so that it must not be sent to other servers."""
+    with api.store.snapshot() as snapshot:
+        return find_visibility(snapshot, api.settings).is_private_name(snapshot, name)
