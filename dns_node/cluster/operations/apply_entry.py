@@ -14,9 +14,11 @@ from dns_node.cluster.operations.command import (
     parse_entry,
     parse_outcome,
 )
+from dns_node.cluster.operations.derived_marks import FIELD_SINCE, upgrade_note
 from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.fast_path import apply_usual
+from dns_node.cluster.operations.note_keys import PREFIX
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.store.outcomes import record
 from dns_node.store.rows import OperationRow
@@ -44,7 +46,7 @@ def apply_entry(
     if not meta.cluster_uuid:
         # The schema of the first command becomes the schema of the cluster, whatever this release
         # prefers.
-        transaction.put_schema(payload[0])
+        _put_schema(transaction, payload[0])
     elif payload[0] > meta.schema:
         what = f"a log entry of schema {payload[0]} in a cluster at schema {meta.schema}"
         raise UnknownSchemaError(f"{what}: the log can't be trusted here.")
@@ -176,4 +178,14 @@ def _write_cluster(transaction: WriteTransaction, effects: Effects) -> None:
     if effects.cluster_uuid is not None:
         transaction.put_cluster_uuid(effects.cluster_uuid)
     if effects.schema is not None:
-        transaction.put_schema(effects.schema)
+        _put_schema(transaction, effects.schema)
+
+
+def _put_schema(transaction: WriteTransaction, schema: int) -> None:
+    """Switch the store to *schema*, and turn the comment marks of schema 8 into the field."""
+    if transaction.meta().schema < FIELD_SINCE <= schema:
+        notes = transaction.values(PREFIX)
+        changed = [(key, new) for key, old in notes if (new := upgrade_note(key, old)) != old]
+        for key, value in changed:
+            transaction.put_value(key, value)
+    transaction.put_schema(schema)

@@ -22,7 +22,7 @@ import msgspec
 
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import Precondition
-from dns_node.cluster.operations.derived import Derived
+from dns_node.cluster.operations.derived import Derived, MarkDerived
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import (
     DropMember,
@@ -68,7 +68,7 @@ _INDEX_OCTETS = 6
 
 Operation = (
     Add | Remove | Replace | DropZone | RestoreZone | Import | ForgetSource
-    | PutKey | DeleteKey | PutComments | Derived
+    | PutKey | DeleteKey | PutComments | Derived | MarkDerived
     | PutSetting
     | FormCluster | PutMember | DropMember | PutToken | DropTokens
     | PutSecret | PutKeyring | PutAccount | NoteExport

@@ -9,6 +9,17 @@ from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 from typing import Any, Final
 
+from dns_node.cluster.operations.derived_marks import (
+    FIELD_SINCE,
+    find_mark,
+    is_pointer_key,
+    restoring_value,
+    shown_comment,
+    source_in,
+    upgrade_note,
+    with_source,
+    without_marks,
+)
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey, set_key
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, find_holder, plain
@@ -16,11 +27,13 @@ from dns_node.cluster.operations.note_keys import parse_key, record_key, zone_ke
 from dns_node.cluster.operations.note_values import (
     COMMENTS_MAX,
     content_of,
+    derived_in,
     disabled_in,
     lines_of,
     text_of,
     with_comments,
     with_content_of,
+    with_derived,
     with_lines,
 )
 from dns_node.cluster.operations.operation import LogOperation
@@ -74,16 +87,30 @@ class PutComments(LogOperation, frozen=True, tag="comments"):
         found = find_holder(enclosing, owner, rrtype, set())
         zone = draft.zone_at(self.zone or (found[0] if found else owner))
         key = record_key(zone.apex, owner, rrtype)
-        value = key and (draft.keys[key][1] if key in draft.keys else draft.snapshot.value(key))
+        value = key and draft.value(key)
         if lines and rrtype not in (draft.node(zone, owner) or {}) and not _keeps(draft, value):
             return "there are no such records"
         if len(lines) > COMMENTS_MAX:
             return f"it has more than {COMMENTS_MAX} lines"
         if key is None:
             return "the name is too long" if lines else ""
-        if (new := with_lines(value, lines, draft.actor, draft.proposed_at_ms // 1000)) != value:
+        new = value
+        if draft.meta.schema >= FIELD_SINCE and is_pointer_key(key):
+            new = with_source(key, value, self._source(draft, source_in(key, value), lines))
+            lines = without_marks(lines)
+        if (new := with_lines(new, lines, draft.actor, draft.proposed_at_ms // 1000)) != value:
             set_key(draft, key, new)
         return ""
+
+    def _source(self, draft: Draft, stored: WireName | None, lines: list[str]) -> WireName | None:
+        """Return the source of a PTR record that gets the comment *lines*. Only an exported zone
+        can state it, or a derived edit that was prepared just before the schema was raised."""
+        stated = find_mark(lines)
+        if draft.is_deriving or (stated and self.is_of_file):
+            return stated
+        if stated not in (None, stored):
+            draft.note("a comment can't make a record automatic; REVERSE ZONE on adopt does that")
+        return stored
 
     def count_items(self) -> int:
         return len(self.comments)
@@ -104,7 +131,7 @@ def _keeps(draft: Draft, value: str | None) -> bool:
 def find_comment(snapshot: StoreSnapshot, apex: WireName, owner: WireName, rrtype: int) -> str:
     """Return the comment on the records of *rrtype* at *owner*, '' if there is none."""
     key = record_key(apex, owner, rrtype)
-    return "" if key is None else text_of(snapshot.value(key))
+    return "" if key is None else shown_comment(key, snapshot.value(key))
 
 
 def has_notes(snapshot: StoreSnapshot, apex: WireName) -> bool:
@@ -115,7 +142,8 @@ def has_notes(snapshot: StoreSnapshot, apex: WireName) -> bool:
 
 def remove_orphans(draft: Draft, diffs: Iterable[ZoneDiff]) -> None:
     """Remove the comments on RRsets that *diffs* delete, unless the same command wrote those
-    comments.  Deleting a zone also deletes its disabled records."""
+    comments.  Deleting a zone also deletes its disabled records.  The mark of derived records
+    always goes with them."""
     for diff in diffs:
         if not diff.zone_id_after and draft.meta.schema >= DISABLED_SINCE:
             _remove_with_zone(draft, diff.apex)
@@ -124,28 +152,51 @@ def remove_orphans(draft: Draft, diffs: Iterable[ZoneDiff]) -> None:
         has_loss = is_replaced or any(each.after is None for each in diff.diff)
         if diff.zone_id_before and has_loss and has_notes(draft.snapshot, diff.apex):
             for key in list(islice(_find_orphans(draft, diff), AT_ONCE_MAX)):
-                if key not in draft.keys and not _keeps(draft, value := draft.snapshot.value(key)):
-                    set_key(draft, key, with_comments(value, []))
+                new = value = draft.value(key)
+                if not _is_written(draft, key) and not _keeps(draft, value):
+                    new = with_comments(value, [])
+                if (new := _without_mark(draft, new)) != value:
+                    set_key(draft, key, new)
+
+
+def _is_written(draft: Draft, key: str) -> bool:
+    """Return whether the command wrote the note at *key*, other than by changing only its mark."""
+    if key not in draft.keys:
+        return False
+    before, after = draft.keys[key]
+    return before == after or _without_mark(draft, before) != _without_mark(draft, after)
+
+
+def _without_mark(draft: Draft, value: str | None) -> str | None:
+    return with_derived(value, None) if draft.meta.schema >= FIELD_SINCE else value
+
+
+def _needs_records(draft: Draft, value: str | None) -> bool:
+    """Return whether the note *value* has a comment or a mark."""
+    return bool(text_of(value) or (draft.meta.schema >= FIELD_SINCE and derived_in(value)))
 
 
 def _remove_with_zone(draft: Draft, apex: WireName) -> None:
     """Remove the comments and disabled records of the zone at *apex*, and those of its views."""
     rows = chain.from_iterable(draft.snapshot.values(zone_key(apex) + end) for end in " .")
-    filled = (row for row in rows if text_of(row[1]) or disabled_in(row[1]))
+    filled = (row for row in rows if _needs_records(draft, row[1]) or disabled_in(row[1]))
     for key, value in list(islice(filled, AT_ONCE_MAX)):
         zone, owner, _ = parse_key(key) or (None, None, None)
-        if zone == apex and owner is not None and key not in draft.keys:
-            set_key(draft, key, with_content_of(value, None))
+        if zone == apex and owner is not None:
+            kept = draft.value(key) if key in draft.keys else with_content_of(value, None)
+            if (new := _without_mark(draft, kept)) != draft.value(key):
+                set_key(draft, key, new)
 
 
 def _find_orphans(draft: Draft, diff: ZoneDiff) -> Iterator[str]:
     if diff.zone_id_before == diff.zone_id_after:
         keys = (record_key(diff.apex, e.owner, e.rrtype) for e in diff.diff if e.after is None)
-        yield from (key for key in keys if key and text_of(draft.snapshot.value(key)))
+        yield from (key for key in keys if key and _needs_records(draft, draft.snapshot.value(key)))
         return
     zone = draft.zone_at(diff.apex)
     # Reading the records counts against the command's read limit.
-    notes = (row for row in draft.snapshot.values(f"{zone_key(diff.apex)} ") if text_of(row[1]))
+    rows = draft.snapshot.values(f"{zone_key(diff.apex)} ")
+    notes = (row for row in rows if _needs_records(draft, row[1]))
     for key, _ in list(islice(notes, AT_ONCE_MAX)):
         _, owner, rrtype = parse_key(key) or (None, None, None)
         if owner is not None and rrtype not in (draft.node(zone, owner) or {}):
@@ -174,7 +225,11 @@ def restore_comments(
     before: dict[str, str | None] = {}
     for diff in (diff for row in rows for diff in row.keys if zone_of(diff) == apex):
         before.setdefault(diff.key, diff.before)
-    for key, then in before.items():
+    has_field = snapshot.meta().schema >= FIELD_SINCE
+    for key, written in before.items():
+        then = upgrade_note(key, written) if has_field else written
         if content_of(then) != content_of(now := snapshot.value(key)):
             value = with_content_of(now, then)
+            if has_field:
+                value = restoring_value(key, with_derived(value, derived_in(then)), now)
             yield DeleteKey(key) if value is None else PutKey(key, value)

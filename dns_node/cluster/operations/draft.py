@@ -109,6 +109,7 @@ class Draft:
 
     - *problems*, *notes*: messages for the user.
     - *number*: the position of the current operation in the command.
+    - *is_deriving*: whether a feature added the current operation (see `Derived`).
     - *imported*: the zone files whose record of the last import the command has changed.
     - *other_sources*: the zone files that still provide each zone; looked up on demand.
     - *staged*: the staged zones that the command has published, by zone id.
@@ -139,6 +140,7 @@ class Draft:
         self.notes: list[str] = []
         self.others: list[str] = []
         self.number = 0
+        self.is_deriving = False
         self.imported: set[SourceKey] = set()
         self.zones: dict[WireName, DraftZone] = {}
         self.keys: dict[str, tuple[str | None, str | None]] = {}
@@ -164,6 +166,10 @@ class Draft:
     def setting(self, name: str) -> str | None:
         """Return a cluster setting, including pending changes; None if it has its default."""
         return self.settings[name][1] if name in self.settings else self.snapshot.setting(name)
+
+    def value(self, key: str) -> str | None:
+        """Return the value of a key or a note, including pending changes."""
+        return self.keys[key][1] if key in self.keys else self.snapshot.value(key)
 
     def new_zone_id(self) -> int:
         """Return a zone id that was never used."""

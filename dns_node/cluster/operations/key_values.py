@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator
 
+from dns_node.cluster.operations.derived_marks import FIELD_SINCE, keep_source
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.needs import SIGNING, AuthorizationContext, Need
-from dns_node.cluster.operations.note_keys import need_of, parse_key
+from dns_node.cluster.operations.note_keys import PREFIX, need_of, parse_key
 from dns_node.cluster.operations.operation import LogOperation
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX
 
@@ -18,7 +19,7 @@ class PutKey(LogOperation, frozen=True, tag="put"):
     is_small = is_repeatable = True
 
     def execute(self, draft: Draft) -> None:
-        set_key(draft, self.key, self.value)
+        _write(draft, self.key, self.value)
 
     def may_come_from(self, node: str) -> bool:
         return not self.key.startswith(SIGNING)
@@ -35,7 +36,7 @@ class DeleteKey(LogOperation, frozen=True, tag="del"):
     is_small = is_repeatable = True
 
     def execute(self, draft: Draft) -> None:
-        set_key(draft, self.key, None)
+        _write(draft, self.key, None)
 
     def may_come_from(self, node: str) -> bool:
         return not self.key.startswith(SIGNING)
@@ -45,6 +46,14 @@ class DeleteKey(LogOperation, frozen=True, tag="del"):
         # Else it is deleted with its zone.
         if note is None or note[0] not in authorization.dropped:
             yield need_of(self.key)
+
+
+def _write(draft: Draft, key: str, value: str | None) -> None:
+    """Set *key* to *value*. A note keeps the mark of derived records."""
+    is_note = key.startswith(PREFIX) and len(key.encode()) <= KEY_OCTETS_MAX
+    if is_note and draft.meta.schema >= FIELD_SINCE:
+        value = keep_source(key, value, draft.value(key))
+    set_key(draft, key, value)
 
 
 def set_key(draft: Draft, key: str, value: str | None) -> None:

@@ -96,10 +96,31 @@ def disabled_in(value: str | None) -> tuple[str, ...]:
     return parse_note(value, RecordNote).disabled
 
 
-def content_of(value: str | None) -> tuple[str, tuple[str, ...], int]:
-    """Return the user-visible parts of a note: the comment, the disabled records, and their TTL."""
+class _Mark(msgspec.Struct, frozen=True):
+    derived: str | None = None
+
+
+def derived_in(value: str | None) -> str | None:
+    """Return the field `derived` of the note *value* (see `derived_marks`), or None."""
+    return parse_note(value, _Mark).derived if value and '"derived"' in value else None
+
+
+def with_derived(value: str | None, text: str | None) -> str | None:
+    """Return the note *value* with *text* in the field `derived` (None: without the field), or None
+    if the note becomes empty."""
+    if derived_in(value) == text:
+        return value
+    others = {name: raw for name, raw in _raw_fields(value).items() if name != "derived"}
+    note = others if text is None else {**others, "derived": text}
+    return msgspec.json.encode(note).decode() if note else None
+
+
+def content_of(value: str | None) -> tuple[str, tuple[str, ...], int, str | None]:
+    """Return the user-visible parts of a note: the comment, the disabled records, their TTL, and
+    the source of derived records."""
     disabled = disabled_in(value)
-    return text_of(value), disabled, parse_note(value, RecordNote).ttl_s if disabled else 0
+    ttl_s = parse_note(value, RecordNote).ttl_s if disabled else 0
+    return text_of(value), disabled, ttl_s, derived_in(value)
 
 
 def with_comments(value: str | None, comments: list[Comment]) -> str | None:

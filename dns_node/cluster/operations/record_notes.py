@@ -9,9 +9,16 @@ from collections.abc import Iterator
 import msgspec
 from msgspec.structs import replace
 
+from dns_node.cluster.operations.derived_marks import is_pointer_key, mark_line, source_in
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import parse_key, record_key, zone_key
-from dns_node.cluster.operations.note_values import RecordNote, parse_note
+from dns_node.cluster.operations.note_values import (
+    Comment,
+    RecordNote,
+    derived_in,
+    parse_note,
+    with_derived,
+)
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.names import ParseError, name_text
 from dns_node.wire.rdata import rdata_text, spell_rdata
@@ -72,9 +79,11 @@ def search_record_notes(
     snapshot: StoreSnapshot, apex: WireName, view_name: str = "", owner: WireName | None = None
 ) -> Iterator[tuple[tuple[WireName, int], RecordNote]]:
     """Yield (name, type) and the note for all records of a zone that have one, or for those at
-    *owner*."""
+    *owner*. The comment of a derived PTR record begins with its `mark_line`."""
     for key, value in stored_record_notes(snapshot, apex, view_name, owner):
         subject, note = parse_key(key), parse_note(value, RecordNote)
+        if derived_in(value) and is_pointer_key(key) and (source := source_in(key, value)):
+            note = replace(note, comments=(Comment("", mark_line(source), 0), *note.comments))
         if subject and subject[1] is not None and subject[2] is not None:
             yield (subject[1], subject[2]), note
 
@@ -91,7 +100,7 @@ def write(
         raise ParseError(f"comments and disabled records exceed {VALUE_OCTETS_MAX} octets")
     if key is None:
         return
-    value, before = octets.decode(), snapshot.value(key)
+    value, before = octets.decode(), with_derived(snapshot.value(key), None)
     if value == "{}":
         if before is not None:
             yield DeleteKey(key)

@@ -15,6 +15,7 @@ from dns_node.cluster.operations.conditions import (
     SettingIs,
     ZoneIs,
 )
+from dns_node.cluster.operations.derived_marks import FIELD_SINCE, restoring_value, upgrade_note
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import zone_key
@@ -117,10 +118,11 @@ def _reverse(
                 for overlay in zone.overlays
                 for entry in overlay.edited
             )
+    has_field = snapshot.meta().schema >= FIELD_SINCE
     for key in row.keys:
-        put_back = DeleteKey(key.key) if key.before is None else PutKey(key.key, key.before)
-        operations.append(put_back)
-        preconditions.append(KeyIs(key.key, key.after))
+        value = restoring_value(key.key, key.before, key.after) if has_field else key.before
+        operations.append(DeleteKey(key.key) if value is None else PutKey(key.key, value))
+        preconditions.append(_key_is(snapshot, key.key, key.after))
     for setting in row.settings:
         operations.append(PutSetting(setting.key, setting.before))
         preconditions.append(SettingIs(setting.key, setting.after))
@@ -133,12 +135,19 @@ def _reverse(
     return tuple(operations), tuple(preconditions)
 
 
+def _key_is(snapshot: StoreSnapshot, key: str, value: str | None) -> KeyIs:
+    """Return the condition that *key* has the *value* from a history row, which may be older than
+    the migration of the notes."""
+    is_migrated = snapshot.meta().schema >= FIELD_SINCE and snapshot.value(key) != value
+    return KeyIs(key, upgrade_note(key, value) if is_migrated else value)
+
+
 def is_undone(snapshot: StoreSnapshot, revision: int) -> bool:
     """Return whether everything that *revision* changed is back in its previous state."""
     row = snapshot.history(revision)
     if row is None:
         return False
-    before: list[Precondition] = [KeyIs(key.key, key.before) for key in row.keys]
+    before: list[Precondition] = [_key_is(snapshot, key.key, key.before) for key in row.keys]
     before += [SettingIs(setting.key, setting.before) for setting in row.settings]
     for zone in row.zones:
         if zone.zone_id_before != zone.zone_id_after:

@@ -19,6 +19,7 @@ from dns_node.cluster.operations.conditions import (
     ZoneIs,
     ZoneSerialIs,
 )
+from dns_node.cluster.operations.derived_marks import shown_comment
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import record_key
 from dns_node.cluster.operations.note_values import (
@@ -26,7 +27,6 @@ from dns_node.cluster.operations.note_values import (
     disabled_in,
     lines_of,
     parse_note,
-    text_of,
 )
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.record_notes import disabled_records, disabled_texts
@@ -282,7 +282,7 @@ class EditReader:
         if condition.hidden not in (None, is_hidden):
             how = "is hidden" if is_hidden else "is not hidden"
             unmet.append(ProblemItem(f"{condition.name} {condition.type} {how}.", at))
-        if difference := self._compare(condition, *asked[1:], rrset, stored_note, at):
+        if difference := self._compare(condition, *asked[1:], rrset, key or "", stored_note, at):
             unmet.append(ProblemItem(f"{condition.name} {condition.type} {difference}.", at))
         elif apex is not None and condition.view is not None:
             found.append(OverlayHas(apex, condition.view, asked[0], asked[1], rrset))
@@ -294,7 +294,7 @@ class EditReader:
 
     def _compare(
         self, wanted: messages.RecordsAre, rrtype: int, rdatas: Sequence[bytes],
-        rrset: RRset | None, stored_note: str | None, at: str,
+        rrset: RRset | None, key: str, stored_note: str | None, at: str,
     ) -> str | None:  # fmt: skip
         """Check *rrset* and its stored comment and disabled records against the precondition
         *wanted*, whose records are *rdatas*. Return the first difference as a phrase such as "has
@@ -315,7 +315,8 @@ class EditReader:
             return "has no records, and so no TTL" if ttl_s is None else f"has the TTL {ttl_s}"
         if wanted.comment is not None:
             # Lists show no comments in views, and none that have outlived their records.
-            comment = text_of(stored_note) if ttl_s is not None and not wanted.view else ""
+            has_comment = ttl_s is not None and not wanted.view
+            comment = shown_comment(key, stored_note) if has_comment else ""
             if lines_of(wanted.comment) != lines_of(comment):
                 return f'has the comment "{comment[:200]}"' if comment else "has no comment"
         return None

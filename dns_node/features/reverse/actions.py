@@ -7,7 +7,6 @@ from typing import Final
 from msgspec import Struct
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.comments import AT_ONCE_MAX, PutComments
 from dns_node.cluster.operations.conditions import SettingIs, ZoneIs
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.needs import plain
@@ -16,7 +15,7 @@ from dns_node.config.reverse_records import compose_followed_zones, read_followe
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.features.reverse.hooks import SETTING
-from dns_node.features.reverse.marks import comment_with_mark
+from dns_node.features.reverse.marks import NewMark, write_marks
 from dns_node.features.reverse.obstacles import Obstacle
 from dns_node.features.reverse.plan import Plan
 from dns_node.service.access.rules import Need
@@ -31,7 +30,6 @@ from dns_node.service.changes.resources import Resource
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import ancestors, name_text
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import PTR
 
 MISSING_MAX: Final = 1000
 
@@ -166,16 +164,13 @@ async def put_reverse_records(call: Call[ChangeOptions, ReverseChange]) -> Answe
 
 def _release(plan: Plan, apex: WireName) -> Iterator[Operation]:
     """Yield the operations that turn the PTR records for the zone at *apex* into ordinary ones."""
-    comments: dict[WireName, list[tuple[WireName, int, str]]] = {}
+    marks = []
     for place in plan.places.search_marked():
         now = plan.places.contents(place)
         zones = (each for each in ancestors(now.followed or b"\0") if each in plan.hosts.zones)
         if now.followed and next(zones, None) == apex:
-            text = comment_with_mark(now.note, None)
-            comments.setdefault(place.apex, []).append((place.owner, PTR, text))
-    for zone, found in comments.items():
-        for at in range(0, len(found), AT_ONCE_MAX):
-            yield PutComments(tuple(found[at : at + AT_ONCE_MAX]), zone)
+            marks.append(NewMark(place.apex, place.owner, None, now.note))
+    yield from write_marks(marks, plan.store.snapshot.meta().schema)
 
 
 def _require_zone(snapshot: LmdbSnapshot, apex: WireName) -> None:

@@ -1,6 +1,5 @@
 """The part of reverse records in every change: it adds the PTR records that follow from it."""
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache, lru_cache
@@ -9,6 +8,7 @@ from typing import Final
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import KeyIs, Precondition, RRsetIs, SettingIs
+from dns_node.cluster.operations.derived_marks import find_mark
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
@@ -22,7 +22,7 @@ from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.signed import is_signed
-from dns_node.features.reverse.marks import comment_with_mark, find_mark, marked_name
+from dns_node.features.reverse.marks import NewMark, marked_name, write_marks
 from dns_node.features.reverse.names import TREES, is_reverse
 from dns_node.features.reverse.places import Place
 from dns_node.features.reverse.plan import Plan, Step
@@ -90,7 +90,7 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
         *plan.store.preconditions(),
         *(KeyIs(step.place.key, snapshot.value(step.place.key)) for step in steps),
     )
-    return DerivedEdits(tuple(_operations_for(steps)), conditions, remarks)
+    return DerivedEdits(tuple(_operations_for(steps, snapshot.meta().schema)), conditions, remarks)
 
 
 def _find_adopted(
@@ -128,8 +128,8 @@ def _may_write(change: PendingChange, plan: Plan, apex: WireName) -> bool:
     return has_keys or not (is_replaced or plan.store.value(signing_key(apex)))
 
 
-def _operations_for(steps: Sequence[Step]) -> Iterator[Operation]:
-    comments: dict[WireName, list[tuple[WireName, int, str]]] = defaultdict(list)
+def _operations_for(steps: Sequence[Step], schema: int) -> Iterator[Operation]:
+    marks = []
     for step in steps:
         apex, owner, now = step.place.apex, step.place.owner, step.now
         if step.name is not None:
@@ -137,9 +137,8 @@ def _operations_for(steps: Sequence[Step]) -> Iterator[Operation]:
         elif now.followed is not None:
             yield Remove(owner, PTR, (now.followed,), zone=apex)
         has_records = step.name is not None or now.has_foreign
-        text = comment_with_mark(now.note, step.name) if has_records else ""
-        comments[apex].append((owner, PTR, text))
-    yield from (PutComments(tuple(found), apex) for apex, found in comments.items())
+        marks.append(NewMark(apex, owner, step.name, now.note if has_records else None))
+    yield from write_marks(marks, schema)
 
 
 @rewrite

@@ -1,43 +1,61 @@
-"""Tells the PTR records that follow an address from those that somebody set.
+"""Tells the PTR records that follow an address from those that somebody set."""
 
-A record that follows has a line in its comment that names its target. The mark is therefore
-visible in every interface, and UNDO, backups and exports treat it like any other comment.
-"""
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
 
-import re
-from collections.abc import Iterable
-from contextlib import suppress
-from typing import Final
-
+from dns_node.cluster.operations.comments import AT_ONCE_MAX, PutComments
+from dns_node.cluster.operations.derived import MarkDerived
+from dns_node.cluster.operations.derived_marks import (
+    FIELD_SINCE,
+    mark_line,
+    source_in,
+    without_marks,
+)
+from dns_node.cluster.operations.note_keys import PREFIX
 from dns_node.cluster.operations.note_values import COMMENTS_MAX, disabled_in, lines_of, text_of
-from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import PTR
 
-_MARK: Final = re.compile(r"follows (\S+) \(automatic\)")
-"""The wording is stored, so it must not change."""
+_ANY_POINTER: Final = f"{PREFIX}in-addr.arpa. in-addr.arpa. PTR"
+"""Stands for the key of any note on PTR records; all of them are read alike."""
 
 
-def find_mark(lines: Iterable[str]) -> WireName | None:
-    """Return the name that the *lines* of a comment mark as followed, or None."""
-    for found in filter(None, map(_MARK.fullmatch, lines)):
-        with suppress(ParseError):
-            return parse_name(found[1])
-    return None
+class NewMark(NamedTuple):
+    """The PTR record at *owner* in the zone *apex* is to follow *name* (None: no name), and keeps
+    the comment in *note*."""
+
+    apex: WireName
+    owner: WireName
+    name: WireName | None
+    note: str | None
 
 
 def marked_name(note: str | None) -> WireName | None:
     """Return the name that the stored *note* of a PTR record marks as followed, or None."""
-    return find_mark(lines_of(text_of(note))) if note and "(automatic)" in note else None
+    return source_in(_ANY_POINTER, note) if note else None
 
 
 def is_only_mark(note: str | None) -> bool:
     """Return whether *note* has a mark, and nothing that somebody has added."""
-    return bool(marked_name(note)) and not comment_with_mark(note, None) and not disabled_in(note)
+    return bool(marked_name(note)) and not _comment(note, None) and not disabled_in(note)
 
 
-def comment_with_mark(note: str | None, name: WireName | None) -> str:
-    """Return the comment in *note* with the mark for *name*, or without a mark if that is None."""
-    lines = [line for line in lines_of(text_of(note)) if not _MARK.fullmatch(line)]
-    if name is not None:
-        lines = [f"follows {name_text(name)} (automatic)", *lines[: COMMENTS_MAX - 1]]
-    return "\n".join(lines)
+def write_marks(marks: Iterable[NewMark], schema: int) -> Iterator[MarkDerived | PutComments]:
+    """Yield the operations that store *marks* in a cluster at *schema*."""
+    by_zone: dict[WireName, list[NewMark]] = defaultdict(list)
+    for each in marks:
+        by_zone[each.apex].append(each)
+    for apex, found in by_zone.items():
+        if schema >= FIELD_SINCE:
+            yield MarkDerived(apex, tuple((each.owner, PTR, each.name) for each in found))
+            continue
+        comments = tuple((each.owner, PTR, _comment(each.note, each.name)) for each in found)
+        for at in range(0, len(comments), AT_ONCE_MAX):
+            yield PutComments(comments[at : at + AT_ONCE_MAX], apex)
+
+
+def _comment(note: str | None, name: WireName | None) -> str:
+    """Return the comment in *note* with schema 8's mark for *name*, or without a mark."""
+    lines = without_marks(lines_of(text_of(note)))
+    return "\n".join([mark_line(name), *lines[: COMMENTS_MAX - 1]] if name else lines)

@@ -5,7 +5,7 @@ from. Its edits join the same command. They need no rights of the actor, and don
 deletion: whoever configured the feature has allowed them.
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 import msgspec
@@ -13,6 +13,7 @@ import msgspec
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import Precondition
+from dns_node.cluster.operations.derived import MarkDerived
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import parse_key, record_key
 from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay
@@ -47,10 +48,11 @@ class DerivedEdits(msgspec.Struct, frozen=True):
 
 class Inputs(msgspec.Struct, frozen=True):
     """The data on which a derivation depends: the *settings* with these names, and all zones,
-    records and notes at or below the *domains*."""
+    records and notes at or below the *domains*. *concerns* selects further operations."""
 
     settings: frozenset[str]
     domains: frozenset[WireName] = frozenset()
+    concerns: Callable[[Operation], bool] | None = None
 
     def has_name(self, name: WireName) -> bool:
         """Return whether *name* is at or below one of the domains."""
@@ -65,12 +67,14 @@ class Inputs(msgspec.Struct, frozen=True):
             for each in resources
         )
 
-    def are_changed_by(self, operations: Iterable[Operation]) -> bool:
+    def are_changed_by(self, operations: Sequence[Operation]) -> bool:
         """Return whether *operations* may change the inputs. Signatures don't count."""
+        if self.concerns is not None and any(map(self.concerns, operations)):
+            return True
         return any(
             each.name in self.settings
             if isinstance(each, PutSetting)
-            else self.domains and any(map(self.has_name, _changed_names(each)))
+            else self.domains and any(map(self.has_name, changed_names(each)))
             for each in operations
         )
 
@@ -106,7 +110,7 @@ def _has_only_followers(zone: ZoneDiff, keys: set[str]) -> bool:
     )
 
 
-def _changed_names(operation: Operation) -> Iterator[WireName]:
+def changed_names(operation: Operation) -> Iterator[WireName]:
     """Yield the names or the zones whose records or notes *operation* changes."""
     match operation:
         case Add() | Remove() | Replace() | Hide():
@@ -117,6 +121,8 @@ def _changed_names(operation: Operation) -> Iterator[WireName]:
             yield operation.apex
         case Import() | ForgetSource():
             yield operation.source.origin
+        case MarkDerived():
+            yield from (owner for owner, _, _ in operation.marks)
         case PutComments():
             yield from (owner for owner, _, _ in operation.comments)
         case PutKey() | DeleteKey() if subject := parse_key(operation.key):

@@ -135,11 +135,12 @@ def command_guard(function: CommandGuard) -> CommandGuard:
     return declare(_Step("command"))(function)
 
 
-def derivation(find_inputs: FindInputs) -> Callable[[Derivation], Derivation]:
+def derivation(find_inputs: FindInputs, *, order: int = LAST) -> Callable[[Derivation], Derivation]:
     """Declare a hook that is given a change and its effects, and returns the edits that follow from
     them. It runs after the guards, if the change touches what *find_inputs* returns. That function
-    runs for every change, and must be fast."""
-    return declare(_Step("derivation", find_inputs=find_inputs))
+    runs for every change, and must be fast. The effects include the edits of the derivations with a
+    lower *order*."""
+    return declare(_Step("derivation", order, find_inputs))
 
 
 def warning(occasion: Occasion, *, order: int = LAST) -> Callable[[Warner], Warner]:
