@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 import msgspec
 
+from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.store import layout, rows
 from dns_node.store.history import HistoryRow
@@ -24,6 +25,8 @@ GAP_PER_S = 1000
 """Assumed upper bound on the changes per second to one zone; more than a disk can make durable."""
 
 _SERIALS = 1 << 32
+_STEP_MAX = _SERIALS // 2 - GAP_MIN
+"""A larger step would look like a step back to a secondary server that has the old serial."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +35,8 @@ class Seed:
 
     *cluster_uuid* and *member* identify the cluster and its only member. *at_ms* (Unix time),
     *interface*, *actor* and *text* are recorded in the history. *serial_gap* is the amount by which
-    every zone serial is raised.
+    every zone serial is raised. It is added to *serial_floor* if that is later than the serial: the
+    old cluster may have changed the zone since, which gave it a serial of that date.
     """
 
     cluster_uuid: str
@@ -42,6 +46,7 @@ class Seed:
     actor: str
     text: str
     serial_gap: int
+    serial_floor: int = 0
 
 
 def gap_after(elapsed_ms: int) -> int:
@@ -69,7 +74,7 @@ def reseed(transaction: WriteTransaction, seed: Seed, serials: dict[WireName, in
     """Turn the store into that of the new single-member cluster *seed*, in one revision. Zone
     serials are raised above *serials*, the highest ones that the old cluster published."""
     meta = transaction.meta()
-    _raise_serials(transaction, serials, seed.serial_gap)
+    _raise_serials(transaction, serials, seed)
     for member in transaction.members():
         transaction.put_member(member.node, None)
     transaction.put_member(seed.member.node, seed.member)
@@ -88,9 +93,11 @@ def reseed(transaction: WriteTransaction, seed: Seed, serials: dict[WireName, in
     transaction.put_revision(revision, meta.next_zone_id)
 
 
-def _raise_serials(transaction: WriteTransaction, serials: dict[WireName, int], gap: int) -> None:
+def _raise_serials(transaction: WriteTransaction, serials: dict[WireName, int], seed: Seed) -> None:
     for apex, header in list(transaction.zones()):
-        serial = _raised(serials.get(apex, header.serial), gap)
+        # A secondary zone with a higher serial than its primary's would never be refreshed.
+        is_kept = is_secondary(header) and not has_own_serials(owner_of(header))
+        serial = header.serial if is_kept else _raised(serials.get(apex, header.serial), seed)
         node = dict(transaction.node(header.zone_id, apex) or {})
         if is_signed(node):
             # The signature covers the serial.  The signer of the zone starts from this one instead.
@@ -111,8 +118,9 @@ def _raise_serials(transaction: WriteTransaction, serials: dict[WireName, int], 
         transaction.put_zone(apex, fresh)
     for apex, serial in serials.items():
         if transaction.zone(apex) is None:
-            transaction.put_retired_serial(apex, _raised(serial, gap))
+            transaction.put_retired_serial(apex, _raised(serial, seed))
 
 
-def _raised(serial: int, gap: int) -> int:
-    return serial_from((serial + gap) % _SERIALS)
+def _raised(serial: int, seed: Seed) -> int:
+    step = (serial_from(serial, seed.serial_floor) - serial) % _SERIALS + seed.serial_gap
+    return serial_from((serial + min(step, _STEP_MAX)) % _SERIALS)

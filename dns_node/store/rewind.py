@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator
 import msgspec
 
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
 from dns_node.store.history import RRsetDiff, ZoneDiff, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -94,6 +95,9 @@ def _undo_zone_diff(transaction: WriteTransaction, revision: int, zone: ZoneDiff
     if header is not None and (zone.diff or zone.overlays):
         header = _put_rrsets_back(transaction, revision, zone, header)
     if zone.zone_id_before == zone.zone_id_after:
+        if header is not None and is_secondary(header):  # The next transfer starts from here.
+            header = msgspec.structs.replace(header, serial=zone.serial_before)
+            transaction.put_zone(zone.apex, header)
         return
     overlays: tuple[Overlay, ...] = ()
     if header is not None and zone.zone_id_before and not zone.has_other_overlays:

@@ -46,6 +46,7 @@ from dns_node.features.backups.restored_store import (
     restore_authenticated,
     take_rows,
 )
+from dns_node.service.changes.compose import serial_floor
 from dns_node.store.audit import audit
 from dns_node.store.backup_file import BackupManifest, read_tail
 from dns_node.store.generation import generation_path, point_at, store_directory
@@ -57,7 +58,7 @@ from dns_node.store.writer import StoreWriter
 from dns_node.system import data_directory
 from dns_node.system.privileges import acting_as, service_user
 
-BUT_SIGNED = "but zones that were signed elsewhere keep theirs"
+BUT_SIGNED = "but secondary zones and zones that were signed elsewhere keep theirs"
 
 IGNORED_FILES = {"lock", "lost+found"}
 """Files that an "empty" data directory may contain."""
@@ -142,7 +143,7 @@ def _restore(
         f"{seed.cluster_uuid}, whose only member is {place.node}",
         *done.notes,
         *([f"export the new cluster key: dns-node key export FILE{place.options}"] if keys else []),
-        f"every serial is {seed.serial_gap} above the last one that the backup knows, {BUT_SIGNED}",
+        f"every serial was raised by at least {seed.serial_gap}, {BUT_SIGNED}",
         _join_hint(place),
         "QUIET: the new cluster sends nothing to other servers, since the old one may still run. "
         "When it replaces the old one, run while the node runs: "
@@ -204,7 +205,7 @@ def _recover(directory: Path, place: FirstNode) -> list[str]:
     begin_journal(directory, place.node, index, max(term, journal_term, 1))
     return [
         f"node {place.node} is the only member of the new cluster {seed.cluster_uuid}, at revision "
-        f"{revision}; every serial was raised by {seed.serial_gap}, {BUT_SIGNED}",
+        f"{revision}; every serial was raised by at least {seed.serial_gap}, {BUT_SIGNED}",
         *notes,
         f"the old journal is kept in {aside}; remove it when all is well",
         _join_hint(place),
@@ -257,10 +258,11 @@ def _new_seed(
     place: FirstNode, fingerprint: str, interface: str, now_ms: int, elapsed_ms: int
 ) -> Seed:
     gap = gap_after(elapsed_ms) if place.serial_gap is None else place.serial_gap
+    floor = serial_floor(now_ms) if place.serial_gap is None else 0
     member = Member(place.node, fingerprint, "voter", place.raft_loc)
     # The user who gave the command, even if this process acts as another user.
     actor = user_name(os.getuid())
-    return Seed(str(uuid.uuid4()), member, now_ms, interface, actor, "", gap)
+    return Seed(str(uuid.uuid4()), member, now_ms, interface, actor, "", gap, floor)
 
 
 def _check_gap(place: FirstNode) -> None:

@@ -21,12 +21,15 @@ from dns_node.config.shared_settings import read_cached_settings
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.features.backups import restore as restoring
 from dns_node.store.reader import LmdbReader
+from dns_node.store.reseed import GAP_MAX, GAP_MIN, Seed, known_serials, reseed
 from dns_node.store.rows import Member
 from dns_node.wire.names import parse_name, spell_name
 from dns_node.wire.rrtypes import CNAME
-from dns_node.wire.soa import is_later
+from dns_node.wire.soa import is_later, serial_after, with_serial
 from tests.cluster.operations.commands import NOW_MS, add, candidates, command, remove
+from tests.cluster.operations.test_copied_zones import change, copy
 from tests.cluster.operations.test_undo import plain
+from tests.cluster.operations.test_zone_files import whole, zone_file
 from tests.features.backups.places import (
     CLUSTER,
     KEYS,
@@ -179,6 +182,31 @@ def test_a_damaged_backup_is_refused_and_leaves_nothing(made, tmp_path):
     with pytest.raises(InputError, match="is damaged: octets 0 to"):
         restore(str(made), place(tmp_path / "new"), None)
     assert os.listdir(tmp_path / "new") == ["lock"]
+
+
+@pytest.mark.parametrize("serial", [1, 1_700_000_000, 2021030401, 4_000_000_000])
+@pytest.mark.parametrize("gap", [GAP_MIN, GAP_MAX])
+def test_a_raised_serial_is_later_than_the_backups_and_than_later_changes(tmp_path, serial, gap):
+    today = 2026122901
+    with store_in(tmp_path) as store:
+        store.do(whole(zone_file(serial)))
+        seed = Seed("new", Member("0", "key", "voter", ""), NOW_MS, "", "", "", gap, today)
+        with store.writer.begin() as transaction:
+            reseed(transaction, seed, known_serials(transaction))
+            raised = transaction.zone(APEX).serial
+    assert is_later(raised, serial) and is_later(raised, serial_after(serial, today) + 1000)
+
+
+def test_a_secondary_zone_keeps_the_serial_that_belongs_to_its_restored_contents(tmp_path):
+    with store_in(tmp_path / "old") as store:
+        first = copy(store, 7, "www A 192.0.2.1").revision
+        later = with_serial(store.rrset("example.com SOA"), 8)
+        assert store.do(change("follow", [(APEX, later)])).changed
+    file = backup_of(tmp_path / "old", tmp_path / "b")
+    for as_of, serial in ((None, 8), (str(first), 7)):
+        restore(str(file), place(tmp_path / str(serial)), as_of)
+        with reading(tmp_path / str(serial)) as snapshot:
+            assert snapshot.zone(APEX).serial == serial
 
 
 def test_a_zone_that_is_made_anew_after_a_restore_goes_on_from_its_last_serial(tmp_path):
