@@ -11,15 +11,17 @@ from typing import Final
 import dns.message
 import dns.rcode
 import dns.rdatatype
+from twisted.internet.defer import ensureDeferred, gatherResults
 
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 from dns_node.transports.worker_requests import AnswerQuery
-from dns_node.wire.names import name_text
+from dns_node.wire.names import ancestors, name_text
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, CNAME, A
+from dns_node.wire.rrtypes import AAAA, CNAME, NS, A
 
 TIMEOUT_S: Final = 5.0
+SERVERS_MAX: Final = 13
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +69,22 @@ async def find_addresses(api: NodeApi, name: WireName, *, is_published: bool = F
             found = await look_up(api, name, rrtype, is_published=is_published)
             addresses += [str(ip_address(rdata)) for rdata in found.rdatas]
     return addresses
+
+
+async def find_parent_servers(api: NodeApi, apex: WireName) -> dict[str, list[str]]:
+    """Return the name servers of the closest zone above the public zone at *apex*, each with its
+    addresses. Raises LookupError if the lookup of their names fails."""
+    for name in list(ancestors(apex))[1:]:
+        found = await look_up(api, name, NS, is_published=True)
+        if found.problem:
+            raise LookupError(found.problem)
+        if found.rdatas and not found.is_alias:
+            servers = found.rdatas[:SERVERS_MAX]
+            addresses = await gatherResults(
+                [ensureDeferred(find_addresses(api, each, is_published=True)) for each in servers]
+            )
+            return dict(zip(map(name_text, servers), addresses, strict=True))
+    return {}
 
 
 def is_private(api: NodeApi, name: WireName) -> bool:
