@@ -1,7 +1,7 @@
 """API actions that list and undo the changes to the cluster, a zone or a name."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import islice
 from typing import Final
 
@@ -17,6 +17,7 @@ from dns_node.config.setting_changes import describe_setting_change
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.history.search import AUTOMATIC_INTERFACES, HistoryFilter, search_history
 from dns_node.features.history.wording import history_lines
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -31,7 +32,6 @@ from dns_node.service.actions.messages import (
 )
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import make
-from dns_node.service.changes.derivation import without_unreadable_followers
 from dns_node.service.changes.request import Undo
 from dns_node.service.slices import Slices
 from dns_node.store.history import (
@@ -84,17 +84,17 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
     name = read_parameter("name", parse_name, query.name or None)
     wanted = HistoryFilter(apex, name, query.automatic, may_be_name)
     is_bounded, scanned = name is not None or not query.automatic, 0
-    may_read = call.actor.zone_reader(call.api.store.now_ms())
+    shown = call.read_filter()
     with call.api.store.snapshot() as snapshot:
-        for step in search_history(snapshot, wanted, query.before, may_read):
+        for step in search_history(snapshot, wanted, shown, query.before):
             await slices.rest()
             if step is None:
                 continue
-            if step.row and step.part and call.may_see(step.row):
+            if step.row and step.part:
                 if len(found.revisions) == query.limit:
                     found.next = found.revisions[-1].revision
                     break
-                found.revisions.append(_describe(snapshot, step.row, step.part, query.lines))
+                found.revisions.append(_describe(snapshot, step.row, step.part, shown, query.lines))
             scanned += 1
             if is_bounded and scanned == REVISIONS_MAX:
                 found.next = step.revision
@@ -112,15 +112,20 @@ def revision_of(row: HistoryRow, lines_max: int | None = None) -> Revision:
 
 
 def _describe(
-    snapshot: StoreSnapshot, row: HistoryRow, part: HistoryRow, lines_max: int | None
+    snapshot: StoreSnapshot,
+    row: HistoryRow,
+    part: HistoryRow,
+    shown: ReadFilter,
+    lines_max: int | None,
 ) -> Revision:
     """Return the entry for *row* in a history listing. *part* is the portion of *row* that matches
     the request's filter."""
     found = revision_of(part, lines_max)
-    found.zones = [name_text(apex) for apex in zones_of(row)]
+    readable, is_whole = shown.filter_revision(row) or part, shown.may_read_revision(row)
+    found.zones = [name_text(apex) for apex in zones_of(readable)]
     found.description = list(islice(map(display_text, _in_words(part)), lines_max))
-    found.partial = part is not row and _has_more(row, part)
-    found.undoable = not found.automatic and can_undo(snapshot, row)
+    found.partial = not is_whole or (part is not row and _has_more(readable, part))
+    found.undoable = is_whole and not found.automatic and can_undo(snapshot, row)
     return found
 
 
@@ -218,13 +223,13 @@ def _other_in_words(text: str) -> str:
 )
 async def undo(call: Call[ChangeOptions]) -> Changed:
     """Reverse one revision, unless the data that it touched has changed since."""
-    return await make(call, Undo(_find_revision(call)), call.query)
+    return await make(call, Undo(_find_revision(call, ReadFilter.may_read_revision)), call.query)
 
 
 @action("GET /v1/history/{revision}/reach", Reach, right=Access.CHECKED_INSIDE)
 async def show_reach(call: Call) -> Reach:
     """Wait until all reachable members serve a revision, and report which members serve it."""
-    revision = _find_revision(call)
+    revision = _find_revision(call, ReadFilter.filter_revision)
     with call.api.store.snapshot() as snapshot:
         if snapshot.history(revision) is None:
             raise ActionError.of(Code.NOT_FOUND, f"The history has no revision {revision}.")
@@ -233,16 +238,15 @@ async def show_reach(call: Call) -> Reach:
     return Reach(list(found.on), list(found.not_on), list(found.unreachable))
 
 
-def _find_revision(call: Call) -> int:
+def _find_revision(call: Call, may_see: Callable[[ReadFilter, HistoryRow], object]) -> int:
     """Return the revision number in the request path. Raises ActionError if it is malformed, or if
-    the account may not see that revision."""
+    that revision fails the test *may_see*."""
     revision = call.path["revision"]
     if not revision.isascii() or not revision.isdigit() or len(revision) > 18:
         raise ActionError.of(Code.NOT_FOUND, f"{revision[:40]} is not a revision.")
     with call.api.store.snapshot() as snapshot:
         row = snapshot.history(int(revision))
-    may_read = call.actor.zone_reader(call.api.store.now_ms())
-    if row is not None and not call.may_see(without_unreadable_followers(row, may_read)):
+    if row is not None and not may_see(call.read_filter(), row):
         raise ActionError.of(
             Code.FORBIDDEN, f"{call.actor.name} may not see what revision {revision} changed."
         )

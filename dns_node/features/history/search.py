@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cache
 from typing import Final
 
 from msgspec.structs import replace
@@ -9,7 +10,7 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.comments import zone_of
 from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
-from dns_node.service.changes.derivation import without_unreadable_followers
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.store.history import (
     HistoryOutline,
     HistoryRow,
@@ -47,7 +48,7 @@ class HistoryFilter:
 @dataclass(frozen=True, slots=True)
 class Step:
     """Progress of a search that has scanned the history back to *revision*. If that revision
-    matches, *row* is the whole revision and *part* is the portion selected by the filter."""
+    matches, *row* is the whole revision and *part* is its selected, readable portion."""
 
     revision: int
     row: HistoryRow | None = None
@@ -57,16 +58,16 @@ class Step:
 def search_history(
     snapshot: LmdbSnapshot,
     wanted: HistoryFilter,
+    shown: ReadFilter,
     before: int | None = None,
-    may_read: Callable[[WireName], bool] = lambda apex: True,
 ) -> Iterator[Step | None]:
     """Yield a Step for each revision older than *before*, and None during other work, so that the
     caller can pause or stop. When filtering by zone only, revisions of other zones yield no Step.
 
-    A revision matches only if *may_read* returns true for one of its zones. The caller checks the
-    others.
+    A revision matches only if some of the selected part passes *shown*.
     """
     apex, name = wanted.apex, wanted.name
+    may_read = cache(shown.may_read_in_zone)
     is_either = wanted.may_be_name and not name and apex is not None and not snapshot.zone(apex)
     if is_either:
         name = apex
@@ -80,7 +81,7 @@ def search_history(
             elif not number % _SKIPPED_PER_PAUSE:
                 yield None
             continue
-        row = without_unreadable_followers(parse_history(value), may_read)
+        row = parse_history(value)
         part = row if apex is None else _about_zone(row, apex)
         # Apply the name filter to the zone's changes. If *apex* may be a zone or a name, apply it
         # only to rows that did not match as a zone.
@@ -88,6 +89,7 @@ def search_history(
         if of_name is not None and rest is not None:
             yield from of_name.rewind(rest)
             part = of_name.part_of(rest)
+        part = part and shown.filter_revision(part, row)
         yield Step(row.revision, part and row, part)
 
 

@@ -10,6 +10,7 @@ from dns_node.features.backups.as_of import parse_moment
 from dns_node.features.history.actions import HistoryQuery, list_history
 from dns_node.features.history.search import HistoryFilter, search_history
 from dns_node.features.history.wording import history_lines
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
@@ -158,7 +159,7 @@ async def history(call: Call[ShowHistory]) -> VerbReply:
     lines: list[str] = []
     slices = Slices()
     with call.api.store.snapshot() as snapshot:
-        for line in _find_lines(snapshot, value):
+        for line in _find_lines(snapshot, value, call.read_filter()):
             await slices.rest()
             if line:
                 lines.append(line)
@@ -171,12 +172,12 @@ async def history(call: Call[ShowHistory]) -> VerbReply:
     return VerbReply(tuple(lines or ["no changes yet"]))
 
 
-def _find_lines(snapshot: LmdbSnapshot, wanted: ShowHistory) -> Iterator[str]:
+def _find_lines(snapshot: LmdbSnapshot, wanted: ShowHistory, shown: ReadFilter) -> Iterator[str]:
     """Yield the lines of the matching rows, and '' for skipped rows so that the caller can
     pause."""
     selection = HistoryFilter(wanted.apex, wanted.name, wanted.has_automatic, may_be_name=True)
     found = 0
-    for step in search_history(snapshot, selection):
+    for step in search_history(snapshot, selection, shown):
         if step is None or step.part is None:
             yield ""
             continue

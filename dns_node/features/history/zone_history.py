@@ -329,6 +329,7 @@ def _missing(apex: WireName, snapshot: LmdbReader, revision: int) -> ActionError
 async def list_deleted_zones(call: Call[DeletedZoneQuery]) -> DeletedZones:
     """List the deleted zones that can be restored, and that the account may read."""
     query = call.query
+    shown = call.read_filter()
     wanted, after = query.search.lower(), read_place(query.after)
     with call.api.store.snapshot() as snapshot:
         deleted = await _find_deleted(snapshot)
@@ -336,7 +337,7 @@ async def list_deleted_zones(call: Call[DeletedZoneQuery]) -> DeletedZones:
         def places() -> Iterator[tuple[tuple[int, bytes], WireName] | None]:
             for apex, (_, dead) in deleted.items():
                 place = place_of(-dead.revision, apex)
-                is_wanted = wanted in name_text(apex) and call.may(Need("read", plain(apex)))
+                is_wanted = wanted in name_text(apex) and shown.may_read_zone(apex)
                 is_next = is_wanted and (after is None or place > after)
                 yield (place, apex) if is_next else None
 

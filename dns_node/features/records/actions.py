@@ -154,10 +154,10 @@ def _readable_zones(
     sections = find_view_sections(call, snapshot)
     check_reading(sections, view_name, None, is_differences_only=is_only)
     hidden = () if is_only else ZoneVisibility(sections).hidden_from(view_name)
-    may_read_all = call.may(Need("read"))
+    shown = call.read_filter()
     for zone in chain(begun, snapshot.search_zones(b"", first)):
         assert zone is not None, "every name has b'' in it"
-        if zone[0] in hidden or not (may_read_all or call.may(Need("read", plain(zone[0])))):
+        if zone[0] in hidden or not shown.may_read_zone(zone[0]):
             yield None
             continue
         records = ZoneRecords(

@@ -219,7 +219,7 @@ def _remind_of_parent(verb_name: str, call: Call[object, Change]) -> tuple[str, 
     # The change is already committed, so a read error here must not fail the command.
     with suppress(StoreError), store.snapshot() as snapshot:
         above = find_other_delegation(snapshot, edit.owner)
-    if above is None or not call.actor.zone_reader(store.now_ms())(above):
+    if above is None or not call.read_filter().may_read_zone(above):
         return ()
     return (
         f"warning: the delegation in {name_text(above)} has other name servers. To change it too, "

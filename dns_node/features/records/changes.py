@@ -1,13 +1,15 @@
 """API actions that change records, zones, keys and settings."""
 
 from collections.abc import Iterable
-from functools import partial
+
+from msgspec import structs
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Replace
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.records.disabled_records import plan_disabling
 from dns_node.features.records.edits import EditReader, absence_of
 from dns_node.service.access.rules import Need
@@ -16,7 +18,7 @@ from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.cname_hints import with_cname_hints
 from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.errors import from_answer
+from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import changed, make, options_of
 from dns_node.service.changes.request import Edits
@@ -81,8 +83,21 @@ def _read_conditions(
         return ()
     if any(isinstance(each, messages.SettingIs) for each in wanted):
         call.require(Need("settings"))  # A rejection reveals something about the value.
-    with call.api.store.snapshot() as snapshot:
-        return reader.conditions(snapshot, call.api.settings, wanted, partial(_check_known, call))
+    shown, are_readable = call.read_filter(), []
+
+    def check(apex: WireName | None, owner: WireName, rrtype: int) -> None:
+        _check_known(call, apex, owner, rrtype)
+        are_readable.append(apex is None or shown.may_read(apex, owner, rrtype))
+
+    try:
+        with call.api.store.snapshot() as snapshot:
+            return reader.conditions(snapshot, call.api.settings, wanted, check)
+    except ActionError as error:
+        if error.code is not Code.CONFLICT or all(are_readable):
+            raise
+        detail = "The precondition does not hold."
+        unmet = (structs.replace(each, detail=detail) for each in error.problems)
+        raise ActionError(Code.CONFLICT, *unmet) from None
 
 
 def _lacks_ttl(edit: messages.Edit) -> bool:
@@ -98,7 +113,7 @@ async def _catch_up(call: Call) -> None:
 
 def _check_known(call: Call, apex: WireName | None, owner: WireName, rrtype: int) -> None:
     """Raise ActionError unless the account may read or update the records of *rrtype* at *owner*.
-    The check is needed because error messages may quote those records."""
+    The check is needed because the outcome reveals something about those records."""
     where = (None if apex is None else plain(apex), plain(owner), rrtype)
     if not call.may(Need("update", *where)):
         call.require(Need("read", *where))

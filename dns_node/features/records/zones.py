@@ -7,14 +7,12 @@ from typing import Annotated, Literal
 import msgspec
 from msgspec import UNSET, Meta
 
-from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import File, Owner, Panel, compose_owner, is_upload, owner_of
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.records.zone_times import ZoneTimes
-from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -57,7 +55,7 @@ def _search(
     skipped zone, so that the caller can pause."""
     query = call.query
     wanted = unicodedata.normalize("NFC", query.search.strip().lower())
-    may_read_all = call.may(Need("read"))
+    shown = call.read_filter()
     is_backwards = query.descending and query.sort == "name"
     # An A-label keeps the ASCII letters of its U-label in their order.
     part = octets_in(wanted) if wanted.isascii() else b"xn--"
@@ -67,7 +65,7 @@ def _search(
             is_right = not wanted or wanted in name_text(apex) or wanted in display_name(apex)
             if is_right and query.source is not None:
                 is_right = query.source == _source(apex, owner_of(header))[0]
-            if is_right and (may_read_all or call.may(Need("read", plain(apex)))):
+            if is_right and shown.may_read_zone(apex):
                 yield zone
                 continue
         yield None
@@ -171,7 +169,7 @@ class ZoneListing:
         )  # fmt: skip
         if (shown := display_name(apex)) != zone.name:
             zone.display_name = shown
-        if call.may(Need("read")):
+        if call.read_filter().may_read_all:
             zone.file = file
             if isinstance(owner, Panel):
                 zone.sender = Sender(owner.account, owner.hostname, owner.username)

@@ -15,6 +15,7 @@ from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.resolver.order_rows import Order
 from dns_node.features.resolver.orders import ResolverOrders
+from dns_node.features.resolver.readable_trace import filter_trace
 from dns_node.features.statistics.query_log import failure_text
 from dns_node.resolver.feeds.policy_settings import allow_lists, list_name
 from dns_node.resolver.feeds.policy_tables import policy_directory, read_state
@@ -319,7 +320,9 @@ def _anchor(call: Call) -> str:
 async def explain(call: Call[Question]) -> Explanation:
     """Trace how this node answers a DNS query, step by step."""
     replies = await _ask(call, _explain_request(call), WHY_TIMEOUT_S, only=0)
-    reply = replies[min(replies)]
+    reply, shown = replies[min(replies)], call.read_filter()
+    if not shown.may_read_all:
+        reply = filter_trace(reply, shown, call.api.store.shared_snapshot(), call.api.settings)
     return Explanation(
         list(map(str, reply["lines"])),
         reply.get("view"),

@@ -122,6 +122,5 @@ async def list_authors(call: Call) -> SettingAuthors:
             row = parse_history(value)
             for name in sorted(wanted & {each.key for each in row.settings}):
                 wanted.remove(name)
-                if call.may_see(row):
-                    found.authors.append(SettingAuthor(name, row.actor, row.at_ms, row.revision))
+                found.authors.append(SettingAuthor(name, row.actor, row.at_ms, row.revision))
     return found

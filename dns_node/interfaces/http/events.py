@@ -18,7 +18,6 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Stream, WithHeaders
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarms import REMOVAL
-from dns_node.service.changes.derivation import without_unreadable_followers
 from dns_node.store.reader import LmdbReader
 
 CONTENT_TYPE: Final = "text/event-stream"
@@ -103,12 +102,12 @@ class EventStream:
                     if row.revision <= told:
                         break
                     found.append(row)
-            may_read = call.actor.zone_reader(call.api.store.now_ms())
-            for whole in reversed(found):
-                told, row = whole.revision, without_unreadable_followers(whole, may_read)
-                if call.may_see(row):
-                    yield _event("change", revision_of(row), told)
-            may_read_all = call.may(READ)
+            shown = call.read_filter()
+            for row in reversed(found):
+                told = row.revision
+                if part := shown.filter_revision(row):
+                    yield _event("change", revision_of(part), told)
+            may_read_all = shown.may_read_all
             if may_read_all and (now := call.api.alarms.texts()) != alarms:
                 alarms = now
                 yield _event("alarms", alarms)

@@ -60,6 +60,7 @@ def explain(
     *answer* is called once with a dict. It has either an ``error`` message or these keys:
 
     - ``lines``: the explanation.
+    - ``rrsets``: the name and type of each RRset that the answer uses or found missing.
     - ``blocked_by``: the block list or policy zone that matched, or None.
     - ``failure``: the rcode and the extended errors if the question failed, or None.
     - ``view``, ``view_reason``: the client's view and why it was chosen, if views are configured.
@@ -95,16 +96,31 @@ def explain(
     finally:
         reader.reset()
 
+    used = {(qname, qtype), *_own_rrsets(ours, qtype)}
+
     def on_done(blocked_by: str | None, failure: _Failure | None) -> None:
         shown = list(map(_truncate, lines[:LINES_MAX]))
-        answer({"lines": shown, "blocked_by": blocked_by, "failure": failure, **about})
+        trace = {"lines": shown, "rrsets": [(name_text(name), rrtype) for name, rrtype in used]}
+        answer({**trace, "blocked_by": blocked_by, "failure": failure, **about})
 
     if not isinstance(ours, Recurse):
         on_done(None, _failure(ours.octets[3] & 15, []))
         return
     assert resolving.pipelines is not None, "the client may have names resolved"
     pipeline, question = resolving.pipelines.by_view[client.view_name], Question(ours.name, qtype)
-    _Explanation(pipeline, question, asking, lines, request.is_fresh, on_done).begin()
+    _Explanation(pipeline, question, asking, lines, used, request.is_fresh, on_done).begin()
+
+
+def _own_rrsets(ours: Reply | Recurse, qtype: int) -> Iterator[tuple[bytes, int]]:
+    """Yield the name and type of the RRsets in our own answer, and at the targets of aliases."""
+    if isinstance(ours, Recurse):
+        yield from ((entry.owner, entry.rrset.rrtype) for entry in ours.local.entries[ANSWER])
+        yield ours.name, qtype
+        return
+    for rrset in dns.message.from_wire(ours.octets).answer:
+        yield parse_name(str(rrset.name)), int(rrset.rdtype)
+        if rrset.rdtype == CNAME and qtype != CNAME:
+            yield parse_name(str(rrset[0].target)), qtype
 
 
 def _failure(rcode: int, errors: list[tuple[int, str]]) -> _Failure | None:
@@ -171,6 +187,7 @@ class _Explanation:
         question: Question,
         asking: SimulatedClient,
         lines: list[str],
+        used: set[tuple[bytes, int]],
         is_fresh: bool,
         on_done: Callable[[str | None, _Failure | None], None],
     ):
@@ -178,7 +195,7 @@ class _Explanation:
         self._question = question
         self._asking = asking
         self._policy_check = pipeline.policy.check(PolicyRequest(question, asking.client))
-        self._lines = lines
+        self._lines, self._used = lines, used
         self._is_fresh = is_fresh
         self._on_done = on_done
 
@@ -225,6 +242,9 @@ class _Explanation:
 
         def take(outcome: Outcome, _shared: SharedQuestion) -> None:
             assert resolution is not None
+            self._used.add((step.question.qname, step.question.qtype))
+            for held in (*outcome.answer, *outcome.authority):
+                self._used.add((held.owner, held.rrset.rrtype))
             self._lines += [f"{one.at_s * 1000:8.1f} ms  {one.text}" for one in resolution.steps]
             self._lines += _cost_lines(resolution)
             self.follow(self._policy_check.take(outcome))

@@ -124,6 +124,15 @@ class Rule:
         names = self.names if need.is_key else tuple(map(plain_pattern, self.names))
         return need.name is None or _is_listed(names, need.name)
 
+    def may_match_in(self, zone: str | None) -> bool:
+        """Return False if none of the rule's names can lie in *zone*."""
+        if not self.names or zone is None or zone == ".":
+            return True
+        ends = (plain_pattern(name).rpartition("*") for name in self.names)
+        return any(
+            f".{end}".endswith(f".{zone}") or (star and zone.endswith(end)) for _, star, end in ends
+        )
+
     def _is_in_force(self, now_ms: int, interface: str) -> bool:
         if self.principals:
             return False

@@ -7,17 +7,14 @@ from typing import Any, Generic
 import msgspec
 from typing_extensions import TypeVar
 
-from dns_node.cluster.operations.comments import zone_of, zones_of
-from dns_node.cluster.operations.needs import plain
-from dns_node.cluster.operations.note_keys import parse_delegation_key
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.request import Actor, Options
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
-from dns_node.store.history import HistoryRow
 from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import WireName
@@ -115,13 +112,9 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
         """Return whether the caller has the permission *need*."""
         return self.actor.may(need, self.api.store.now_ms())
 
-    def may_see(self, row: HistoryRow) -> bool:
-        """Return whether the actor may read all the data changed by the history entry *row*."""
-        cuts = [parse_delegation_key(each.key) for each in row.keys if not zone_of(each)]
-        parents = [cut[0] for cut in cuts if cut]
-        zones = [Need("read", plain(apex)) for apex in (*zones_of(row), *parents)]
-        is_more = not all(cuts) or row.settings or row.others or not zones
-        return all(map(self.may, [*zones, Need("read")] if is_more else zones))
+    def read_filter(self) -> ReadFilter:
+        """Return the filter for everything in the reply."""
+        return self.actor.read_filter(self.api.store.now_ms())
 
     def name(self, part: str) -> WireName:
         """Return the domain name in the path variable *part*; raises ActionError if it is

@@ -6,7 +6,7 @@ settings that have no effect without another setting.
 
 import json
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from dns_node.cluster.operations import command
@@ -123,6 +123,8 @@ class RecordsUnanswered:
     view_name: str = ""
     records: int = 0
     example: tuple[WireName, int] | None = None
+    is_new: bool = field(default=False, compare=False)
+    """Whether the change itself added the *example*."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ import msgspec
 
 from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.conditions import Precondition
-from dns_node.cluster.operations.needs import plain
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.rules import Need, Rule, known_rules, rules_for_principal
 from dns_node.service.changes.mass_removal import Loss
 from dns_node.service.signing.zone_keys import ZoneKeys
@@ -37,6 +37,8 @@ class Actor:
 
     If *grantors* is set, *name* is a Kerberos principal, and the rules that these accounts have for
     it at the time of the change apply. A denial restricts only the rules of its own account.
+
+    *reader* is the actor who gets the reply, if a step of its change runs with more rights.
     """
 
     interface: str
@@ -46,6 +48,7 @@ class Actor:
     account: str | None = None
     proof: str = ""
     grantors: tuple[str, ...] = ()
+    reader: "Actor | None" = None
 
     def __str__(self) -> str:
         return f"{self.name} ({self.interface})"
@@ -71,7 +74,12 @@ class Actor:
     def may_somewhere(self, need: Need, now_ms: int) -> bool:
         """Return whether the actor has the permission *need* for at least one name and type in the
         zone of *need*."""
-        return self._may_in_part(need, now_ms, lambda rule: replace(rule, names=(), types=()))
+
+        def widen(rule: Rule) -> Rule:
+            is_elsewhere = not rule.is_denial and not rule.may_match_in(need.zone)
+            return rule if is_elsewhere else replace(rule, names=(), types=())
+
+        return self._may_in_part(need, now_ms, widen)
 
     def may_in_some_zone(self, verb: str, now_ms: int) -> bool:
         """Return whether the actor's rules allow *verb* in at least one possible zone."""
@@ -88,10 +96,14 @@ class Actor:
         rules = (widen(rule) for rule in self.rules if not rule.is_denial or widen(rule) == rule)
         return replace(self, rules=tuple(rules)).may(need, now_ms)
 
+    def read_filter(self, now_ms: int) -> ReadFilter:
+        """Return the filter for everything in a reply to this actor."""
+        return ReadFilter(self.reader or self, now_ms)
+
     def zone_reader(self, now_ms: int) -> Callable[[WireName], bool]:
         """Return a predicate that tests whether the actor may read the whole zone at a given
         apex."""
-        return lambda apex: self.may(Need("read", plain(apex)), now_ms)
+        return self.read_filter(now_ms).may_read_zone
 
     @classmethod
     def of_node(cls, interface: str, node: str) -> "Actor":

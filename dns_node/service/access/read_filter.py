@@ -1,0 +1,162 @@
+"""The read filter, which decides what a reply may show to an account.
+
+Records, comments, keys and settings need the right `read`. The name and serial of a zone, and the
+size of a change to it, are also shown to accounts that may change the zone.
+"""
+
+from collections.abc import Iterable
+from functools import cached_property
+from typing import Final, Protocol
+
+from msgspec.structs import replace
+
+from dns_node.cluster.operations.needs import Need, plain
+from dns_node.cluster.operations.note_keys import need_of, parse_key, record_key
+from dns_node.dns.zone.differences import HIDDEN
+from dns_node.dns.zone.pool_choices import POOL
+from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import ANY, PTR
+
+_ZONE_VERBS: Final = ("update", "read", "apex", "create", "drop")
+
+
+class Rights(Protocol):
+    """The permissions of an account; see `Actor`."""
+
+    @property
+    def name(self) -> str:
+        """The account's name, as the history records it."""
+
+    def may(self, need: Need, now_ms: int) -> bool:
+        """Return whether all of *need* is allowed."""
+
+    def may_some_type(self, need: Need, now_ms: int) -> bool:
+        """Return whether *need* is allowed for some record type."""
+
+    def may_somewhere(self, need: Need, now_ms: int) -> bool:
+        """Return whether *need* is allowed for some name and type in its zone."""
+
+
+class ReadFilter:
+    """Reduces data to the part that an account with *rights* may see at *now_ms*."""
+
+    def __init__(self, rights: Rights, now_ms: int):
+        self._rights, self._now_ms = rights, now_ms
+
+    @cached_property
+    def may_read_all(self) -> bool:
+        """Whether nothing is hidden. Settings, alarms and the cluster's state require this."""
+        return self._rights.may(Need("read"), self._now_ms)
+
+    def _may(self, need: Need) -> bool:
+        return self._rights.may(need, self._now_ms)
+
+    def may_read_zone(self, apex: WireName) -> bool:
+        """Return whether all records of the zone at *apex* may be shown."""
+        return self.may_read_all or self._may(Need("read", plain(apex)))
+
+    def may_read_in_zone(self, apex: WireName) -> bool:
+        """Return whether some records of the zone at *apex* may be shown."""
+        need = Need("read", plain(apex))
+        return self.may_read_zone(apex) or self._rights.may_somewhere(need, self._now_ms)
+
+    def may_read(self, apex: WireName, owner: WireName, rrtype: int = ANY) -> bool:
+        """Return whether the records of *rrtype* at *owner* in the zone at *apex* may be shown. A
+        pool, and the types that a view hides, need the right to the whole name."""
+        wanted = None if rrtype in (ANY, HIDDEN, POOL) else rrtype
+        return self.may_read_all or self._may(Need("read", plain(apex), plain(owner), wanted))
+
+    def may_read_key(self, key: str) -> bool:
+        """Return whether *key* may be shown, which is a user's key or the key of a note."""
+        return self.may_read_all or self._may(replace(need_of(key), verb="read"))
+
+    def may_name_zone(self, apex: WireName) -> bool:
+        """Return whether the name and the serial of the zone at *apex* may be shown."""
+        zone = plain(apex)
+        return self.may_read_all or any(
+            may(Need(verb, zone), self._now_ms)
+            for verb in _ZONE_VERBS
+            for may in (self._rights.may, self._rights.may_somewhere)
+        )
+
+    def has_right_at(self, apex: WireName, owner: WireName, *verbs: str) -> bool:
+        """Return whether one of *verbs* is allowed for some type at *owner* in the zone *apex*."""
+        needs = (Need(verb, plain(apex), plain(owner)) for verb in verbs)
+        return any(self._rights.may_some_type(need, self._now_ms) for need in needs)
+
+    def filter_zone(self, zone: ZoneDiff) -> ZoneDiff | None:
+        """Return the readable part of a change to one *zone*, or None if there is none."""
+        if self.may_read_zone(zone.apex):
+            return zone
+        if not self.may_read_in_zone(zone.apex):
+            return None
+
+        def readable(entries: Iterable[RRsetDiff]) -> tuple[RRsetDiff, ...]:
+            # NSEC records name their neighbours.
+            edited = (each for each in entries if not each.is_signer_generated)
+            return tuple(e for e in edited if self.may_read(zone.apex, e.owner, e.rrtype))
+
+        overlays = (replace(o, edited=readable(o.edited), published=()) for o in zone.overlays)
+        part = replace(
+            zone, diff=readable(zone.diff), overlays=(*(o for o in overlays if o.edited),)
+        )
+        return part if part.diff or part.overlays else None
+
+    def filter_revision(
+        self, row: HistoryRow, whole: HistoryRow | None = None
+    ) -> HistoryRow | None:
+        """Return the readable part of *row*, or None if there is none. If *row* is a selection
+        from a revision, *whole* is that revision."""
+        if self.may_read_all:
+            return row
+        zones = tuple(filter(None, map(self.filter_zone, row.zones)))
+        keys = tuple(each for each in row.keys if self.may_read_key(each.key))
+        if not zones and not keys:
+            return None
+        # The author's note may describe any part of the revision.
+        has_note = row.reason and (
+            row.actor == self._rights.name or self.may_read_revision(whole or row)
+        )
+        reason = row.reason if has_note else ""
+        return replace(row, zones=zones, keys=keys, settings=(), others=(), reason=reason)
+
+    def may_read_revision(self, row: HistoryRow) -> bool:
+        """Return whether everything that the author of *row* changed may be shown. The PTR records
+        that followed into other zones don't count."""
+        if self.may_read_all:
+            return True
+        if row.settings or row.others or not (row.zones or row.keys):
+            return False
+        keys = {each.key for each in row.keys}
+        hidden = [zone for zone in row.zones if not self._may_read_changes(zone)]
+        if hidden and len(hidden) == len(row.zones):
+            return False
+        apexes = {zone.apex for zone in hidden}
+        return all(_has_only_derived(zone, keys) for zone in hidden) and all(
+            self.may_read_key(key) or (parse_key(key) or (None,))[0] in apexes for key in keys
+        )
+
+    def _may_read_changes(self, zone: ZoneDiff) -> bool:
+        if self.may_read_zone(zone.apex):
+            return True
+        edited = edited_rrsets(zone) if zone.zone_id_before == zone.zone_id_after else []
+        return bool(edited) and all(self.may_read(zone.apex, e.owner, e.rrtype) for e in edited)
+
+
+def edited_rrsets(zone: ZoneDiff) -> list[RRsetDiff]:
+    """Return the changes to *zone*, its views and its pools, without those of the signer."""
+    entries = (*zone.diff, *(entry for each in zone.overlays for entry in each.edited))
+    return [each for each in entries if not each.is_signer_generated]
+
+
+def _has_only_derived(zone: ZoneDiff, keys: set[str]) -> bool:
+    """Return whether only PTR records changed in *zone*, each in its TTL or with its note."""
+    return zone.zone_id_before == zone.zone_id_after and all(
+        entry.rrtype == PTR
+        and (
+            record_key(zone.apex, entry.owner, PTR) in keys
+            or (entry.before and entry.before.rdatas) == (entry.after and entry.after.rdatas)
+        )
+        for entry in edited_rrsets(zone)
+    )
