@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from itertools import takewhile
 from typing import Final, NamedTuple
 
@@ -15,6 +16,7 @@ from dns_node.dns.zone.owner import Cluster, File, Panel, describe_owner, owner_
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.certificates.state import Challenge
+from dns_node.service.access.rules import Need, known_rules
 from dns_node.service.known_views import view_overlays
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, parent, parse_name
@@ -61,7 +63,9 @@ class ChallengePlaces:
             public = self._visibility.zones_for(self._snapshot, PUBLIC).enclosing_zone(start)
             if public and self._visibility.closest_private(start):
                 node = self._snapshot.node(public[1].zone_id, start) or {}
-                places += [self._follow(node[CNAME].rdatas[0])] if CNAME in node else []
+                if CNAME in node:
+                    places.append(self._follow(node[CNAME].rdatas[0].lower()))
+                    self._require_trusted(_update(public[0], start, CNAME), places[-1])
         except _UnusableError as error:
             what = f"the cluster can't prove that it controls {name}: {error}."
             hint = (
@@ -99,6 +103,7 @@ class ChallengePlaces:
             return self._follow(parse_name(self._section.alias))
 
     def _follow(self, name: WireName) -> Place:
+        redirections: list[Need] = []
         for _ in range(ALIASES_MAX):
             found = self._snapshot.enclosing_zone(name)
             private = self._visibility.closest_private(name)
@@ -108,12 +113,34 @@ class ChallengePlaces:
                 raise _ElsewhereError(f"{plain(name)} is in no zone of this cluster")
             if (target := self._find_target(name, *found)) is None:
                 _require_writable(self._snapshot, *found)
+                for each in redirections:
+                    self._require_trusted(each, Place(found[0], name))
                 return Place(found[0], name)
-            name = target
+            name, redirection = target
+            redirections.append(redirection)
         raise _UnusableError(f"the aliases at {plain(name)} form a loop or too long a chain")
 
-    def _find_target(self, name: WireName, apex: WireName, header: ZoneHeader) -> WireName | None:
-        """Return the name to which the zone at *apex* redirects *name*, or None."""
+    def _require_trusted(self, redirection: Need, place: Place) -> None:
+        """Refuse a *redirection* with which an account could have the cluster write to another
+        zone, where that account may not write. The operator vouches for the alias."""
+        writing, alias = _update(*place, TXT), self._section.alias
+        if redirection.zone == writing.zone:
+            return
+        if alias is not None and parse_name(alias) in ancestors(place.owner):
+            return
+        for _, account in self._snapshot.accounts():
+            if _could(account.rules, redirection) and not _could(account.rules, writing):
+                raise _UnusableError(
+                    f"{redirection.name} leads to {writing.name} in another zone, and an account "
+                    "may change the first name but not the second. If this is intended, set "
+                    f"acme.alias to {writing.name}"
+                )
+
+    def _find_target(
+        self, name: WireName, apex: WireName, header: ZoneHeader
+    ) -> tuple[WireName, Need] | None:
+        """Return the name to which the zone at *apex* redirects *name*, and the right that it
+        takes to change this; None if the zone does not redirect it."""
         for each in reversed(list(takewhile(lambda one: len(one) >= len(apex), ancestors(name)))):
             node = self._snapshot.node(header.zone_id, each) or {}
             if NS in node and each != apex:
@@ -122,9 +149,9 @@ class ChallengePlaces:
                 target = name[: -len(each)] + node[DNAME].rdatas[0].lower()
                 if len(target) > NAME_OCTETS_MAX:
                     raise _UnusableError(f"the DNAME at {plain(each)} makes the name too long")
-                return target
+                return target, _update(apex, each, DNAME)
             if CNAME in node and each == name:
-                return node[CNAME].rdatas[0].lower()
+                return node[CNAME].rdatas[0].lower(), _update(apex, each, CNAME)
         return None
 
     def _find_differing_views(self, place: Place) -> Iterator[str]:
@@ -171,6 +198,21 @@ def removals(snapshot: StoreSnapshot, challenges: Iterable[Challenge]) -> Iterat
             with suppress(_ElsewhereError):
                 _require_writable(snapshot, each.apex, header)
                 yield Remove(each.owner, TXT, (each.rdata,), each.apex)
+
+
+def _update(apex: WireName, owner: WireName, rrtype: int) -> Need:
+    return Need("update", plain(apex), plain(owner), rrtype)
+
+
+def _could(rules: tuple[str, ...], need: Need) -> bool:
+    """Return whether *rules* grant *need* to some client, through some interface, at some time."""
+    for rule in known_rules(rules):
+        always = replace(rule, networks=None, until_ms=None, interfaces=(), principals=())
+        if always.allows(need, "", 0):
+            return True
+        if rule == always and rule.denies(need, "", 0):
+            return False
+    return False
 
 
 def _challenge_name(name: str) -> WireName:

@@ -44,6 +44,19 @@ def test_cname_and_dname_records_lead_to_the_challenge(node):
     assert places(node)[0] == [("example.com", "one.example.com")]
 
 
+@pytest.mark.parametrize("limit", ["", "from 10.0.0.0/8 through dns"])
+@pytest.mark.parametrize(
+    "record", [f"{CHALLENGE} CNAME a.proofs.example.org.", f"{NAME} DNAME proofs.example.org."]
+)
+def test_a_tenant_can_not_lead_the_challenge_into_a_zone_of_others(node, record, limit):
+    node.do("ADD: www.example.org A 192.0.2.1", f"ADD: {record}", "ACCOUNT boss administrator")
+    allowed = places(node)
+    node.do(f"ACCOUNT tenant allow update on example.com {limit}")
+    assert is_refused(node, f"SETTINGS acme.names *.{NAME}")
+    node.do("SETTINGS acme.alias proofs.example.org")
+    assert places(node) == allowed
+
+
 def test_a_name_that_is_hosted_elsewhere_needs_an_alias_here(node):
     assert is_refused(node, "SETTINGS acme.names dns.example.net")
     node.do("SETTINGS acme.alias proofs.example.com")
