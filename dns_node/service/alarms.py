@@ -3,7 +3,7 @@
 import errno
 import logging
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from enum import Enum, IntEnum, auto
 from functools import cached_property
@@ -64,14 +64,18 @@ class Urgency(IntEnum):
 class AlarmKind:
     """A kind of alarm, declared once as a constant in its feature.
 
-    *subject* is the first part of each alarm's subject, which users see in metrics and webhooks.
-    *place* is None if the fault can't be fixed on the web page.
+    *subject* names the alarms in metrics and webhooks; a detail replaces its ``{}``, or else is
+    appended. *place* is None if the fault can't be fixed on the web page. A fault that an
+    `alarm_check` finds must last for *delay_s*. *ended* is the recovery message, in which ``{}``
+    stands for the detail.
     """
 
     subject: str
     audience: Audience = Audience.NODE
     place: Place | None = None
     urgency: Urgency = Urgency.NORMAL
+    delay_s: float = 0.0
+    ended: str = ""
 
     def about(self, detail: str = "", *, name: str | None = None) -> "Subject":
         """Return the subject of the alarm about *detail*, such as a zone. If the kind's place has
@@ -79,7 +83,9 @@ class AlarmKind:
         place = self.place
         if place is not None and not place.name and place.kind not in _SINGLE_PLACES:
             place = Place(place.kind, detail if name is None else name)
-        return Subject(f"{self.subject} {detail}" if detail else self.subject, self, place)
+        if "{}" in self.subject:
+            return Subject(self.subject.replace("{}", detail), self, place, detail)
+        return Subject(f"{self.subject} {detail}" if detail else self.subject, self, place, detail)
 
 
 class Subject(str):
@@ -88,12 +94,21 @@ class Subject(str):
 
     kind: AlarmKind
     place: Place | None
+    detail: str
 
-    def __new__(cls, text: str, kind: AlarmKind, place: Place | None) -> Self:
-        """Return *text* with *kind* and *place* attached."""
+    def __new__(cls, text: str, kind: AlarmKind, place: Place | None, detail: str) -> Self:
+        """Return *text* with the other arguments attached."""
         self = super().__new__(cls, text)
-        self.kind, self.place = kind, place
+        self.kind, self.place, self.detail = kind, place, detail
         return self
+
+
+def recognize(subject: str, kinds: Iterable[AlarmKind]) -> Subject:
+    """Attach its kind to *subject*, which a lower layer reports as text."""
+    for kind in kinds:
+        if (found := kind.about(subject[len(kind.subject) + 1 :])) == subject:
+            return found
+    return AlarmKind(subject).about()
 
 
 _FAILURE_PREFIX: Final = "duty "
@@ -108,10 +123,18 @@ def failure_of(
 
 
 REMOVAL: Final = AlarmKind("removal", place=Place("cluster")).about()
-KEYS_LOST: Final = AlarmKind("keys", place=Place("backups"), urgency=Urgency.OUTAGE).about()
-DISK: Final = AlarmKind("disk", place=Place("cluster"), urgency=Urgency.OUTAGE).about()
-HANGING: Final = "hanging workers"
-_URGENT: Final = ("workers", HANGING, "replication", "majority", "leader", KEYS_LOST, "disk")
+KEYS_LOST: Final = AlarmKind(
+    "keys",
+    place=Place("backups"),
+    urgency=Urgency.OUTAGE,
+    ended="this node has the cluster key again",
+).about()
+DISK: Final = AlarmKind(
+    "disk",
+    place=Place("cluster"),
+    urgency=Urgency.OUTAGE,
+    ended="there is space on the disk again: this node accepts changes",
+).about()
 
 Result = TypeVar("Result")
 
@@ -135,7 +158,7 @@ class Alarms:
     """The active alarms, by subject."""
 
     def __init__(self) -> None:
-        self._alarms: dict[str, Alarm] = {}
+        self._alarms: dict[Subject, Alarm] = {}
         self.raised: Event[[Alarm]] = Event()
         self.cleared: Event[[Alarm, str]] = Event()
         """Emitted with a cleared alarm and its recovery message."""
@@ -146,11 +169,11 @@ class Alarms:
 
         Callers may repeat this at every check; only raising and clearing are logged.
         """
+        if not isinstance(subject, Subject):
+            subject = AlarmKind(subject).about()
         before = self._alarms.pop(subject, None)
         if text:
             since_ms = before.since_ms if before else time.time_ns() // 1_000_000
-            if not isinstance(subject, Subject):
-                subject = AlarmKind(subject).about()
             self._alarms[subject] = Alarm(
                 str(subject), str(text), since_ms, summary_of(text), subject.kind, subject.place
             )
@@ -158,15 +181,16 @@ class Alarms:
             _log.warning("ALARM: %s", text)
             self.raised.emit(self._alarms[subject])
         elif before is not None and not text:
+            ended = ended or subject.kind.ended.replace("{}", subject.detail)
             ended = ended or f"{subject}: recovered"
             _log.info("%s", ended)
             self.cleared.emit(before, ended)
 
     def replace(self, kind: AlarmKind, texts: Mapping[Subject, str]) -> None:
         """Make *texts* the only active alarms of *kind*."""
-        for alarm in list(self._alarms.values()):
-            if alarm.kind == kind and alarm.subject not in texts:
-                self.note(Subject(alarm.subject, kind, alarm.place), "")
+        for subject in list(self._alarms):
+            if subject.kind == kind and subject not in texts:
+                self.note(subject, "")
         for subject, text in texts.items():
             self.note(subject, text)
 
@@ -189,15 +213,15 @@ class Alarms:
         why = str(error) or repr(error)
         self.note(subject, f"{task} fails: {why} Retrying; see the log if this persists.")
 
-    async def watch(self, task: str, work: Awaitable[Result]) -> Result:
-        """Return the result of *work*, one run of *task*, and clear the task's alarm.  An exception
-        raises the alarm, and propagates."""
+    async def watch(self, subject: Subject, work: Awaitable[Result]) -> Result:
+        """Return the result of *work*, which handles an event, and clear the alarm *subject*. An
+        exception raises the alarm (see `note_failure`), and propagates."""
         try:
             result = await work
         except Exception as error:
-            self.note_task(task, error)
+            self.note_failure(subject, error)
             raise
-        self.note_task(task, None)
+        self.note_failure(subject, None)
         return result
 
     def texts(self) -> list[str]:
@@ -216,17 +240,12 @@ class Alarms:
         """Return whether there is an alarm about *subject*."""
         return subject in self._alarms
 
-    def is_any_on(self, beginnings: tuple[str, ...]) -> bool:
-        """Return whether the subject of any active alarm starts with one of the prefixes
-        *beginnings*."""
-        return any(subject.startswith(beginnings) for subject in self._alarms)
-
     def listed(self) -> list[Alarm]:
         """Return the active alarms, most important first. If the node was removed from its cluster,
         only that alarm is returned."""
         if REMOVAL in self._alarms:
             return [self._alarms[REMOVAL]]
-        return sorted(self._alarms.values(), key=_rank)
+        return sorted(self._alarms.values(), key=lambda alarm: (alarm.kind.urgency, alarm.subject))
 
 
 @dataclass(frozen=True, slots=True)
@@ -259,10 +278,15 @@ class AlarmChecks:
         # Found on first use, because the part that runs the checks may have one itself.
         return self._features.methods(AlarmCheck)
 
-    def run(self) -> dict[str, str]:
+    def run(self) -> dict[Subject, str]:
         """Return the texts of all alarms that the checks find, by subject."""
-        results: list[Mapping[str, str]] = [check() for _, check in self._checks]
-        return {subject: text for each in results for subject, text in each.items() if text}
+        results: list[Mapping[Subject, str]] = [check() for _, check in self._checks]
+        return {
+            subject if isinstance(subject, Subject) else AlarmKind(subject).about(): text
+            for each in results
+            for subject, text in each.items()
+            if text
+        }
 
     def may_begin(self) -> bool:
         """Return whether any check could find a new alarm while the cluster is idle."""
@@ -274,8 +298,3 @@ class AlarmChecks:
 
 def _may_lack_space(error: BaseException) -> bool:
     return isinstance(error, StoreError) or getattr(error, "errno", None) == errno.ENOSPC
-
-
-def _rank(alarm: Alarm) -> tuple[int, str]:
-    subject = alarm.subject
-    return _URGENT.index(subject) if subject in _URGENT else len(_URGENT), subject

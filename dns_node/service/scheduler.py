@@ -50,13 +50,14 @@ def task(
     on_step_down: Callable[[Any], object] | None = None,
     retry_s_max: float = RETRY_S_MAX,
     place: Place | None = None,
+    audience: Audience = Audience.NODE,
 ) -> Callable[[Function], Function]:
     """Declare a method without parameters as a background task that runs every *interval_s*.
 
     The method may be a coroutine; its runs never overlap. If it returns True, work remains, and it
     runs again as soon as the reactor has served others. If it raises an exception, it is retried at
     doubling intervals of up to *retry_s_max*, and the alarm ``duty NAME``, which links to *place*,
-    is active until it succeeds.
+    is shown to *audience* until it succeeds.
 
     While the cluster is idle, a task for which *has_work(self)* is false runs only every `SPARE_S`.
     With *follows_settings*, the task is also started before a change of settings is acknowledged.
@@ -65,7 +66,7 @@ def task(
     node is found not to lead, the alarm ends and *on_step_down(self)* is called once, between runs,
     to drop caches and the task's other alarms.
     """
-    alarm = failure_of(name, Audience.CLUSTER if is_leader_only else Audience.NODE, place).about()
+    alarm = failure_of(name, Audience.CLUSTER if is_leader_only else audience, place).about()
     return declare(
         Task(
             interval_s, has_work, follows_settings, is_leader_only, on_step_down, retry_s_max, alarm
@@ -159,16 +160,21 @@ class TaskRunner:
         self._alarms, self._is_leading, self._is_explained = alarms, is_leading, is_explained
         self._is_running = self._is_stopped = self._has_stepped_down = False
         self._delay_s = self._retry_at_s = 0.0
+        self._was_skipped = False
+        """Whether a run was due during the last one, which may then have missed a change."""
 
     def has_work(self) -> bool:
         """Return whether the task must run although the cluster is idle."""
         if not self._may_run():
             return not self._has_stepped_down
         has_work = self.declared.has_work
-        return bool(self._delay_s or has_work is None or has_work(self._method.__self__))
+        if self._delay_s or self._was_skipped or has_work is None:
+            return True
+        return bool(has_work(self._method.__self__))
 
     def start(self) -> None:
         """Start a run, unless one is in progress or the task is backing off."""
+        self._was_skipped = self._is_running
         if self._is_running or self._is_stopped:
             return
         if self._delay_s and self._clock.seconds() < self._retry_at_s and self._may_run():

@@ -7,12 +7,13 @@ from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.alarms.shared_alarms import merge
-from dns_node.features.members.health_rules import ClusterState, find_conditions
-from dns_node.features.settings.agreement import describe_differences
+from dns_node.features.members.health_rules import MEMBER, ClusterState, find_conditions
+from dns_node.features.pools.alarms import DOWN
+from dns_node.features.settings.agreement import DIFFERING, describe_differences
 from dns_node.features.statistics.readings import add_readings, compose_readings, parse_readings
 from dns_node.features.transfers.processes.signed_copies import TransferError, number
-from dns_node.service.alarm_places import Place, place_of
-from dns_node.service.alarms import Alarms
+from dns_node.features.transfers.secondary_zone_list import CATALOG
+from dns_node.service.alarms import Alarms, Place, recognize
 from dns_node.wire.rdata import spell_rdata
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import SOA
@@ -25,7 +26,7 @@ def test_the_text_keeps_its_command_and_the_summary_keeps_the_facts():
     partition = ClusterState(
         "0", 3, 2, "0", dict.fromkeys("012", "voter"), {"2": ("192.0.2.3:4321",)}
     )
-    alarms.note("member 2", find_conditions(partition)["member 2"])
+    alarms.note(MEMBER.about("2"), find_conditions(partition)["member 2"])
     (alarm,) = alarms.listed()
     assert "MEMBER remove 2" in alarm.text and "MEMBER remove" not in alarm.summary
     assert "192.0.2.3:4321" in alarm.summary
@@ -34,7 +35,9 @@ def test_the_text_keeps_its_command_and_the_summary_keeps_the_facts():
 
 def test_the_summary_of_another_node_names_no_command():
     theirs = describe_differences({KEY: 1}, {"2": {KEY: 2}}) | {"x": "a plain text"}
-    summaries = [summary_of(text) for text in merge({}, {"1": theirs}).values()]
+    sent = {subject: summary_of(text) for subject, text in theirs.items()}
+    readings = msgspec.structs.replace(add_readings(()), alarms=theirs, summaries=sent)
+    summaries = [summary_of(text) for text in merge({}, {"1": readings}).values()]
     assert "SETTINGS" not in summaries[0] and KEY in summaries[0]
     assert "plain text" in summaries[1]
 
@@ -98,16 +101,17 @@ def test_the_summary_of_a_refused_transfer_keeps_the_remedy():
 
 
 @pytest.mark.parametrize(
-    ("subject", "place"),
+    ("subject", "text", "place"),
     [
-        ("member 2", Place("cluster")),
-        ("pool www.example. down", Place("pool", "www.example.")),
-        ("pool limits", Place("pool")),
-        ("node 1, rollover example.", Place("dnssec", "example.")),
-        ("resolver root office", Place("view", "office")),
-        ("differing views", Place("setting", "views")),
-        ("something of a later release", None),
+        (MEMBER.about("2"), "member 2", Place("cluster")),
+        (DOWN.about("www.example."), "pool www.example. down", Place("pool", "www.example.")),
+        (CATALOG.about("a."), "catalog a.", Place("setting", "transfers.secondaries")),
+        (
+            recognize("differing views", [MEMBER, DIFFERING]),
+            "differing views",
+            Place("setting", KEY),
+        ),
     ],
 )
-def test_the_subject_says_where_to_act(subject, place):
-    assert place_of(subject) == place
+def test_the_kind_gives_the_subject_and_says_where_to_act(subject, text, place):
+    assert (subject, subject.place) == (text, place)

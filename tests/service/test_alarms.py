@@ -3,31 +3,46 @@
 import logging
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.alarms import REMOVAL, Alarms
+from dns_node.features.members.health_rules import MAJORITY, MEMBER
+from dns_node.features.resolver.alarms import NOT_RESOLVED
+from dns_node.features.settings.in_force import INEFFECTIVE
+from dns_node.service.alarms import (
+    DISK,
+    REMOVAL,
+    AlarmKind,
+    Alarms,
+    failure_of,
+)
 
 
 def test_an_alarm_is_logged_when_it_begins_and_when_it_ends(caplog):
     caplog.set_level(logging.INFO)
     alarms = Alarms()
     for text in ("", "disk: 9 MiB left", "disk: 8 MiB left", "", ""):
-        alarms.note("disk", text)
+        alarms.note(AlarmKind("disk").about(), text)
     assert caplog.messages == ["ALARM: disk: 9 MiB left", "disk: recovered"]
     assert alarms.texts() == []
 
 
 def test_status_gets_the_newest_text_of_each_subject():
     alarms = Alarms()
-    alarms.note("b", "second")
-    alarms.note("a", "first")
-    alarms.note("b", "third")
+    alarms.note(AlarmKind("b").about(), "second")
+    alarms.note(AlarmKind("a").about(), "first")
+    alarms.note(AlarmKind("b").about(), "third")
     assert alarms.texts() == ["first", "third"]
 
 
 def test_the_most_important_alarm_comes_first_and_a_removal_stands_alone():
     alarms = Alarms()
-    for subject in ("clock of 1", "member 2", "disk", "majority"):
+    for subject in (INEFFECTIVE, MEMBER.about("2"), NOT_RESOLVED.about("root"), DISK, MAJORITY):
         alarms.note(subject, subject)
-    assert alarms.texts() == ["majority", "disk", "clock of 1", "member 2"]
+    assert alarms.texts() == [
+        "majority",
+        "disk",
+        "resolver root",
+        "member 2",
+        "ineffective settings",
+    ]
     alarms.note(REMOVAL, "removed")
     assert alarms.texts() == ["removed"]
 
@@ -35,8 +50,8 @@ def test_the_most_important_alarm_comes_first_and_a_removal_stands_alone():
 def test_the_end_is_logged_in_the_words_of_the_caller(caplog):
     caplog.set_level(logging.INFO)
     alarms = Alarms()
-    alarms.note("member 2", "node 2 is not reachable")
-    alarms.note("member 2", "", "node 2 is connected again")
+    alarms.note(AlarmKind("member 2").about(), "node 2 is not reachable")
+    alarms.note(AlarmKind("member 2").about(), "", "node 2 is connected again")
     assert caplog.messages[-1] == "node 2 is connected again"
 
 
@@ -44,10 +59,10 @@ def test_a_duty_that_fails_is_told_once_and_a_fault_has_its_traceback(caplog):
     caplog.set_level(logging.INFO)
     alarms = Alarms()
     for error in (None, StoreError("it is closed."), StoreError("it is closed."), None):
-        alarms.note_task("trimming the history", error)
+        alarms.note_failure(failure_of("trimming the history").about(), error)
     assert caplog.messages == [
         "ALARM: trimming the history fails: it is closed. Retrying; see the log if this persists.",
         "trimming the history works again",
     ]
-    alarms.note_task("watching the disk", ZeroDivisionError("by chance"))
+    alarms.note_failure(failure_of("watching the disk").about(), ZeroDivisionError("by chance"))
     assert "ZeroDivisionError" in caplog.text and len(alarms.texts()) == 1

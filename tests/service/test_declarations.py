@@ -3,10 +3,11 @@
 from types import SimpleNamespace
 
 import pytest
+from twisted.internet.defer import Deferred
 from twisted.internet.task import Clock
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.alarms import AlarmChecks, Alarms, alarm_check
+from dns_node.service.alarms import AlarmChecks, AlarmKind, Alarms, Audience, alarm_check
 from dns_node.service.features import Feature, Features
 from dns_node.service.lifecycle import Hooks, NodeEvent, on
 from dns_node.service.scheduler import AWAKE_S, BackgroundTasks, Scheduler, task
@@ -27,7 +28,7 @@ class Sweeper:
 
     @alarm_check(may_begin=lambda self: self.is_dirty)
     def problems(self):
-        return {"floor": self.problem}
+        return {AlarmKind("floor").about(): self.problem}
 
     @on(NodeEvent.STOP)
     @reports(NodeStatus, "server_reminder")
@@ -90,3 +91,60 @@ def test_hooks_run_for_their_event_and_fields_are_reported_for_their_record(node
     assert (hooks.run(NodeEvent.STARTED), hooks.run(NodeEvent.STOP)) == ([], ["goodbye"])
     assert ReportedFields(node.features, NodeStatus).read() == {"server_reminder": "goodbye"}
     assert ReportedFields(node.features, Alarms).read() == {}
+
+
+class Mover:
+    """A task of the leader, with a node of its own. The test ends each of its *runs*."""
+
+    def __init__(self):
+        self.runs, self.is_leading, self.steps_down = [], True, 0
+        self.clock, self.alarms, self.settings, self.waiting = Clock(), Alarms(), None, str
+
+    def _step_down(self):
+        self.steps_down += 1
+
+    @task("moving", interval_s=1.0, is_leader_only=True, on_step_down=_step_down)
+    async def move(self):
+        self.runs.append(Deferred())
+        return await self.runs[-1]
+
+
+@pytest.fixture
+def mover():
+    features = Features([Feature("moving", (Mover,))])
+    made = features.get(Mover)
+    scheduler, replica = Scheduler(made.clock), SimpleNamespace(followers=[], failure="")
+    made.tasks = BackgroundTasks(scheduler, made, replica, features, lambda: made.is_leading)
+    scheduler.start()
+    return made
+
+
+def test_runs_never_overlap_and_go_on_at_once_while_work_remains(mover):
+    mover.clock.pump([1] * 5)
+    assert len(mover.runs) == 1
+    for has_more in (True, True, False):
+        mover.runs[-1].callback(has_more)
+        mover.clock.advance(0)
+    assert len(mover.runs) == 3
+
+
+def test_remaining_work_ends_with_the_node(mover):
+    mover.tasks.stop()
+    mover.runs[-1].callback(True)
+    mover.clock.advance(5)
+    assert len(mover.runs) == 1
+
+
+def test_a_failing_task_backs_off_and_its_alarm_ends_with_the_leadership(mover):
+    for _ in range(50):
+        if not mover.runs[-1].called:
+            mover.runs[-1].errback(StoreError("it is closed."))
+        mover.clock.advance(1)
+    (alarm,), runs = mover.alarms.listed(), len(mover.runs)
+    assert alarm.kind.audience is Audience.CLUSTER and 4 < runs < 10
+    mover.is_leading = False
+    mover.clock.pump([1] * 3)
+    assert (mover.alarms.listed(), mover.steps_down, len(mover.runs)) == ([], 1, runs)
+    mover.is_leading = True
+    mover.clock.pump([1] * 2)
+    assert len(mover.runs) == runs + 1

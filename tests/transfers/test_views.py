@@ -36,6 +36,7 @@ from dns_node.wire.soa import soa_serial
 from tests.cluster.operations.commands import add
 from tests.features.views.test_overlays import STEPS, WWW, hide, office, state_of, take
 from tests.interfaces.fake_node import FakeNode
+from tests.service.background import run_tasks
 from tests.service.overlay_node import APEX, ZONE, OverlayNode
 from tests.transfers.processes.test_responder import Asking, update
 
@@ -147,17 +148,30 @@ def test_the_leader_raises_the_serial_once_when_clients_move(node, tmp_path, ord
     node.say(f"DNSSEC {ZONE} {order}")
     node.make(office(add(f"{WWW} A 10.0.0.7")))
     server = SimpleNamespace(may_transfer=lambda: True)
-    old, task = node.seen("office"), ViewSerials(lambda: 0, node, lambda: True, server)
-    task.look()
+    old, task = node.seen("office"), ViewSerials(node, server)
+    run_tasks(node, task)
     assert node.seen("office") == old
     configure(node, tmp_path, views=[OFFICE])
-    task.look()
+    run_tasks(node, task)
     raised = node.seen("")
     assert serial_of(raised) > serial_of(old)
     assert follow(node, "", old) is None
-    task.look()
+    run_tasks(node, task)
     node.make(add(f"{WWW} TXT new"))
     assert follow(node, "", raised) == node.seen("")
+
+
+def test_a_new_leader_raises_the_serial_that_the_last_one_left(node):
+    def serial_under_new_leader():
+        run_tasks(node, ViewSerials(node, SimpleNamespace(may_transfer=lambda: True)))
+        return serial_of(node.seen(""))
+
+    node.make(office(add(f"{WWW} A 10.0.0.7")))
+    before = serial_of(node.seen(""))
+    assert serial_under_new_leader() == before
+    asyncio.run(node.apply(set_views(OFFICE | {"networks": ["10.9.0.0/16"]})))
+    raised = serial_under_new_leader()
+    assert raised > before and serial_under_new_leader() == raised
 
 
 def test_a_private_zone_is_like_none_for_the_transfers_updates_and_notices_of_others(tmp_path):
@@ -201,11 +215,11 @@ def test_each_view_of_a_server_is_notified_but_not_of_the_zones_of_others(node, 
 
 
 def test_the_catalog_lists_a_private_zone_for_its_views_alone(node, tmp_path):
-    catalog, task = parse_name("catalog.example"), CatalogUpdater(node, lambda: True)
+    catalog, task = parse_name("catalog.example"), CatalogUpdater(node)
 
     def listed(*views):
         configure(node, tmp_path, views=list(views), transfers={"catalog": "catalog.example"})
-        task.look()
+        run_tasks(node, task)
         with node.store.snapshot() as snapshot:
             seen = {name: OverlayReader(snapshot, name) for name in ("", "office", "lab")}
             found = {

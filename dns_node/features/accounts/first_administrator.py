@@ -9,11 +9,14 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import change_account
 from dns_node.features.accounts.logins import Logins
 from dns_node.service.access.rules import TEMPLATES
+from dns_node.service.alarms import AlarmKind, Place
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.request import Actor
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.store.rows import AccountRow
+
+ALARM: Final = AlarmKind("first administrator", place=Place("accounts")).about()
 
 NAME: Final = "admin"
 PASSWORD: Final = SecretSpec("administrator's password", "", "DNS_NODE_ADMIN_PASSWORD")
@@ -45,4 +48,4 @@ class FirstAdministrator:
                 problem = " ".join(answer.reasons)
         except InputError as error:
             problem = str(error)
-        api.alarms.note("first administrator", problem and f"there is no administrator: {problem}")
+        api.alarms.note(ALARM, problem and f"there is no administrator: {problem}")

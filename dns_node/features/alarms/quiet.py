@@ -4,8 +4,10 @@ from typing import Final
 
 from dns_node.config.cluster_settings import QUIET
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
 from dns_node.service.node import NO_CLUSTER_YET, NodeApi
+
+QUIET_MODE: Final = AlarmKind(QUIET.name, place=Place("setting", "quiet")).about()
 
 SUMMARY: Final = (
     "This cluster was restored from a backup, or told to be quiet. It sends nothing to other "
@@ -21,8 +23,8 @@ class QuietAlarm:
         self._api = api
 
     @alarm_check()
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return ``{subject: text}`` for the quiet mode alarm, or an empty dict if quiet mode is
         off."""
         silence = self._api.quiet_reason()
-        return {} if silence in ("", NO_CLUSTER_YET) else {QUIET.name: AlarmText(silence, SUMMARY)}
+        return {} if silence in ("", NO_CLUSTER_YET) else {QUIET_MODE: AlarmText(silence, SUMMARY)}

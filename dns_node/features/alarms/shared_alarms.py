@@ -6,28 +6,26 @@ that it failed.
 """
 
 from collections.abc import Mapping
-from typing import Any, Final
-
-from twisted.internet.defer import ensureDeferred
+from typing import Any, Final, cast, get_args
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.features.statistics.cluster_statistics import MemberReadings
-from dns_node.features.statistics.readings import Readings
-from dns_node.service.alarms import alarm_check
+from dns_node.features.statistics.readings import AlarmDetails, Readings
+from dns_node.service.alarms import (
+    Alarm,
+    AlarmKind,
+    Audience,
+    Place,
+    PlaceKind,
+    Subject,
+    Urgency,
+    alarm_check,
+)
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import reports
 
-SHARED: Final = (
-    "alias ", "backend ", "catalog ", "copy ", "directadmin ", "duty following ALIAS",
-    "duty keeping the catalog", "duty renewing signatures", "duty trimming the history",
-    "duty raising serials",
-    "duty publishing DNSSEC signals", "rollover ", "secondary ", "zone files",
-    "duty looking after pools", "pool reports", "delegation ", "duty updating DS records",
-    "zone check", "duty the daily check",
-)  # fmt: skip
-"""Subject prefixes of the alarms that are shared."""
 SHARED_MAX: Final = 20
 TEXT_MAX: Final = 500
 EVERY_S: Final = 15.0
@@ -35,63 +33,65 @@ EVERY_S: Final = 15.0
 member receives at most about one request per second."""
 
 
-def find_shared(alarms: Mapping[str, str]) -> dict[str, str]:
-    """Return the subset of this node's *alarms* (texts by subject) to share with other members."""
-    found = [item for item in alarms.items() if item[0].startswith(SHARED)]
-    return {subject: text[:TEXT_MAX] for subject, text in found[:SHARED_MAX]}
-
-
-def merge(own: Mapping[str, str], heard: Mapping[str, Mapping[str, str]]) -> dict[str, str]:
+def merge(own: Mapping[str, str], heard: Mapping[str, Readings]) -> dict[Subject, str]:
     """Return the alarms that only other nodes have, labelled with the reporting node. *own* has
-    this node's alarm texts by subject, and *heard* has the same for each other node."""
+    this node's alarm texts by subject, and *heard* has the readings of each other node."""
     return {
-        f"node {node}, {subject}": AlarmText(
-            f"node {node} says: {text}", f"Node {node} reports: {summary_of(text)}"
+        _relayed(node, subject, readings.alarm_details.get(subject, AlarmDetails())): AlarmText(
+            f"node {node} says: {text}",
+            f"Node {node} reports: {summary_of(readings.summaries.get(subject) or text)}",
         )
-        for node, alarms in heard.items()
-        for subject, text in alarms.items()
+        for node, readings in heard.items()
+        for subject, text in readings.alarms.items()
         if subject not in own
     }
 
 
-def _alarms_in(readings: Readings) -> dict[str, str]:
-    return {
-        subject: AlarmText(text, readings.summaries.get(subject, ""))
-        for subject, text in readings.alarms.items()
-    }
+def _relayed(node: str, subject: str, details: AlarmDetails) -> Subject:
+    place = None
+    if details.place_kind in get_args(PlaceKind):
+        place = Place(cast(PlaceKind, details.place_kind), details.place_name)
+    urgency = Urgency.__members__.get(details.urgency, Urgency.NORMAL)
+    ended = f"node {node} no longer reports this alarm, or this node has raised it too"
+    kind = AlarmKind(f"node {node},", place=place, urgency=urgency, ended=ended)
+    return kind.about(subject, name="")
+
+
+def _details_of(alarm: Alarm) -> AlarmDetails:
+    if alarm.place is None:
+        return AlarmDetails(alarm.kind.urgency.name)
+    return AlarmDetails(alarm.kind.urgency.name, alarm.place.kind, alarm.place.name)
 
 
 class SharedAlarms:
-    """Polls the other members for their alarms about cluster-wide tasks (`SHARED`). Each poll needs
+    """Polls the other members for their alarms about cluster-wide tasks. Each poll needs
     a separate connection, so a node without such alarms says so in its hello message to its peers,
     and is not polled."""
 
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, readings: MemberReadings):
         self._readings = readings
         self._reactor, self._api, self._member = reactor, api, member
-        self._remote: dict[str, Mapping[str, str]] = {}
+        self._remote: dict[str, Readings] = {}
         self._next_s = 0.0
-        self._is_busy = False
 
     @property
     def has_news(self) -> bool:
         """Whether another node has reported any alarms."""
-        return any(self._remote.values())
+        return any(readings.alarms for readings in self._remote.values())
 
     @task("hearing of others' alarms", interval_s=1.0)
-    def look(self) -> None:
-        """Tell the other members whether this node has any alarms of the kinds in `SHARED`. When a
-        poll is due, also fetch those alarms from the nodes that run cluster-wide tasks."""
-        self._member.announce_calm(is_calm=not self._api.alarms.is_any_on(SHARED))
+    async def look(self) -> None:
+        """Tell the other members whether this node has alarms to share. When a poll is due, also
+        fetch the alarms of the nodes that run cluster-wide tasks."""
+        self._member.announce_calm(is_calm=not self._shared())
         if self._remote:
             self._remote = {
                 node: self._remote[node] for node in self._remote.keys() - self._alarm_free_nodes()
             }
         now_s = self._reactor.seconds()
-        if self._is_busy or now_s < self._next_s or self._api.waiting():
+        if now_s < self._next_s or self._api.waiting():
             return
         members = self._api.members()
-        self._is_busy, self._next_s = True, now_s + max(EVERY_S, float(len(members)))
         feeding = {backend.node for backend in self._api.settings.backends.servers}
         calm = self._alarm_free_nodes()
         working = [
@@ -102,17 +102,27 @@ class SharedAlarms:
             and each.node not in calm
             and (each.role == "voter" or each.node in feeding)
         ]
-        ensureDeferred(self._ask(working)).addBoth(self._on_polled)
+        await self._ask(working)
+        self._next_s = now_s + max(EVERY_S, float(len(members)))
 
     @reports(Readings, "alarms")
     def shared_texts(self) -> dict[str, str]:
         """Return the texts of this node's alarms about cluster-wide tasks, by subject."""
-        return find_shared(self._api.alarms.by_subject())
+        return {alarm.subject: alarm.text[:TEXT_MAX] for alarm in self._shared()}
 
     @reports(Readings, "summaries")
     def shared_summaries(self) -> dict[str, str]:
         """Return the summaries of this node's alarms about cluster-wide tasks, by subject."""
-        return find_shared(self._api.alarms.summaries())
+        return {alarm.subject: alarm.summary[:TEXT_MAX] for alarm in self._shared()}
+
+    @reports(Readings, "alarm_details")
+    def shared_details(self) -> dict[str, AlarmDetails]:
+        """Return the urgency and the place of the same alarms, by subject."""
+        return {alarm.subject: _details_of(alarm) for alarm in self._shared()}
+
+    def _shared(self) -> list[Alarm]:
+        alarms = self._api.alarms.listed()
+        return [alarm for alarm in alarms if alarm.kind.audience is Audience.CLUSTER][:SHARED_MAX]
 
     def _alarm_free_nodes(self) -> set[str]:
         return {node for node, peer in self._member.links.peers().items() if peer.is_calm}
@@ -121,15 +131,12 @@ class SharedAlarms:
         answers = await self._readings.ask(nodes)
         # Keep the previous alarms of a node that did not answer.
         self._remote = {
-            node: self._remote.get(node, {}) if isinstance(answer, str) else _alarms_in(answer)
+            node: self._remote[node] if isinstance(answer, str) else answer
             for node, answer in answers.items()
+            if node in self._remote or not isinstance(answer, str)
         }
 
-    def _on_polled(self, result: Any) -> None:
-        self._is_busy = False
-        self._api.alarms.note_task("hearing of others' alarms", getattr(result, "value", None))
-
     @alarm_check(may_begin=lambda self: self.has_news)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return the alarms reported by other nodes, by subject."""
         return merge(self._api.alarms.by_subject(), self._remote)

@@ -9,20 +9,18 @@ from urllib.parse import urlsplit
 
 from twisted.internet.defer import Deferred, TimeoutError, ensureDeferred
 
-from dns_node.config.cluster_settings import QUIET
 from dns_node.diagnostics.errors import DnsNodeError
-from dns_node.service.alarms import Alarm
-from dns_node.service.lifecycle import NodeEvent, on
+from dns_node.features.alarms.quiet import QUIET_MODE
+from dns_node.service.alarms import Alarm, Place, failure_of
 from dns_node.service.node import NodeApi
-from dns_node.service.scheduler import never, task
+from dns_node.service.scheduler import task
 
 TASK: Final = "sending alarms to the webhook"
-NEVER_SENT: Final = (f"duty {TASK}", QUIET.name)
+NEVER_SENT: Final = (failure_of(TASK).about(), QUIET_MODE)
 """Alarms never sent to the webhook: the webhook's own failure, and quiet mode."""
 WAITING_MAX: Final = 100
 """Maximum number of queued messages; the oldest are dropped first."""
 ANSWER_S: Final = 10.0
-RETRY_S_FIRST: Final = 1.0
 RETRY_S_MAX: Final = 60.0
 
 
@@ -42,29 +40,31 @@ class AlarmWebhook:
         self._reactor, self._api, self._alarms = reactor, api, api.alarms
         self._post = post or self._post_over_http
         self._waiting: deque[bytes] = deque(maxlen=WAITING_MAX)
-        self._is_sending = False
-        self._retry_s = RETRY_S_FIRST
-        self._timer: Any = None
         self._unsent: set[str] = set()
         """The subjects of alarms that began while there was no URL."""
         api.alarms.raised.add_listener(lambda alarm: self._enqueue(alarm, "firing", alarm.text))
         api.alarms.cleared.add_listener(lambda alarm, text: self._enqueue(alarm, "resolved", text))
 
-    @on(NodeEvent.STOP)
-    def stop(self) -> None:
-        """Drop the queued notifications and cancel any retry."""
-        self._waiting.clear()
-        if self._is_backing_off():
-            self._timer.cancel()
-
-    @task("looking for a webhook", interval_s=1.0, has_work=never)
-    def look(self) -> None:
-        """Once a webhook URL is configured, send the active alarms that were raised before."""
-        if self._unsent and self._url() is not None:
-            unsent, self._unsent = self._unsent, set()
-            for alarm in self._alarms.listed():
-                if alarm.subject in unsent:
-                    self._enqueue(alarm, "firing", alarm.text)
+    @task(
+        TASK,
+        interval_s=1.0,
+        has_work=lambda self: self._waiting,
+        retry_s_max=RETRY_S_MAX,
+        place=Place("setting", "alarms.webhook"),
+    )
+    async def send(self) -> bool:
+        """Send the oldest message, and return whether more are waiting. A new webhook also gets
+        the active alarms that were raised before."""
+        if not (self._waiting or self._unsent) or (url := self._url()) is None:
+            self._waiting.clear()
+            return False
+        unsent, self._unsent = self._unsent, set()
+        for alarm in self._alarms.listed():
+            if alarm.subject in unsent:
+                self._enqueue(alarm, "firing", alarm.text)
+        if self._waiting:
+            await self._deliver(url, self._waiting[0])
+        return bool(self._waiting)
 
     def _url(self) -> str | None:
         return None if self._api.quiet_reason() else self._api.settings.alarms.webhook
@@ -87,19 +87,6 @@ class AlarmWebhook:
             "at_ms": time.time_ns() // 1_000_000,
         }
         self._waiting.append(json.dumps(message).encode())
-        self._send()
-
-    def _send(self) -> None:
-        url = self._url()
-        if url is None:
-            self._waiting.clear()
-            self._alarms.note_task(TASK, None)
-        elif self._waiting and not self._is_sending and not self._is_backing_off():
-            self._is_sending = True
-            ensureDeferred(self._deliver(url, self._waiting[0])).addBoth(self._sent)
-
-    def _is_backing_off(self) -> bool:
-        return self._timer is not None and bool(self._timer.active())
 
     async def _deliver(self, url: str, body: bytes) -> None:
         host = urlsplit(url).hostname  # The rest of a URL may be secret.
@@ -111,17 +98,6 @@ class AlarmWebhook:
             raise WebhookError(f"{host} answers with status {status}.")
         if self._waiting and self._waiting[0] is body:
             self._waiting.popleft()
-
-    def _sent(self, result: Any) -> None:
-        error = None if result is None else result.value
-        self._is_sending = False
-        self._alarms.note_task(TASK, error)
-        if error is None:
-            self._retry_s = RETRY_S_FIRST
-            self._send()
-            return
-        self._timer = self._reactor.callLater(self._retry_s, self._send)
-        self._retry_s = min(RETRY_S_MAX, self._retry_s * 2)
 
     def _post_over_http(self, url: str, body: bytes) -> Deferred[int]:
         # The client takes a while to load, and many nodes have no webhook.

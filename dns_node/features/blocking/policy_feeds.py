@@ -1,18 +1,26 @@
 """Runs the process that loads block lists and policy zones."""
 
 from contextlib import suppress
-from typing import Any
+from typing import Any, Final
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS
 from dns_node.config.list_passwords import HIDDEN, has_password, take_list_passwords
 from dns_node.diagnostics.errors import StoreError
 from dns_node.resolver.feeds.policy_process import PolicyProcess
 from dns_node.resolver.feeds.policy_settings import feed_zones
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import (
+    AlarmKind,
+    Place,
+    Subject,
+    alarm_check,
+    recognize,
+)
 from dns_node.service.changes.sealed_settings import find_list_password
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+
+POLICY: Final = AlarmKind("policy", place=Place("block_lists"))
 
 
 class PolicyFeeds:
@@ -53,10 +61,11 @@ class PolicyFeeds:
             self.feed()
 
     @alarm_check(may_begin=lambda self: self._process.has_zones)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return the alarm texts about the helper process and its policy zones, by alarm
         subject."""
-        return self._process.problems()
+        found = self._process.problems()
+        return {recognize(subject, [POLICY]): text for subject, text in found.items()}
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:

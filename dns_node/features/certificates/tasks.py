@@ -5,8 +5,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from twisted.internet.defer import ensureDeferred
-
 from dns_node.config.acme_section import AcmeSection
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.certificates import schedule
@@ -17,13 +15,15 @@ from dns_node.features.certificates.state import (
     effective_section,
     read_state,
 )
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency, alarm_check
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.store.private_files import save_file
 from dns_node.transports.certificate import ISSUED_FILE
 
-RENEWING: Final = "renewing the certificate"
+ORDER: Final = AlarmKind("acme order", Audience.CLUSTER, Place("cluster")).about()
+EXPIRY: Final = AlarmKind("acme expiry", place=Place("cluster"), urgency=Urgency.OUTAGE).about()
+
 KEY_WAIT_S: Final = 30.0
 """A new member, or any member after a key rotation, gets the cluster key within this time."""
 FIRST_WAIT_S: Final = 1200.0
@@ -43,8 +43,6 @@ class CertificateTasks:
         """The contents of the file: empty if there is none, None if that is not known yet."""
         self._readable_s = self._complete_s = seconds()
         """When this node last could decrypt the state, and last lacked no certificate."""
-        self._is_busy = False
-        self._pause_s = self._resume_s = 0.0
 
     def has_work(self) -> bool:
         """Return whether a certificate is configured, or challenge records are left."""
@@ -52,16 +50,10 @@ class CertificateTasks:
 
     @task("installing the certificate", interval_s=1.0, has_work=has_work, follows_settings=True)
     def follow(self) -> None:
-        """Install the stored certificate, and start a step of the renewal if one is due."""
+        """Install the stored certificate."""
         if self._api.waiting() or not self._read():
             return
         issued = self._state.issued if self._section.is_enabled else None
-        if not self._is_leading() or not self._renewal.has_work(self._section, self._state):
-            self._pause_s = self._resume_s = 0.0
-            self._api.alarms.note_task(RENEWING, None)
-        elif not self._is_busy and self._seconds() >= self._resume_s:
-            self._is_busy = True
-            ensureDeferred(self._renew())
         self._install(issued.pem if issued else b"")
 
     def _read(self) -> bool:
@@ -96,27 +88,29 @@ class CertificateTasks:
             save_file(self._path, pem)
             self._installed = pem
 
-    async def _renew(self) -> None:
-        try:
+    @task(
+        "renewing the certificate",
+        interval_s=1.0,
+        has_work=has_work,
+        follows_settings=True,
+        is_leader_only=True,
+        retry_s_max=schedule.HOUR_S,
+        place=Place("cluster"),
+    )
+    async def renew(self) -> None:
+        """Run a step of the renewal if one is due. A failed order is stored with its own back-off;
+        this task fails only if that can't be stored."""
+        if self._renewal.has_work(self._section, self._state):
             with suppress(SupersededError):
                 await self._renewal.step()
-            self._pause_s = 0.0
-            self._api.alarms.note_task(RENEWING, None)
-        except Exception as error:
-            # The stored back-off does not cover this: the failure itself could not be stored.
-            self._pause_s = min(2 * self._pause_s + 1, schedule.HOUR_S)
-            self._resume_s = self._seconds() + self._pause_s
-            self._api.alarms.note_task(RENEWING, error if self._is_leading() else None)
-        finally:
-            self._is_busy = False
 
     @alarm_check(may_begin=has_work)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return the alarms by subject. Only the leader reports failed orders; each node reports
         the expiry of the certificate that it serves."""
         if not self._section.is_enabled:
             return {}
-        return {"acme order": self._order_problem(), "acme expiry": self._expiry_problem()}
+        return {ORDER: self._order_problem(), EXPIRY: self._expiry_problem()}
 
     def _order_problem(self) -> str:
         section, state = self._section, self._state

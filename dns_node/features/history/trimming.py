@@ -2,10 +2,7 @@
 (partial uploads of large changes)."""
 
 from collections.abc import Callable, Iterable
-from typing import Any, Final
-
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
+from typing import Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.members import NEWEST_KEPT, Trim
@@ -20,7 +17,6 @@ from dns_node.store.key_history import SHARE
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import StageHeader
 
-TRIMMING: Final = "trimming the history"
 DISK_SHARE_MAX: Final = 4
 """The history takes at most a quarter of the file system."""
 REVISIONS_KEPT: Final = 1000
@@ -114,32 +110,29 @@ class HistoryTrimmer:
     def __init__(self, seconds: Callable[[], float], api: NodeApi, member: LocalMember):
         self._seconds, self._api, self._member = seconds, api, member
         self._stages = StageWatch()
-        self._is_busy = False
 
     @task("looking for old history", interval_s=10.0)
-    def trim(self) -> None:
-        """Update this node's limits for the history of key-value changes. On the leader, also
-        propose deleting history beyond the configured limits."""
+    def limit(self) -> None:
+        """Update this node's limits for the history of key-value changes."""
         if self._member.machine is not None:
             limits = limit_key_history(self._api.settings.history, self._octets_max())
             self._member.machine.writer.key_history_max = limits
-        if self._is_busy or not self._member.log.is_formed():
-            return
-        operation = self._find_trim() if self._member.log.is_leading() else None
-        if operation is None:
-            self._api.alarms.note_task(TRIMMING, None)
-            return
-        self._is_busy = True
-        actor = Actor.of_node("upkeep", self._api.node_id)
-        ensureDeferred(self._api.store.change(actor, Edits((operation,)))).addBoth(self._trimmed)
 
-    def _trimmed(self, result: Any) -> None:
-        self._is_busy = False
-        error = result.value if isinstance(result, Failure) else None
-        if error is None and isinstance(result, Refused):
-            error = StoreError(" ".join(result.reasons))
+    @task("trimming the history", interval_s=10.0, is_leader_only=True)
+    async def trim(self) -> bool:
+        """Delete a batch of the history beyond the limits, and return whether it was a full one."""
+        if not self._member.log.is_formed() or (operation := self._find_trim()) is None:
+            return False
+        before, actor = self._horizon(), Actor.of_node("upkeep", self._api.node_id)
+        answer = await self._api.store.change(actor, Edits((operation,)))
         # An unknown outcome indicates a cluster problem, which raises its own alarms.
-        self._api.alarms.note_task(TRIMMING, error)
+        if isinstance(answer, Refused):
+            raise StoreError(" ".join(answer.reasons))
+        return self._horizon() - before >= ROWS_PER_STEP
+
+    def _horizon(self) -> int:
+        with self._api.store.snapshot() as snapshot:
+            return snapshot.meta().history_horizon
 
     def _octets_max(self) -> int:
         space = space_at(self._api.launch.node.data_dir)

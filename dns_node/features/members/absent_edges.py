@@ -1,21 +1,15 @@
 """The leader's background task that removes long-absent edge nodes from the cluster."""
 
 from collections.abc import Iterable
-from typing import Any, Final
-
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
 
 from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.changes.answer import Refused
+from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import MemberStatus
-
-TASK: Final = "forgetting absent edges"
 
 
 def find_absent_edges(members: Iterable[MemberStatus], absence_s_max: float) -> list[str]:
@@ -35,26 +29,20 @@ class AbsentEdges:
 
     def __init__(self, api: NodeApi, member: LocalMember):
         self._api, self._member = api, member
-        self._is_busy = False
 
     def has_work(self) -> bool:
         """Return whether the cluster has edges."""
         return "edge" in self._member.replica.progress.members.values()
 
-    @task("looking for absent edges", interval_s=1.0, has_work=has_work)
-    def look(self) -> None:
-        """Remove an edge that has been away for too long, if there is one."""
-        if self._is_busy or not self._member.log.is_leading():
-            return
+    @task("forgetting absent edges", interval_s=1.0, has_work=has_work, is_leader_only=True)
+    async def look(self) -> bool:
+        """Remove an edge that has been away for too long, and return whether there are more."""
         absence_s_max = self._api.settings.members.edge_absence_s_max
-        for node in find_absent_edges(self._api.members(), absence_s_max)[:1]:
-            self._is_busy = True
-            actor = Actor.of_node("upkeep", self._api.node_id)
-            ensureDeferred(self._api.remove_member(node, actor)).addBoth(self._removed)
-
-    def _removed(self, result: Any) -> None:
-        self._is_busy = False
-        error = result.value if isinstance(result, Failure) else None
-        if isinstance(result, Refused):
-            error = StoreError(" ".join(result.reasons))
-        self._api.alarms.note_task(TASK, error)
+        absent = find_absent_edges(self._api.members(), absence_s_max)
+        if not absent:
+            return False
+        actor = Actor.of_node("upkeep", self._api.node_id)
+        answer = await self._api.remove_member(absent[0], actor)
+        if isinstance(answer, Refused):
+            raise StoreError(" ".join(answer.reasons))
+        return isinstance(answer, Done) and len(absent) > 1

@@ -4,8 +4,11 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from dns_node.cluster.replication.replica import Replica
+from dns_node.service.alarms import AlarmKind, Place, Subject
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+
+CLOCK: Final = AlarmKind("clock", place=Place("cluster"))
 
 WRONG_MS: Final = 1000
 RIGHT_MS: Final = 500
@@ -22,7 +25,7 @@ class ClockWatch:
     the clock is correct; *ended* is the message for when the alarm clears.
     """
 
-    def __init__(self, node: str, note: Callable[[str, str, str], None]):
+    def __init__(self, node: str, note: Callable[[Subject, str, str], None]):
         self._node, self._note = node, note
         self._streaks: dict[str, int] = {}
         self._wrong: set[str] = set()
@@ -33,7 +36,7 @@ class ClockWatch:
         for node in self._streaks.keys() - members.keys():
             del self._streaks[node]
             self._wrong.discard(node)
-            self._note(f"clock {node}", "", f"node {node} is no longer a member")
+            self._note(CLOCK.about(node), "", f"node {node} is no longer a member")
         for node in members:
             if node in shown:
                 self._evaluate(node, shown[node] - now_ms)
@@ -46,7 +49,7 @@ class ClockWatch:
             self._streaks[node] = 0
             (self._wrong.add if is_wrong else self._wrong.discard)(node)
         text = self._text(node, ahead_ms) if node in self._wrong else ""
-        self._note(f"clock {node}", text, f"the clock of node {node} is right again")
+        self._note(CLOCK.about(node), text, f"the clock of node {node} is right again")
 
     def _text(self, node: str, ahead_ms: int) -> str:
         whose = "this node" if node == self._node else "the node"

@@ -7,6 +7,7 @@ from typing import Any, Final
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.members.health_rules import (
+    LAG,
     ClusterState,
     HealthRules,
     describe_end,
@@ -16,10 +17,62 @@ from dns_node.features.members.health_rules import (
     settle,
 )
 from dns_node.features.monitoring.disk_reserve import DiskReserve
-from dns_node.service.alarms import AlarmChecks, Alarms, alarm_check
+from dns_node.service.alarms import (
+    DISK,
+    AlarmChecks,
+    AlarmKind,
+    Alarms,
+    Place,
+    Subject,
+    Urgency,
+    alarm_check,
+    recognize,
+)
 from dns_node.service.features import Features
 from dns_node.service.scheduler import task
 from dns_node.service.status import describe_lag
+
+REPLICATION: Final = AlarmKind(
+    "replication",
+    place=Place("cluster"),
+    urgency=Urgency.NO_REPLICATION,
+    ended="replication has resumed: this node takes part in the cluster again",
+).about()
+RAFT_PORT: Final = AlarmKind("raft port", place=Place("cluster")).about()
+_OF_REPLICA: Final = (
+    # A node whose disk was rolled back has resynchronized within this delay.
+    AlarmKind(
+        "store of",
+        place=Place("cluster"),
+        delay_s=30.0,
+        ended="the store of node {} is the same as this one again",
+    ),
+    AlarmKind(
+        "missing changes",
+        place=Place("cluster"),
+        urgency=Urgency.OUTAGE,
+        delay_s=5.0,
+        ended="a voter with all acknowledged changes is connected again",
+    ),
+    AlarmKind(
+        "fork",
+        place=Place("cluster"),
+        urgency=Urgency.OUTAGE,
+        ended="this node has the data of the cluster again",
+    ),
+    AlarmKind(
+        "disk of",
+        place=Place("cluster"),
+        ended="the disk of node {}, which had been rolled back, is up to date again",
+    ),
+    AlarmKind(
+        "changes of",
+        place=Place("backups"),
+        ended="the backup with lost changes on node {} is gone",
+    ),
+    DISK.kind,
+)
+"""The kinds of the alarms in `ReplicaStatus`."""
 
 LOOK_S: Final = 1.0
 
@@ -60,7 +113,7 @@ class HealthMonitor:
         # Only voters are woken when the leader falls silent; other nodes must poll.
         return not self._is_voter or bool(self._disk.alarm) or self._checks.may_begin()
 
-    @task("watching the cluster", interval_s=LOOK_S, has_work=has_work)
+    @task("watching the cluster", interval_s=LOOK_S, has_work=has_work, retry_s_max=0)
     def look(self) -> None:
         """Evaluate the current conditions, and raise or clear alarms accordingly."""
         if self._member.members.is_removed:
@@ -77,7 +130,8 @@ class HealthMonitor:
             {node: role for node, (_, role) in replica.members.items()},
             self._member.missing(),
         )
-        found, before = dict(status.alarms), self._rules.conditions
+        found = {recognize(subject, _OF_REPLICA): text for subject, text in status.alarms.items()}
+        before = self._rules.conditions
         if status.role in ("stopped", "waiting"):
             told = {subject: each.text for subject, each in before.items() if each.is_told}
             found |= {subject: text for subject, text in told.items() if is_remote(subject)}
@@ -88,12 +142,12 @@ class HealthMonitor:
                 _log.info("%s", news)
         # A busy follower always lacks some entries, but none that is a second old.
         if status.lag and status.applied_index < self._due_index:
-            found["lag"] = describe_lag(status.lag)
+            found[LAG] = describe_lag(status.lag)
         self._due_index = status.cluster_index
         if replica.progress.disk_alarm:  # A replica that has stopped reports no alarms.
-            found["disk"] = replica.progress.disk_alarm
+            found[DISK] = replica.progress.disk_alarm
         if status.why and not is_waiting_for_space:
-            found["replication"] = (
+            found[REPLICATION] = (
                 f"REPLICATION STOPPED: {status.why} This node accepts no changes and answers DNS "
                 "from its store. It retries automatically; correct the cause if the failure "
                 "persists."
@@ -107,10 +161,10 @@ class HealthMonitor:
             self._alarms.note(subject, text, describe_end(subject, state))
 
     @alarm_check()
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return ``{subject: text}`` for the alarm about a Raft port that can't be opened. The text
         is empty if there is no such problem."""
-        return {"raft port": self._member.members.port_problem}
+        return {RAFT_PORT: self._member.members.port_problem}
 
     def _is_waiting_for_space(self) -> bool:
         """Return whether replication has stopped because the disk is full, as of now."""

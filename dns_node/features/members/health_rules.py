@@ -10,20 +10,21 @@ from typing import Final
 
 from dns_node.cluster.members.membership import FOLLOWING
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.features.pools.alarms import ENDS
+from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency
 
-MEMBER_S: Final = 5.0
-MAJORITY_S: Final = 2.0
-LEADER_S: Final = 5.0
-WORKERS_S: Final = 10.0
-"""Delay before an alarm about a missing worker. The three constants above are the delays for a
-missing member, majority and leader."""
-STORE_S: Final = 30.0
-"""Delay before a store mismatch alarm; a node whose disk was rolled back has resynced by then."""
-RESOLVER_S: Final = 5.0
-"""Delay before an alarm when none of the servers that a resolver needs responds."""
-LAG_S: Final = 5.0
-"""Delay before an alarm when a node lacks changes that are more than a second old."""
+MAJORITY: Final = AlarmKind(
+    "majority", place=Place("cluster"), urgency=Urgency.NO_CHANGES, delay_s=2.0
+).about()
+LEADER: Final = AlarmKind(
+    "leader",
+    place=Place("cluster"),
+    urgency=Urgency.NO_CHANGES,
+    delay_s=5.0,
+    ended="there is a leader again: changes are accepted",
+).about()
+MEMBER: Final = AlarmKind("member", place=Place("cluster"), delay_s=5.0)
+LAG: Final = AlarmKind("lag", place=Place("cluster"), delay_s=5.0).about()
+
 STARTING_S: Final = 60.0
 """Time allowed for workers to start, which can be slow on a busy machine."""
 BACK_S: Final = 1.0
@@ -76,12 +77,12 @@ class HealthRules:
     """The cluster's health as last reported to the operator: the alarm *conditions* by subject, and
     the *leader*. *leaderless_s* is the time at which the leader was lost."""
 
-    conditions: Mapping[str, Condition] = field(default_factory=dict)
+    conditions: Mapping[Subject, Condition] = field(default_factory=dict)
     leader: str | None = None
     leaderless_s: float | None = None
 
 
-def find_conditions(state: ClusterState) -> dict[str, str]:
+def find_conditions(state: ClusterState) -> dict[Subject, str]:
     """Return the current problems by subject, each with its effect and a hint; empty if healthy."""
     found = {}
     if not state.has_majority:
@@ -89,12 +90,12 @@ def find_conditions(state: ClusterState) -> dict[str, str]:
         facts = f"NO MAJORITY: {state.count}. No changes are accepted; {ANSWERS}"
         if voters:
             hint = f"Start node {' and node '.join(voters)}, or repair the network."
-            found["majority"] = f"{facts} {hint}"
+            found[MAJORITY] = f"{facts} {hint}"
         else:  # Their connections have not ended yet.
             facts += " The other voters or the network are not responding"
-            found["majority"] = AlarmText(f"{facts}: see MEMBER list.", facts)
+            found[MAJORITY] = AlarmText(f"{facts}: see MEMBER list.", facts)
     elif state.leader is None:
-        found["leader"] = (
+        found[LEADER] = (
             f"NO LEADER, although {state.count}. No changes are accepted; {ANSWERS} "
             "See the logs of the other nodes."
         )
@@ -114,14 +115,14 @@ def find_conditions(state: ClusterState) -> dict[str, str]:
             )
         else:
             text += f"No changes are accepted: {state.count}."
-        found[f"member {node}"] = text
+        found[MEMBER.about(node)] = text
     return found
 
 
-def is_remote(subject: str) -> bool:
+def is_remote(subject: Subject) -> bool:
     """Return whether a condition concerns other nodes. A node that is not replicating cannot
     re-evaluate these conditions."""
-    return subject.partition(" ")[0] in ("majority", "leader", "member")
+    return subject.kind in (MAJORITY.kind, LEADER.kind, MEMBER)
 
 
 def describe_absent(
@@ -158,57 +159,22 @@ def describe_hanging(hanging: Sequence[int], *, is_any_answering: bool) -> str:
     return f"not all workers respond (silent: {silent}), so some queries may be lost. {hint}"
 
 
-def describe_end(subject: str, state: ClusterState) -> str:
-    """Return the message to log when the alarm *subject* is cleared."""
-    match subject.split(" "):
-        case ["majority"]:
-            then = "changes are accepted again" if state.leader else "a leader is being elected"
-            return f"the majority is back: {state.count}; {then}"
-        case ["leader"]:
-            return "there is a leader again: changes are accepted"
-        case ["member", node] if node not in state.members:
-            return f"node {node} is not a member any more: {state.count}"
-        case ["member", node]:
-            return f"node {node} is connected again: {state.count}"
-        case ["store", "of", node]:
-            return f"the store of node {node} is the same as this one again"
-        case ["missing", "changes"]:
-            return "a voter with all acknowledged changes is connected again"
-        case ["fork"]:
-            return "this node has the data of the cluster again"
-        case ["disk", "of", node]:
-            return f"the disk of node {node}, which had been rolled back, is up to date again"
-        case ["changes", "of", node]:
-            return f"the backup with lost changes on node {node} is gone"
-        case ["lag"]:
-            return "this node has caught up" if state.leader else "the lag is unknown: no leader"
-        case ["keys"]:
-            return "this node has the cluster key again"
-        case ["replication"]:
-            return "replication has resumed: this node takes part in the cluster again"
-        case ["workers"]:
-            return "all workers answer again"
-        case ["resolver", *_]:
-            return f"{subject}: names are resolved again, or nobody has asked for 15 minutes"
-        case ["trust", "anchors"]:
-            return "all trust anchors are usable again"
-        case ["node", node, *_]:
-            return (
-                f"node {node.rstrip(',')} no longer reports this alarm, or this node has raised "
-                "it too"
-            )
-        case ["pool", "limits"]:
-            return "pools can have more checks again"
-        case ["pool", name, kind]:
-            return f"pool {name}: {ENDS[kind]}"
-        case ["disk"]:
-            return "there is space on the disk again: this node accepts changes"
+def describe_end(subject: Subject, state: ClusterState) -> str:
+    """Return the recovery message for *subject* if it depends on *state*, otherwise ''."""
+    if subject == MAJORITY:
+        then = "changes are accepted again" if state.leader else "a leader is being elected"
+        return f"the majority is back: {state.count}; {then}"
+    if subject.kind == MEMBER:
+        how = "connected again" if subject.detail in state.members else "not a member any more"
+        return f"node {subject.detail} is {how}: {state.count}"
+    if subject == LAG:
+        return "this node has caught up" if state.leader else "the lag is unknown: no leader"
     return ""
 
 
 def settle(
-    before: Mapping[str, Condition], found: Mapping[str, str], now_s: float
-) -> dict[str, Condition]:
+    before: Mapping[Subject, Condition], found: Mapping[Subject, str], now_s: float
+) -> dict[Subject, Condition]:
     """Debounce alarms: return the conditions *before*, updated with the problems *found* at
     *now_s*. An alarm is raised or cleared only after the new state has lasted long enough."""
     after = {}
@@ -220,22 +186,11 @@ def settle(
             after[subject] = Condition(text, is_here)
             continue
         since_s = now_s if known.since_s is None else known.since_s
-        if now_s - since_s >= (_timeout_s(subject) if is_here else BACK_S):
+        if now_s - since_s >= (subject.kind.delay_s if is_here else BACK_S):
             after[subject] = Condition(text, is_here)
         else:
             after[subject] = Condition(text, known.is_told, since_s)
     return {subject: each for subject, each in after.items() if each.is_told or subject in found}
-
-
-_TIMEOUT_S: Final = {
-    "majority": MAJORITY_S, "leader": LEADER_S, "missing": LEADER_S, "member": MEMBER_S,
-    "workers": WORKERS_S, "resolver": RESOLVER_S, "store": STORE_S, "lag": LAG_S,
-}  # fmt: skip
-
-
-def _timeout_s(subject: str) -> float:
-    kind = subject.partition(" ")[0]
-    return _TIMEOUT_S.get(kind, 0.0)
 
 
 def follow_leader(
@@ -247,7 +202,7 @@ def follow_leader(
         return replace(before, leaderless_s=None), ""
     if state.leader is None:
         since_s = now_s if before.leaderless_s is None else before.leaderless_s
-        if now_s - since_s < MAJORITY_S:
+        if now_s - since_s < MAJORITY.kind.delay_s:
             return replace(before, leaderless_s=since_s), ""
         text = (
             f"node {before.leader} is no longer the leader: no changes are accepted until there "

@@ -41,18 +41,24 @@ class LeaderHandover:
         self._pause_s = SETTLED_S
 
     def has_work(self) -> bool:
-        """Return whether this node is the leader and may have to step down: it is a witness, or
+        """Return whether the leader may have to step down: it is a witness, or
         preferred leaders are configured."""
-        return self._member.log.is_leading() and bool(
+        return bool(
             self._api.launch.node.is_witness or self._api.settings.members.preferred_leaders
         )
 
-    @task("looking for a better leader", interval_s=0.25, has_work=has_work)
+    def _forget(self) -> None:
+        self._better = None
+
+    @task(
+        "looking for a better leader",
+        interval_s=0.25,
+        has_work=has_work,
+        is_leader_only=True,
+        on_step_down=_forget,
+    )
     def look(self) -> None:
         """Transfer leadership if another voter has been more suitable for long enough."""
-        if not self._member.log.is_leading():
-            self._better = None
-            return
         now_s, node = self._seconds(), self._api.launch.node
         better = find_better_leader(
             node.id,

@@ -10,7 +10,6 @@ import re
 from pathlib import Path
 from typing import Any, Final
 
-from twisted.internet.defer import Deferred
 from twisted.internet.task import deferLater
 
 from dns_node.cluster.members.local_member import LocalMember
@@ -41,7 +40,6 @@ class LostChanges:
         self._directory = Path(api.launch.node.data_dir).absolute() / DIRECTORY
         self._to_replay: list[Command] = []
         self._file = self._directory
-        self._is_busy = False
         member.add_loss_listener(self.set_aside)
 
     async def set_aside(self, first: int, last: int) -> None:
@@ -73,8 +71,7 @@ class LostChanges:
     @task("looking for lost changes", interval_s=1.0, has_work=has_work)
     def look(self) -> None:
         """Tell the replica which backups of lost changes exist on this node, so that all nodes
-        raise an alarm. Once there is a leader, propose the lost changes again if that is
-        possible."""
+        raise an alarm."""
         try:
             names = sorted(path.name for path in self._directory.iterdir())
         except OSError:
@@ -87,11 +84,20 @@ class LostChanges:
                 and name != (self._to_replay and self._file.name)
             )
         )
+
+    @task("replaying lost changes", interval_s=1.0, has_work=lambda self: self._to_replay)
+    async def replay(self) -> None:
+        """Once there is a leader, propose the lost changes again if that is possible."""
         replica = self._member.replica
-        is_ready = not replica.is_forked and replica.status().leader is not None
-        if self._to_replay and is_ready and not self._is_busy:
-            self._is_busy = True
-            Deferred.fromCoroutine(self._replay()).addBoth(self._ended)
+        if not self._to_replay or replica.is_forked or replica.status().leader is None:
+            return
+        try:
+            await self._replay()
+        except Exception:
+            self._to_replay.clear()  # The backup stays, and raises the alarm.
+            raise
+        finally:
+            self.look()
 
     def _find_commands(self, first: int, last: int) -> list[Command]:
         machine, journal = self._member.machine, self._member.replica.journal
@@ -112,9 +118,3 @@ class LostChanges:
             del self._to_replay[0]
         _log.info("changes that the cluster had lost were replayed: %d", count)
         self._file.unlink(missing_ok=True)
-
-    def _ended(self, result: Any) -> None:
-        self._is_busy = False
-        if result is not None:
-            self._to_replay.clear()
-            _log.error("lost changes can't be replayed", exc_info=result.value)

@@ -80,7 +80,7 @@ class DiskReserve:
         self.has_stopped_replication = False
         """Whether replication has failed, and waits for space."""
 
-    @task("watching the disk", interval_s=1.0)
+    @task("watching the disk", interval_s=1.0, retry_s_max=0)
     def check(self) -> None:
         """Check the free space, and stop or resume accepting changes. A leader that is low on space
         transfers leadership. Raises StoreError if the file system cannot be queried."""

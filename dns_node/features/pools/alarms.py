@@ -6,16 +6,28 @@ from typing import Final
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.pools.stored import StoredPool
 from dns_node.features.pools.votes import Opinion, Verdict, find_dead_families, key_of, verdicts_on
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency
 
 NAMED_MAX: Final = 5
 
-ENDS: Final = {
-    "down": "no checked member is down",
-    "all-down": "its members are no longer all down",
-    "checks": "this node can run all checks again",
-    "records": "its addresses can be published again",
-}
-"""The message logged when an alarm clears, keyed by the last word of the alarm's subject."""
+DOWN: Final = AlarmKind(
+    "pool {} down", place=Place("pool"), ended="pool {}: no checked member is down"
+)
+ALL_DOWN: Final = AlarmKind(
+    "pool {} all-down",
+    place=Place("pool"),
+    urgency=Urgency.OUTAGE,
+    ended="pool {}: its members are no longer all down",
+)
+CHECKS: Final = AlarmKind(
+    "pool {} checks", place=Place("pool"), ended="pool {}: this node can run all checks again"
+)
+RECORDS: Final = AlarmKind(
+    "pool {} records",
+    Audience.CLUSTER,
+    Place("pool"),
+    ended="pool {}: its addresses can be published again",
+)
 
 
 def find_alarms(
@@ -23,7 +35,7 @@ def find_alarms(
     verdicts: Mapping[str, Verdict],
     opinions: Mapping[str, Opinion],
     failure: str,
-) -> Iterator[tuple[str, str]]:
+) -> Iterator[tuple[Subject, str]]:
     """Yield (subject, text) for each alarm about the pool *stored*.
 
     *verdicts* are the majority's health results and *opinions* this node's own. *failure* says why
@@ -33,22 +45,22 @@ def find_alarms(
         what = (
             f"the pool {name} can't publish its addresses: {why} Correct that, or remove the pool"
         )
-        yield f"pool {name} records", AlarmText(f"{what}: POOL remove {name}", what)
+        yield RECORDS.about(name), AlarmText(f"{what}: POOL remove {name}", what)
     evaluated = verdicts_on(name, pool, verdicts)
     if down := _listed(
         (a, verdict.reason) for a, verdict in evaluated.items() if not verdict.is_up
     ):
         what = f"the pool {name} has members down: {down}."
-        yield f"pool {name} down", AlarmText.with_hints(what, console=f"See POOL show {name}")
+        yield DOWN.about(name), AlarmText.with_hints(what, console=f"See POOL show {name}")
     if dead := " and ".join(find_dead_families(pool, evaluated)):
         what = f"all {dead} members of the pool {name} are down, so all of them are served."
         if any(member.view for member in pool.members):
             what += " Members for a view count only for its clients."
-        yield f"pool {name} all-down", what
+        yield ALL_DOWN.about(name), what
     seen = ((m.address, opinions.get(key_of(name, pool, m.address))) for m in pool.checked)
     if unable := _listed((a, each.reason) for a, each in seen if each and each.state == "unable"):
         what = f"this node can't run checks of the pool {name}, so it has no vote on: {unable}."
-        yield f"pool {name} checks", what
+        yield CHECKS.about(name), what
 
 
 def _listed(reasons: Iterable[tuple[str, str]]) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 import msgspec
-from twisted.internet.defer import Deferred, ensureDeferred
+from twisted.internet.defer import Deferred
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.conditions import OverlayHas
@@ -43,13 +43,21 @@ from dns_node.features.pools.votes import (
     target_of,
     verdicts_on,
 )
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency, alarm_check
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.wire.rrset import WireName
+
+LIMITS: Final = AlarmKind(
+    "pool limits",
+    place=Place("pool"),
+    urgency=Urgency.MINOR,
+    ended="pools can have more checks again",
+).about()
+REPORTS: Final = AlarmKind("pool reports", Audience.CLUSTER, Place("pool")).about()
 
 TASK: Final = "looking after pools"
 STALE_S: Final = 5.0
@@ -87,33 +95,35 @@ class PoolMonitor:
         """The pools and their health when all records were last found up to date."""
         self._failures: dict[str, tuple[float, str]] = {}
         """Time and reason of the last rejected address update, by pool name."""
-        self._is_busy = self._is_stopped = self._was_leading = False
+        self._is_stopped = self._was_leading = False
 
     def has_work(self) -> bool:
         """Return whether there are pools."""
         return bool(self._index.pools or self._states.pools)
 
-    @task("looking for pools", interval_s=1.0, has_work=has_work)
-    def look(self) -> None:
+    @task(
+        TASK,
+        interval_s=1.0,
+        has_work=has_work,
+        retry_s_max=STALE_S,
+        place=Place("pool"),
+        audience=Audience.CLUSTER,
+    )
+    async def look(self) -> None:
         """Pick up pool changes from the store; on the leader, also compute verdicts and publish
         addresses."""
-        if self._is_busy or not (self._states.pools or self._api.node_id in self._log.voters()):
+        if not (self._states.pools or self._api.node_id in self._log.voters()):
             return
         with self._api.store.snapshot() as snapshot:
             if self._index.try_fast_update(snapshot) and not self._index.pools:
                 return
-        self._is_busy = True
-        ensureDeferred(self._work()).addBoth(self._end)
+        await self._work()
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
         """Stop scheduling health checks."""
         self._is_stopped = True
         self._checking.follow(())
-
-    def _end(self, result: Any) -> None:
-        self._is_busy = False
-        self._api.alarms.note_task(TASK, getattr(result, "value", None))
 
     def _run_check(self, address: str, check: PoolCheck) -> Deferred[Result]:
         from dns_node.features.pools.probe import run_check  # Most nodes never need it.
@@ -299,18 +309,18 @@ class PoolMonitor:
                 self._failures[stored.name] = self._reactor.seconds(), " ".join(answer.reasons)
 
     @alarm_check(may_begin=has_work)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return the texts of all current alarms about pools, by alarm subject."""
-        found: dict[str, str] = {}
+        found: dict[Subject, str] = {}
         opinions = self._checking.opinions() if self._states.pools else {}
         if text := describe_full_load(each.pool for each in self._states.pools):
-            found["pool limits"] = text
+            found[LIMITS] = text
         for stored in self._states.pools:
             _, failure = self._failures.get(stored.name, (0.0, "")) if self._failures else (0.0, "")
             if stored.pool.checked or stored.obstacle or failure:
                 found.update(find_alarms(stored, self._states.verdicts, opinions, failure))
         if self._states.pools and self._was_leading and not self._states.is_evaluated:
-            found["pool reports"] = AlarmText.with_hints(
+            found[REPORTS] = AlarmText.with_hints(
                 "most voters don't report on their checks, so the members of pools stay as they "
                 "are.",
                 console="POOL show NAME says why.",

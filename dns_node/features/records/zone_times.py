@@ -4,8 +4,6 @@ from contextlib import suppress
 from itertools import islice
 from typing import Final
 
-from twisted.internet.defer import ensureDeferred
-
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import never, task
@@ -32,12 +30,10 @@ class ZoneTimes:
         self._revision = 0
 
     @task("indexing the history", interval_s=1.0, has_work=never)
-    def keep_up(self) -> None:
+    async def keep_up(self) -> None:
         """Update the index if the node has an HTTP interface, which reports zone change times."""
-        if self._api.launch.node.http_loc:
-            ensureDeferred(self._follow_store())
-
-    async def _follow_store(self) -> None:
+        if not self._api.launch.node.http_loc:
+            return
         with suppress(StoreError), self._api.store.snapshot() as snapshot:
             await self.follow(snapshot)
 

@@ -7,10 +7,10 @@ worker sees only a few queries.
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 import msgspec
-from twisted.internet.defer import ensureDeferred
 
 from dns_node.config.trust_anchors import find_unusable_anchors
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
@@ -21,7 +21,7 @@ from dns_node.resolver.failure_causes import (
     cause_of_bogus,
 )
 from dns_node.resolver.upstreams.server_sets import DOMAINS_MAX, Result, SetReport
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.workers import Workers
@@ -39,8 +39,19 @@ servers answer the resolver's test queries. A few broken domains are normal."""
 RECOVERED_DOMAINS: Final = 5
 """After this many answered domains in a row, earlier failures no longer count."""
 
-ANCHORS: Final = "trust anchors"
-"""The subject of the alarm about unusable trust anchors."""
+ANCHORS: Final = AlarmKind(
+    "trust anchors",
+    place=Place("setting", "recursion.trust_anchors"),
+    ended="all trust anchors are usable again",
+).about()
+NOT_RESOLVED: Final = AlarmKind(
+    "resolver",
+    place=Place("upstreams"),
+    urgency=Urgency.OUTAGE,
+    delay_s=5.0,
+    ended="resolver {}: names are resolved again, or nobody has asked for 15 minutes",
+)
+NOT_RESOLVED_IN_VIEW: Final = replace(NOT_RESOLVED, place=Place("view"))
 
 _SYMPTOMS: Final = {
     NO_REACHABLE_AUTHORITY: ", mostly for lack of a reply",
@@ -69,9 +80,9 @@ def _by_time(results: Iterable[Result]) -> list[Result]:
     return sorted(results, key=lambda one: one.at_s)
 
 
-def find_problems(reports: Iterable[SetReport]) -> dict[str, str]:
+def find_problems(reports: Iterable[SetReport]) -> dict[Subject, str]:
     """Return the alarms that follow from the *reports* of the workers, by subject."""
-    by_subject: dict[str, list[SetReport]] = defaultdict(list)
+    by_subject: dict[Subject, list[SetReport]] = defaultdict(list)
     for report in reports:
         by_subject[_subject(report)].append(report)
     merged = {subject: merge(each) for subject, each in by_subject.items()}
@@ -83,9 +94,11 @@ def find_problems(reports: Iterable[SetReport]) -> dict[str, str]:
     }
 
 
-def _subject(report: SetReport) -> str:
+def _subject(report: SetReport) -> Subject:
     servers = report.route or ("forwarders" if report.are_forwarders else "root")
-    return f"resolver {servers} {report.view}".rstrip()
+    if report.view:
+        return NOT_RESOLVED_IN_VIEW.about(f"{servers} {report.view}", name=report.view)
+    return NOT_RESOLVED.about(servers)
 
 
 def _lost_text(report: SetReport) -> str:
@@ -140,7 +153,6 @@ class ResolverWatch:
         self._activity = 0
         self._reports: list[SetReport] = []
         self._revoked: list[str] = []
-        self._is_busy = False
 
     @property
     def has_news(self) -> bool:
@@ -153,16 +165,16 @@ class ResolverWatch:
         has_failures = any(one.cause or one.unanswered for one in self._reports)
         return has_failures or bool(self._revoked or find_problems(self._reports))
 
-    @task("watching the resolver", interval_s=2.0)
-    def look(self) -> None:
+    @task("asking the resolver", interval_s=2.0)
+    async def look(self) -> None:
         """Poll the workers if they have resolved names since the last poll, or if failures are
         pending."""
         activity = sum(self._workers.totals(_ACTIVITY).values())
         if not self._api.settings.is_resolving:
             self._reports, self._revoked = [], []
-        elif not self._is_busy and (activity != self._activity or self._is_in_doubt()):
-            self._activity, self._is_busy = activity, True
-            ensureDeferred(self._ask()).addBoth(self._asked)
+        elif activity != self._activity or self._is_in_doubt():
+            await self._ask()
+            self._activity = activity
 
     async def _ask(self) -> None:
         replies: Mapping[int, Any] = await self._api.ask_workers(ListLostServers())
@@ -173,12 +185,8 @@ class ResolverWatch:
             zones = {zone for reply in replies.values() for zone in reply.get("revoked", ())}
             self._revoked = sorted(zones)
 
-    def _asked(self, result: Any) -> None:
-        self._is_busy = False
-        self._api.alarms.note_task("asking the resolver", getattr(result, "value", None))
-
     @alarm_check(may_begin=lambda self: self.has_news)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return what is wrong with the resolver, by the subject of the alarm."""
         settings, found = self._api.settings, find_problems(self._reports)
         texts = list(find_unusable_anchors(settings.recursion)) if settings.is_resolving else []

@@ -127,6 +127,12 @@ class CookieSecretManager:
         self._sealed: str | None = None
         self._pause_s = self._left_s = 0
 
+    def load(self) -> None:
+        """Pass the stored secrets to the workers, if this node can decrypt them."""
+        sealed, _ = self._read_sealed()
+        if sealed is not None:
+            self._open(sealed)
+
     async def step(self) -> bool:
         """Load, create or renew the secrets as needed; calls must not overlap. If the result is
         false, call again in a second."""

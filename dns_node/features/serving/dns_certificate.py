@@ -8,11 +8,13 @@ from cryptography import x509
 
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
 from dns_node.service.node import NodeApi
 from dns_node.transports.quic_keys import explain_unusable_key
 from dns_node.transports.server_certificate import ServerCertificate
 from dns_node.wire.transport import HTTP3, QUIC
+
+ALARM: Final = AlarmKind("certificate", place=Place("setting", "certificate")).about()
 
 WARNING: Final = timedelta(days=7)
 """An alarm is raised this long before the certificate expires."""
@@ -39,9 +41,9 @@ class DnsCertificate:
         return settings.encrypted_dns if settings.encrypted_dns.certificate else settings.http
 
     @alarm_check(may_begin=lambda self: self.is_used)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return any problem that would make clients reject the certificate, by alarm subject."""
-        return {"certificate": self._find_problem()}
+        return {ALARM: self._find_problem()}
 
     def _find_problem(self) -> str:
         if self._found is None:

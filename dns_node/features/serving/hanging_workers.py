@@ -5,12 +5,16 @@ from typing import Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.features.members.health_rules import describe_hanging
-from dns_node.features.serving.worker_keeper import WorkerManager
-from dns_node.service.alarms import HANGING
+from dns_node.features.serving.worker_keeper import ABSENT, WorkerManager
+from dns_node.service.alarms import AlarmKind, Place, Urgency
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.workers import Workers
+
+HANGING: Final = AlarmKind(
+    "hanging workers", place=Place("cluster"), urgency=Urgency.NO_ANSWERS
+).about()
 
 PINGS_MISSED_MAX: Final = 4
 PINNED_S_MAX: Final = 10.0
@@ -56,7 +60,7 @@ class HangingWorkers:
         return self._workers.has_open_pings() or self._has_worker_alarm() or is_mute
 
     def _has_worker_alarm(self) -> bool:
-        return self._api.alarms.is_on(HANGING) or self._api.alarms.is_on("workers")
+        return self._api.alarms.is_on(HANGING) or self._api.alarms.is_on(ABSENT)
 
     # Declared before the ping task, so that it stays idle if the workers answer promptly.
     @task("listening to the workers", interval_s=1.0, has_work=_needs_silence_check)

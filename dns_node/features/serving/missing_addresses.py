@@ -1,8 +1,14 @@
 """Raises an alarm if no client can reach this node, because its addresses are missing."""
 
-from dns_node.service.alarms import alarm_check
+from typing import Final
+
+from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.missing_addresses import is_unreachable, missing_addresses
 from dns_node.service.node import NodeApi
+
+ALARM: Final = AlarmKind(
+    "dns addresses", place=Place("cluster"), urgency=Urgency.NO_ANSWERS
+).about()
 
 
 class MissingAddresses:
@@ -13,7 +19,7 @@ class MissingAddresses:
         self._node = api.launch.node
 
     @alarm_check(may_begin=lambda self: is_unreachable(self._node))
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return the alarm, by subject, if the machine has none of the addresses."""
         if not is_unreachable(self._node):
             return {}
@@ -23,4 +29,4 @@ class MissingAddresses:
             "The node answers there as soon as the address is added. Check query_loc; beside a "
             "floating address, list the machine's own too."
         )
-        return {"dns addresses": text}
+        return {ALARM: text}

@@ -1,9 +1,8 @@
 """The log of rate-limited clients, and the renewal of keys and cookie secrets."""
 
 import logging
-from typing import Any, Final
-
-from twisted.internet.defer import ensureDeferred
+from contextlib import suppress
+from typing import Any
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
@@ -11,14 +10,16 @@ from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.members.cluster_keys import ClusterKeyManager
 from dns_node.features.serving.cookie_secrets import CookieSecretManager, rewrites
 from dns_node.features.serving.rate_notices import NoticeLog
-from dns_node.service.alarms import KEYS_LOST, alarm_check
+from dns_node.service.alarms import (
+    KEYS_LOST,
+    Subject,
+    alarm_check,
+)
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import Options
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import Scheduler, task
-
-SECRETS: Final = "keeping the cluster's keys and secrets"
 
 _log = logging.getLogger("dns_node.protection")
 
@@ -36,7 +37,7 @@ class Protection:
         scheduler: Scheduler,
     ):
         self._api, self._scheduler = api, scheduler
-        self._reactor, self._member, self._alarms = reactor, member, api.alarms
+        self._reactor, self._member = reactor, member
         self._keys = ClusterKeyManager(
             api.node_id,
             api.store,
@@ -44,7 +45,7 @@ class Protection:
             member.log.is_leading,
             rewrites(api.store.now_ms),
         )
-        self._is_busy = self._is_settled = False
+        self._is_settled = False
         self._keeper = CookieSecretManager(
             api.node_id,
             api.store,
@@ -65,36 +66,33 @@ class Protection:
         self._notices.step(self._reactor.seconds())
 
     @on(NodeEvent.STORE_OPENED)
+    def load_cookie_secrets(self) -> None:
+        """Give the workers the stored cookie secrets before they answer."""
+        with suppress(StoreError):  # `keep_secrets` reports it.
+            self._keeper.load()
+
     @task("looking for keys", interval_s=1.0, has_work=has_work)
-    def keep_secrets(self) -> None:
+    def stay_awake(self) -> None:
+        """Keep the scheduler awake while other tasks wait for the cluster keys."""
+        if self.has_work() and self._api.awaits_keys():
+            self._scheduler.ticker.wake()
+
+    @task("keeping the cluster's keys and secrets", interval_s=1.0, has_work=has_work)
+    async def keep_secrets(self) -> None:
         """Fetch the cluster keys that this node lacks, and give the workers the cookie secrets. The
         leader also renews keys and secrets that are due for renewal."""
-        if self.has_work() and self._api.awaits_keys():
-            self._scheduler.ticker.wake()  # Other tasks wait for the keys.
-        if self._member.log.is_formed() and not self._is_busy:
-            self._is_busy, self._is_settled = True, False
-            ensureDeferred(self._keep()).addErrback(self._failed).addBoth(self._kept)
+        if self._member.log.is_formed():
+            self._is_settled = False
+            self._is_settled = await self._keys.step() and await self._keeper.step()
 
     @alarm_check(may_begin=has_work)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return the alarm, by subject, if no member can decrypt the cluster's secrets."""
         return {KEYS_LOST: self._keys.alarm}
 
     async def roll_cookies(self, is_at_once: bool, options: Options) -> Answer:
         """Give the cluster a new secret for DNS cookies, in stages or at once."""
         return await self._keeper.roll(is_at_once, options)
-
-    async def _keep(self) -> None:
-        self._is_settled = await self._keys.step() and await self._keeper.step()
-        self._alarms.note_task(SECRETS, None)
-
-    def _kept(self, _: Any) -> None:
-        self._is_busy = False
-
-    def _failed(self, failure: Any) -> None:
-        # If the store is closed because replication stopped, that already has its own alarm.
-        if not (failure.check(StoreError) and self._member.replica.failure):
-            self._alarms.note_task(SECRETS, failure.value)
 
 
 def _prefixes(api: NodeApi) -> tuple[int, int]:

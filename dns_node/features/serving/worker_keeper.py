@@ -1,17 +1,26 @@
 """Controls when the workers serve, how many of them run, and with which settings."""
 
-from typing import Any
+from typing import Any, Final
 
 from dns_node.config.child_arguments import node_arguments, worker_settings
 from dns_node.config.launch import Launch, worker_count
 from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.members.health_rules import describe_absent
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.workers import Workers
 from dns_node.transports.control_channel import Channel
 from dns_node.transports.worker_control import ApplySettings
+
+ABSENT: Final = AlarmKind(
+    "workers",
+    place=Place("cluster"),
+    urgency=Urgency.NO_ANSWERS,
+    delay_s=10.0,
+    ended="all workers answer again",
+).about()
+UNAPPLIED: Final = AlarmKind("worker settings", place=Place("history")).about()
 
 
 class WorkerManager:
@@ -61,9 +70,9 @@ class WorkerManager:
         self._supervisor.send({"replace": worker, "why": why})
 
     @alarm_check(may_begin=lambda self: self._workers.absent() or self._workers.unapplied)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return the alarms about absent workers and unapplied settings, by subject."""
-        return {"workers": self.find_problem(), "worker settings": self.find_unapplied()}
+        return {ABSENT: self.find_problem(), UNAPPLIED: self.find_unapplied()}
 
     def find_unapplied(self) -> str:
         """Return the alarm text for settings that the workers failed to apply, or ''."""

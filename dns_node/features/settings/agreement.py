@@ -12,9 +12,11 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import never, task
+
+DIFFERING: Final = AlarmKind("differing", place=Place("setting"))
 
 _CONSEQUENCES: Final = {
     "views": "A zone that is private on one node may be public on another",
@@ -43,14 +45,14 @@ def compute_checksums(settings: Settings, *, may_lead: bool) -> dict[str, int]:
 
 def describe_differences(
     own: Mapping[str, int], others: Mapping[str, Mapping[str, int]]
-) -> dict[str, str]:
+) -> dict[Subject, str]:
     """Return an alarm, by subject, for each of this node's *own* checksums that differs on a node
     in *others*.  A node that reports no checksum for a key counts as agreeing."""
-    alarms: dict[str, str] = {}
+    alarms: dict[Subject, str] = {}
     for key, checksum in own.items():
         nodes = sorted(n for n, theirs in others.items() if theirs.get(key, checksum) != checksum)
         if nodes:
-            alarms[f"differing {key}"] = AlarmText.with_hints(
+            alarms[DIFFERING.about(key)] = AlarmText.with_hints(
                 f"the setting {key} differs between this node's configuration and node "
                 f"{', '.join(nodes)}. {_CONSEQUENCES[key]}. Set it for the whole cluster",
                 console=f"with SETTINGS {key}, and remove it from the configuration files.",
@@ -82,7 +84,7 @@ class SettingsAgreement:
         self._member.announce_settings(checksums)
 
     @alarm_check(may_begin=lambda self: self.has_news)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return an alarm, by subject, for each locally configured key that differs on a peer."""
         if not self._configured:
             return {}

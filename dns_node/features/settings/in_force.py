@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import Final
 
 from dns_node.config.launch import Launch, with_shared
 from dns_node.config.reload import plan, reread
@@ -21,9 +22,16 @@ from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.features.serving.worker_keeper import WorkerManager
 from dns_node.features.settings.validation import find_unusable_settings, find_warnings
+from dns_node.service.alarms import AlarmKind, Place, Urgency
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.store.private_files import save_file
+
+UNREADABLE: Final = AlarmKind("setting", place=Place("setting"))
+UNUSABLE: Final = AlarmKind("settings", place=Place("setting")).about()
+INEFFECTIVE: Final = AlarmKind(
+    "ineffective settings", place=Place("setting"), urgency=Urgency.MINOR
+).about()
 
 _log = logging.getLogger("dns_node")
 
@@ -103,7 +111,7 @@ class SettingsManager:
                     console=f"Set it again: SETTINGS {name} VALUE",
                     page="Set it again.",
                 )
-            self._api.alarms.note(f"setting {name}", text, f"the setting {name} is in force")
+            self._api.alarms.note(UNREADABLE.about(name), text, f"the setting {name} is in force")
 
     def _note_misuse(self) -> None:
         """Raise an alarm if the configuration file or an earlier release has set an unusable
@@ -113,7 +121,7 @@ class SettingsManager:
         text = ""
         if problems:
             text = f"the setting {problems[0].where} can't be used: {problems[0].what}{more}"
-        self._api.alarms.note("settings", printable(text), "all settings can be used again")
+        self._api.alarms.note(UNUSABLE, printable(text), "all settings can be used again")
 
     def _note_ineffective(self) -> None:
         """Log each setting that has no effect, and keep an alarm on while there is one."""
@@ -134,7 +142,7 @@ class SettingsManager:
             if warning not in self._warnings:
                 _log.warning("%s", printable(str(warning)))
         self._warnings = found
-        self._api.alarms.note("ineffective settings", text, "all settings are effective")
+        self._api.alarms.note(INEFFECTIVE, text, "all settings are effective")
 
     def _apply(self, launch: Launch) -> str:
         """Apply the settings of *launch*.  Return a message about those that need a restart, or

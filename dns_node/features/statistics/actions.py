@@ -17,7 +17,6 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.alarm_places import place_of
 from dns_node.service.alarms import Place
 
 NOT_CONNECTED = "the node that was asked is not connected to it"
@@ -167,7 +166,6 @@ def _figures(readings: Readings) -> Figures:
 async def list_alarms(call: Call) -> AlarmList:
     """List the alarms of this node."""
     return AlarmList([
-        Alarm(alarm.subject, alarm.text, alarm.since_ms, alarm.summary,
-              alarm.place or place_of(alarm.subject))
+        Alarm(alarm.subject, alarm.text, alarm.since_ms, alarm.summary, alarm.place)
         for alarm in call.api.alarms.listed()
     ])  # fmt: skip

@@ -25,7 +25,6 @@ from dns_node.transports.query_search import Found, NoFile, Search, search_log
 
 NO_LOG: Final = "it keeps no query log"
 NOT_FOR_EDGES: Final = "an edge can't read the queries of other nodes"
-DELETING: Final = "deleting old queries"
 
 
 class _Answer(msgspec.Struct):
@@ -41,12 +40,11 @@ class ClusterLog:
         self._reactor, self._api = reactor, api
         self._directory = Path(api.launch.node.data_dir) / DIRECTORY
         self._exchange = member.serve_questions("queries", self._answer)
-        self._is_deleting = False
 
-    @task("limiting the query log", interval_s=10.0, has_work=never, follows_settings=True)
-    def limit(self) -> None:
+    @task("deleting old queries", interval_s=10.0, has_work=never, follows_settings=True)
+    async def limit(self) -> None:
         """Delete the queries that are beyond the limits, or all of them if the log is off."""
-        if self._is_deleting or not self._directory.exists():
+        if not self._directory.exists():
             return
         settings = self._api.settings
         delete: Callable[[], None] = partial(delete_log, self._directory)
@@ -57,12 +55,7 @@ class ClusterLog:
                 # The log must not be the reason why the node refuses changes.
                 2 * settings.limits.disk_reserve_mib << 20,
             )  # fmt: skip
-        self._is_deleting = True
-        deferToThread(delete).addBoth(self._deleted)
-
-    def _deleted(self, result: Any) -> None:
-        self._is_deleting = False
-        self._api.alarms.note_task(DELETING, getattr(result, "value", None))
+        await deferToThread(delete)
 
     async def search(self, search: Search, cursor: Cursor) -> Page:
         """Run *search* on the nodes of *cursor* at the same time, and return the next page."""

@@ -40,6 +40,14 @@ _Number = Annotated[int, Meta(ge=0, le=2**53)]
 _Amount = Annotated[float, Meta(ge=0, le=2**53)]
 
 
+class AlarmDetails(Struct, frozen=True):
+    """The urgency and the place of an alarm, as text, because a later release may add values."""
+
+    urgency: _Name = ""
+    place_kind: _Name = ""
+    place_name: _Subject = ""
+
+
 class Readings(Struct, frozen=True):
     """The current statistics of a node.
 
@@ -66,6 +74,9 @@ class Readings(Struct, frozen=True):
     summaries: Annotated[dict[_Subject, _Text], Meta(max_length=64)] = {}
     """The texts of `alarms` without console commands, by subject. Older releases send none."""
 
+    alarm_details: Annotated[dict[_Subject, AlarmDetails], Meta(max_length=64)] = {}
+    """The urgency and the place of `alarms`, by subject. Older releases send none."""
+
     def latency_us(self, quantile: float) -> int | None:
         """Return the given *quantile* of the recent reply latencies; None if there were no
         replies."""
@@ -90,6 +101,7 @@ def parse_readings(octets: bytes) -> Readings:
             stale_copies=found.stale_copies,
             alarms=found.alarms,
             summaries=found.summaries,
+            alarm_details=found.alarm_details,
         )
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise WireError(f"malformed statistics: {error}") from error

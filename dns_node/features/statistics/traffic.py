@@ -5,10 +5,9 @@ import time
 from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import msgspec
-from twisted.internet.defer import ensureDeferred
 from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.members.local_member import LocalMember
@@ -25,9 +24,6 @@ from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.workers import Workers
 from dns_node.transports.ignored_queries import Ignored
-
-RECORDING: Final = "recording the traffic"
-SAVING: Final = "saving the statistics"
 
 _log = logging.getLogger("dns_node.statistics")
 
@@ -46,20 +42,37 @@ class TrafficStatistics:
             api.ask_workers, lambda: api.store.now_ms() / 1000, time.monotonic,
             own.memory_octets,
         )  # fmt: skip
-        self._is_saving = self._has_started = False
+        self._has_started = self._is_unrecorded = self._is_unsaved = False
 
     @task("taking statistics", interval_s=1.0)
     def look(self) -> None:
-        """Take a sample, and record and save the history when due."""
-        recorder, self._has_started = self._recorder, True
+        """Take a sample of the counters."""
+        self._has_started = True
         self._own.sample()
         self._follow_switch()
-        if recorder.is_due():
+
+    @task("recording the traffic", interval_s=1.0, has_work=lambda self: self._recorder.is_due())
+    async def record(self) -> None:
+        """Add the recent traffic to the history when that is due, or has failed."""
+        if self._is_unrecorded or self._recorder.is_due():
+            self._is_unrecorded = True
             is_answering = len(self._workers.absent()) < len(self._workers)
-            ensureDeferred(recorder.record(is_answering=is_answering)).addBoth(self._recorded)
-        if recorder.is_save_due() and not self._is_saving:
-            self._is_saving = True
-            deferToThread(recorder.prepare_save()).addBoth(self._saved)
+            await self._recorder.record(is_answering=is_answering)
+            self._is_unrecorded = False
+
+    @task(
+        "saving the statistics", interval_s=1.0, has_work=lambda self: self._recorder.is_save_due()
+    )
+    async def save(self) -> None:
+        """Write the history to disk when that is due, or has failed."""
+        if self._is_unsaved or self._recorder.is_save_due():
+            try:
+                await deferToThread(self._recorder.prepare_save())
+            except Exception:
+                self._is_unsaved = True
+                self._recorder.note_unsaved()
+                raise
+            self._is_unsaved = False
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
@@ -74,15 +87,6 @@ class TrafficStatistics:
 
     def _follow_switch(self) -> None:
         self._recorder.keep_names(is_on=self._api.settings.logging.top_lists)
-
-    def _recorded(self, result: Any) -> None:
-        self._api.alarms.note_task(RECORDING, getattr(result, "value", None))
-
-    def _saved(self, result: Any) -> None:
-        self._is_saving = False
-        if result is not None:
-            self._recorder.note_unsaved()
-        self._api.alarms.note_task(SAVING, getattr(result, "value", None))
 
     def _report(self, question: Question, *, shows_names: bool) -> Report:
         self._follow_switch()

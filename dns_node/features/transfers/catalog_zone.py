@@ -3,11 +3,8 @@
 A private zone is listed only in the catalog records of the views that can see it.
 """
 
-from collections.abc import Callable, Iterable
-from typing import Any, Final
-
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
+from collections.abc import Iterable
+from typing import Final
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import ZoneIsFrom
@@ -59,51 +56,41 @@ def find_edits(
     return *removes, *adds
 
 
-TASK: Final = "keeping the catalog zone"
-
-
 class CatalogUpdater:
     """Background task on the leader that keeps the catalog zone in sync with the cluster's
     zones."""
 
-    def __init__(self, api: NodeApi, is_leading: Callable[[], bool]):
-        self._api, self._is_leading = api, is_leading
+    def __init__(self, api: NodeApi):
+        self._api = api
         self._seen: tuple[object, int] | None = None
-        self._is_busy = False
+        """The settings and the revision for which the catalog was last found complete."""
+
+    def _forget(self) -> None:
+        self._seen = None
 
     @task(
-        "listing zones", interval_s=1.0, has_work=lambda self: self._api.settings.transfers.catalog
+        "keeping the catalog zone",
+        interval_s=1.0,
+        has_work=lambda self: self._api.settings.transfers.catalog,
+        is_leader_only=True,
+        on_step_down=_forget,
     )
-    def look(self) -> None:
-        """Update the catalog if zones were created or deleted, or the relevant settings changed."""
+    async def look(self) -> bool:
+        """Update the catalog if zones were created or deleted, or the relevant settings changed.
+        Return whether edits remain."""
         settings = self._api.settings.transfers
-        if self._is_busy:
-            return
-        if settings.catalog is None or not self._is_leading():
-            self._seen = None
-            self._api.alarms.note_task(TASK, None)
-            return
+        seen, self._seen = self._seen, None
+        if settings.catalog is None:
+            return False
+        hidden = frozenset(parse_name(one.zone) for one in settings.secondaries if one.is_list)
         with self._api.store.snapshot() as snapshot:
             revision = snapshot.revision()
-            wanted = settings.catalog, self._api.settings.views, snapshot.setting(VIEWS)
-            is_same = self._seen is not None and self._seen[0] == wanted
-            if (
-                is_same
-                and self._seen is not None
-                and has_same_zones(snapshot, self._seen[1], revision)
-            ):
-                self._seen = wanted, revision
-                return
-        self._seen, self._is_busy = (wanted, revision), True
-        hidden = frozenset(parse_name(one.zone) for one in settings.secondaries if one.is_list)
-        ensureDeferred(self._update(parse_name(settings.catalog), hidden)).addBoth(self._on_updated)
-
-    def _on_updated(self, result: Any) -> None:
-        self._is_busy = False
-        error = result.value if isinstance(result, Failure) else None
-        if error is not None or result:
-            self._seen = None  # There is more to do.
-        self._api.alarms.note_task(TASK, error)
+            wanted = settings.catalog, hidden, self._api.settings.views, snapshot.setting(VIEWS)
+            is_same = seen and seen[0] == wanted and has_same_zones(snapshot, seen[1], revision)
+        if not is_same and await self._update(parse_name(settings.catalog), hidden):
+            return True
+        self._seen = wanted, revision
+        return False
 
     async def _update(self, catalog: WireName, hidden: frozenset[WireName]) -> bool:
         """Update *catalog* to list all zones except the *hidden* ones, creating it if necessary.

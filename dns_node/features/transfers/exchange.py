@@ -36,7 +36,7 @@ from dns_node.features.transfers.processes.exchange_control import (
 from dns_node.features.transfers.processes.messages import SOCKET, ExchangeOutcome
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.rules import known_rules
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check, failure_of
 from dns_node.service.changes.request import Actor, actor_of, principal_actor
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
@@ -52,7 +52,10 @@ from dns_node.wire.messages import BULK_LIMITS, parse
 from dns_node.wire.tsig import TsigKey
 
 SUBJECT: Final = "transfers"
-UPDATING: Final = "answering an update"
+UPDATING: Final = failure_of("answering an update").about()
+EXITING: Final = AlarmKind(
+    SUBJECT, place=Place("setting", "transfers"), urgency=Urgency.OUTAGE
+).about()
 KEYS_PER_PART: Final = 25
 UNFINISHED_MAX: Final = 100
 """Maximum number of partially received requests that are kept."""
@@ -121,10 +124,12 @@ class TransferServer:
                 "log_time_zone": settings.logging.time_zone,
             }, {})  # fmt: skip
         else:
-            self._api.alarms.note_task(UPDATING, None)
+            self._api.alarms.note_failure(UPDATING, None)
         self._announce(is_wanted=bool(wanted))
         self._processes.look(wanted)
         pid = self._processes.pids.get(SUBJECT)
+        if pid is None:
+            self._notices.forget()
         if pid is not None and (state := (pid, keys, section.rules, keytab)) != self._sent_state:
             self._sent_state = state
             self._send_keys(keys, section.rules, keytab)
@@ -250,12 +255,12 @@ class TransferServer:
         self._send(UpdateResult(number, outcome.rcode, outcome.reason, outcome.info))
 
     @alarm_check(may_begin=has_work)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return why transfers and updates are not answered, by the subject of the alarm."""
         if not self._processes.failing():
             return self._notices.problems()
         text = "transfers and updates are not answered: their helper process keeps exiting"
-        return {SUBJECT: f"{text}. The log says why."}
+        return {EXITING: f"{text}. The log says why."}
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:

@@ -1,6 +1,7 @@
 """Selects the secondary servers that receive NOTIFY, and tracks how up to date they are."""
 
 import time
+from typing import Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.secondary_servers import SERVERS_MAX
@@ -10,9 +11,12 @@ from dns_node.features.transfers.processes.exchange_control import (
     SecondaryReport,
 )
 from dns_node.service.access.rules import known_rules
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject
 from dns_node.service.node import NodeApi
 from dns_node.service.status import NodeStatus, reports
 from dns_node.transfers.secondary_state import SERVERS_SHOWN, SecondaryState, describe_delay
+
+BEHIND: Final = AlarmKind("secondary", Audience.CLUSTER, Place("cluster"))
 
 
 class NotifiedServers:
@@ -51,6 +55,10 @@ class NotifiedServers:
             sources=self._api.sources.addresses,
         )
 
+    def forget(self) -> None:
+        """Drop the states, because the process that reported them has ended."""
+        self._states = []
+
     def take(self, report: SecondaryReport) -> None:
         """Receive the state of one secondary server from the exchange process. The states arrive as
         a series of messages, and replace the result of `states` when the last one has arrived."""
@@ -61,12 +69,12 @@ class NotifiedServers:
         if report.is_last:
             self._states = self._coming[:SERVERS_SHOWN]
 
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return alarms, by subject, for lagging servers listed in `transfers.notify`. Servers
         known only from NS records raise no alarm, because they may be run by third parties."""
         now_ms = time.time_ns() // 1_000_000
         return {
-            f"secondary {state.server}": describe_delay(state, now_ms)
+            BEHIND.about(state.server): describe_delay(state, now_ms)
             for state in self._states
             if state.is_listed
         }

@@ -12,15 +12,13 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
-
 from dns_node.config.secondary_section import SecondarySection
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.owner import RELEASED, SECONDARY, Owner, Secondary, compose_owner, owner_of
 from dns_node.features.transfers.catalog_zone import has_same_zones
 from dns_node.features.transfers.processes.copy_list import ListedSecondaryZone
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject
 from dns_node.service.changes.mass_removal import Loss, check_mass_removal
 from dns_node.service.node import NodeApi
 from dns_node.service.slices import Slices
@@ -30,6 +28,8 @@ from dns_node.transfers.catalog import CatalogError, Catalogs, Member, assign_ca
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
+
+CATALOG: Final = AlarmKind("catalog", Audience.CLUSTER, Place("setting", "transfers.secondaries"))
 
 DNS_PORT: Final = 53
 TLS_PORT: Final = 853
@@ -129,14 +129,13 @@ class SecondaryZoneReconciler:
     def __init__(self, api: NodeApi, log: SecondaryZoneWriter):
         self._api, self._log = api, log
         self._seen: Any = None
-        self._is_busy = False
         self._revision, self._next_s = 0, 0.0
         self._ignored: set[tuple[WireName, WireName]] = set()
         self.listed: tuple[ListedSecondaryZone, ...] | None = None
         """The secondary zones to transfer; None until the list has been computed once."""
-        self.problems: dict[str, str] = {}
+        self.problems: dict[Subject, str] = {}
 
-    def look(self, *, is_leading: bool) -> None:
+    async def look(self, *, is_leading: bool) -> None:
         """Recompute the list of secondary zones if the settings or catalogs have changed."""
         settings = self._api.settings
         secondaries, percent = settings.transfers.secondaries, settings.limits.mass_delete_percent
@@ -146,7 +145,7 @@ class SecondaryZoneReconciler:
                 for apex in (parse_name(one.zone) for one in secondaries if one.is_list)
             }
             schema, now_s = snapshot.meta().schema, time.monotonic()
-            if catalogs and now_s >= self._next_s and not self._is_busy:
+            if catalogs and now_s >= self._next_s:
                 # A transfer in progress may have created a member that its catalog has since
                 # dropped.
                 if not has_same_zones(snapshot, self._revision, snapshot.revision()):
@@ -154,17 +153,10 @@ class SecondaryZoneReconciler:
                 self._revision, self._next_s = snapshot.revision(), now_s + RECHECK_S
         is_quiet = bool(self._api.quiet_reason())
         seen = secondaries, percent, catalogs, is_leading, is_quiet, schema
-        if seen != self._seen and not self._is_busy:
-            self._seen, self._is_busy = seen, True
-            done = ensureDeferred(self._review(secondaries, percent, is_leading, is_quiet))
-            done.addBoth(self._reviewed)
-
-    def _reviewed(self, result: Any) -> None:
-        self._is_busy = False
-        error = result.value if isinstance(result, Failure) else None
-        if error is not None:
-            self._seen = None  # Try again.
-        self._api.alarms.note_task("following catalogs", error)
+        if seen != self._seen:
+            self._seen = None
+            await self._review(secondaries, percent, is_leading, is_quiet)
+            self._seen = seen
 
     async def _review(
         self,
@@ -186,10 +178,10 @@ class SecondaryZoneReconciler:
         copied = frozenset(apex for apex, entry in entries.items() if not entry.own_catalog)
         found = plan(copied, catalogs, owned, percent, is_quiet=is_quiet, has_labels=has_labels)
         self.problems = {
-            f"catalog {name}": f"the catalog {name} is not followed: {why}. No zone is removed."
+            CATALOG.about(name): f"the catalog {name} is not followed: {why}. No zone is removed."
             for name, why in problems.items()
         } | {
-            f"catalog {name}": (
+            CATALOG.about(name): (
                 f"the catalog {name} has removed zones or changed their labels: {why}. The zones "
                 "are kept; if this is intended, raise limits.mass_delete_percent temporarily."
             )

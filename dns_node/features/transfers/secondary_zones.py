@@ -33,7 +33,7 @@ from dns_node.features.transfers.processes.expired_zones import forget_expired
 from dns_node.features.transfers.processes.handover import DIRECTORY
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check, failure_of
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -47,8 +47,9 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.tsig import TsigKey
 
 SUBJECT: Final = "copies"
-STORING: Final = "taking copied zones"
-POLLING: Final = "hearing of copied zones"
+STORING: Final = failure_of("taking copied zones", Audience.CLUSTER).about()
+EXITING: Final = AlarmKind(SUBJECT, place=Place("setting", "transfers.secondaries")).about()
+NOT_REFRESHED: Final = AlarmKind("copy", Audience.CLUSTER, Place("secondary_zone"))
 RETRANSFER_TIMEOUT_S: Final = 20.0
 """Timeout for `RETRANSFER`."""
 LEADER_POLL_S: Final = 5.0
@@ -81,6 +82,13 @@ class SecondaryZones:
         """Return whether the settings name secondary zones."""
         return bool(self._api.settings.transfers.secondaries)
 
+    @task("following catalogs", interval_s=0.5, has_work=has_work, audience=Audience.CLUSTER)
+    async def list_zones(self) -> None:
+        """Keep the list of secondary zones in line with the settings and the catalogs."""
+        log = self._member.log
+        if not self._api.waiting():
+            await self._lists.look(is_leading=log.is_formed() and log.is_leading())
+
     @task("copying zones", interval_s=0.5, has_work=has_work)
     def look(self) -> None:
         """Start or stop the process, and send it any changed configuration. Raises StoreError while
@@ -102,18 +110,13 @@ class SecondaryZones:
         is_leading = self._member.log.is_formed() and self._member.log.is_leading()
         self._is_leading = is_leading
         if not wanted or not is_leading:
-            self._api.alarms.note_task(STORING, None)
-        if not wanted or is_leading:
-            self._api.alarms.note_task(POLLING, None)
-        self._lists.look(is_leading=is_leading)
+            self._api.alarms.note_failure(STORING, None)
         pid, listed = self._processes.pids.get(SUBJECT), self._lists.listed
         if pid is not None and listed is not None:
             self._send_zone_list(pid, listed, is_leading)
         elif not wanted:
             self._alarms = {}
             forget_expired(Path(node.data_dir))
-        if not is_leading:
-            self._poll_leader()
 
     def _send_zone_list(
         self, pid: int, listed: tuple[ListedSecondaryZone, ...], is_leading: bool
@@ -204,13 +207,15 @@ class SecondaryZones:
         """Return the zones that the leader could not check; see `Readings.stale_copies`."""
         return self._stale
 
-    def _poll_leader(self) -> None:
+    @task("hearing of copied zones", interval_s=0.5, has_work=has_work)
+    async def poll_leader(self) -> None:
         """Ask the leader which zones it could not check."""
+        if self._is_leading or SUBJECT not in self._processes.pids:
+            return
         now_s, leader = self._reactor.seconds(), self._member.replica.status().leader
-        if SUBJECT in self._processes.pids and leader and now_s - self._polled_s >= LEADER_POLL_S:
+        if leader and now_s - self._polled_s >= LEADER_POLL_S:
+            await self._ask(leader)
             self._polled_s = now_s
-            polling = self._api.alarms.watch(POLLING, self._ask(leader))
-            ensureDeferred(polling).addErrback(lambda _: None)  # The alarm reports it.
 
     async def _ask(self, leader: str) -> None:
         answer = (await self._readings.ask([leader])).get(leader)
@@ -219,25 +224,25 @@ class SecondaryZones:
             self._send(StaleZones(stale))
 
     @alarm_check(may_begin=has_work)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return the alarms about secondary zones, by subject."""
-        found = {f"copy {name}": text for name, text in self._alarms.items()}
+        found = {NOT_REFRESHED.about(name): text for name, text in self._alarms.items()}
         for state in self.states() if found else ():
-            if state.is_lower and (subject := f"copy {state.name}") in found:
+            if state.is_lower and (subject := NOT_REFRESHED.about(state.name)) in found:
                 summary = f"The secondary zone {state.name} is not updated: {state.problem}"
                 found[subject] = AlarmText(found[subject], summary)
         found |= self._find_missing_keys() | self._lists.problems
         if self._processes.failing():
             text = "secondary zones are not refreshed: their helper process keeps exiting"
-            found[SUBJECT] = f"{text}. The log says why."
+            found[EXITING] = f"{text}. The log says why."
         return found
 
-    def _find_missing_keys(self) -> dict[str, str]:
+    def _find_missing_keys(self) -> dict[Subject, str]:
         if self._sent_state is None or not self._is_leading or not self._processes.pids:
             return {}  # Edges never have keys.
         names = {key_text(key.name) for key in self._sent_state[2]}
         return {
-            f"copy {one.zone}": AlarmText.with_hints(
+            NOT_REFRESHED.about(one.zone): AlarmText.with_hints(
                 f"the zone {one.zone} is not copied by this node: it can't read the TSIG key "
                 f"{one.key}.",
                 console="ACCOUNT lists the keys; only voters can read them.",

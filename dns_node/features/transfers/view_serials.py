@@ -1,14 +1,12 @@
 """Increments the serials of zones with views when clients are reassigned between views. Otherwise a
 secondary server would keep the records of its former view until the next serial change."""
 
-from collections.abc import Callable
-from typing import Any, Final
-
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
+from typing import Final
 
 from dns_node.cluster.operations.conditions import ZoneSerialIs
 from dns_node.cluster.operations.records import Replace
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.transfers.exchange import TransferServer
 from dns_node.service.changes.answer import Done, Refused
@@ -18,69 +16,56 @@ from dns_node.service.changes.zone_signing import next_soa
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.slices import Slices
-from dns_node.transfers.client_views import INTERFACE, find_clients, has_views
+from dns_node.store.history import parse_history, parse_outline
+from dns_node.store.reader import LmdbReader
+from dns_node.transfers.client_views import INTERFACE, find_clients, has_views, moves_clients
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
 
 ZONES_AT_ONCE: Final = 50
-TASK: Final = "raising serials for views"
-TAKE_OVER_S: Final = 60.0
-"""A node that becomes leader within this time after clients moved to other views increments the
-serials, even if the previous leader already did."""
 REASON: Final = "the clients of views have changed"
 
 
 class ViewSerials:
     """Increments the serials of zones with views when clients move to other views. Does nothing
-    unless *server* allows zone transfers to some client. *seconds* is a monotonic clock."""
+    unless *server* allows zone transfers to some client."""
 
-    def __init__(
-        self,
-        seconds: Callable[[], float],
-        api: NodeApi,
-        is_leading: Callable[[], bool],
-        server: TransferServer,
-    ):
-        self._seconds, self._api = seconds, api
-        self._is_leading, self._may_transfer = is_leading, server.may_transfer
-        self._clients = find_clients(api.settings.views)
-        self._due_until_s = float("-inf")
-        self._raised: set[WireName] = set()
-        self._is_busy = False
+    def __init__(self, api: NodeApi, server: TransferServer):
+        self._api, self._may_transfer = api, server.may_transfer
+        self._settings = api.settings
+        self._pending: list[WireName] | None = None
+        """The zones whose serials are due; None until this leader has read the history."""
+
+    def _forget(self) -> None:
+        self._pending = None
 
     @task(
-        "looking for clients in other views",
+        "raising serials for views",
         interval_s=1.0,
         has_work=lambda self: self._api.settings.views,
+        is_leader_only=True,
+        on_step_down=_forget,
     )
-    def look(self) -> None:
-        """Increment the serials if the assignment of clients to views has changed."""
-        if self._is_busy:
-            return
-        if (clients := find_clients(self._api.settings.views)) != self._clients:
-            self._clients, self._raised = clients, set()
-            self._due_until_s = self._seconds() + TAKE_OVER_S
-        if self._seconds() < self._due_until_s and self._is_leading() and self._may_transfer():
-            self._is_busy = True
-            ensureDeferred(self._raise_all()).addBoth(self._end)
-        else:
-            self._api.alarms.note_task(TASK, None)
-
-    def _end(self, result: Any) -> None:
-        error = result.value if isinstance(result, Failure) else None
-        self._due_until_s = float("-inf") if error is None else self._seconds() + TAKE_OVER_S
-        self._is_busy = False
-        self._api.alarms.note_task(TASK, error)
-
-    async def _raise_all(self) -> None:
-        apexes, slices = [], Slices()
-        with self._api.store.snapshot() as snapshot:
-            for apex, header in snapshot.zones():
-                await slices.rest()
-                if has_views(header) and apex not in self._raised:
-                    apexes.append(apex)
-        for at in range(0, len(apexes), ZONES_AT_ONCE):
-            await self._raise(apexes[at : at + ZONES_AT_ONCE])
+    async def look(self) -> bool:
+        """Increment a batch of the serials that are due, and return whether more remain."""
+        if not self._may_transfer():
+            self._forget()
+            return False
+        before, settings = self._settings, self._api.settings
+        has_moved = find_clients(before.views) != find_clients(settings.views)
+        if has_moved or self._pending is None:
+            # A new leader learns from the history what is left, but no file is recorded there.
+            is_local = has_moved and (is_in_file(before, VIEWS) or is_in_file(settings, VIEWS))
+            with self._api.store.snapshot() as snapshot:
+                apexes = await _zones_with_views(snapshot)
+                if self._pending is None and not is_local:
+                    apexes = await _unchanged_since_move(snapshot, apexes)
+            self._pending = sorted(apexes)
+        self._settings = settings
+        if self._pending:
+            await self._raise(self._pending[:ZONES_AT_ONCE])
+            del self._pending[:ZONES_AT_ONCE]
+        return bool(self._pending)
 
     async def _raise(self, apexes: list[WireName]) -> None:
         operations, conditions = [], []
@@ -92,9 +77,35 @@ class ViewSerials:
                     edit = Replace.of(*written, next_soa(soa).written_rdatas)
                     operations.append(edit.in_zone(apex))
                     conditions.append(ZoneSerialIs(apex, header.serial))
+        if not operations:
+            return
         edits = Edits(tuple(operations), tuple(conditions), REASON, NO_LOSS)
         answer = await self._api.store.change(Actor.of_node(INTERFACE, self._api.node_id), edits)
         if not isinstance(answer, Done):
             why = " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
             raise StoreError(why)
-        self._raised.update(apexes)
+
+
+async def _zones_with_views(snapshot: LmdbReader) -> set[WireName]:
+    apexes, slices = set(), Slices()
+    for apex, header in snapshot.zones():
+        await slices.rest()
+        if has_views(header):
+            apexes.add(apex)
+    return apexes
+
+
+async def _unchanged_since_move(snapshot: LmdbReader, apexes: set[WireName]) -> set[WireName]:
+    """Return the zones among *apexes* that have kept their serials since the cluster's settings
+    last moved clients; none if the history has no such change."""
+    left, slices = set(apexes), Slices()
+    for value in snapshot.stored_histories():
+        row = parse_outline(value)
+        left -= {zone.apex for zone in row.zones if zone.serial_after != zone.serial_before}
+        if not left:
+            break
+        may_set_views = row.interface != INTERFACE and VIEWS.encode() in value
+        if may_set_views and moves_clients(parse_history(value)):
+            return left
+        await slices.rest()
+    return set()

@@ -32,7 +32,7 @@ from dns_node.features.zone_files.loader import Loader
 from dns_node.features.zone_files.readings import FILE_NAME, FileReadings
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.features.zone_files.view_file import load_view_file
-from dns_node.service.alarms import Alarms
+from dns_node.service.alarms import AlarmKind, Alarms, Audience, Place
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.mass_removal import HINT, NO_LOSS
 from dns_node.service.changes.replicated_store import ReplicatedStore
@@ -43,6 +43,8 @@ from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
+
+NOT_LOADED: Final = AlarmKind("zone files", Audience.CLUSTER, Place("zones")).about()
 
 _NOTHING: Final = Edits(())
 UPLOADS_MAX: Final = 8
@@ -223,7 +225,7 @@ class ManagedFiles:
                 f"ZONE FILES {facts}, then RELOAD, which lists all failures.",
                 f"The zone files {facts} on the node's machine, then reload the node.",
             )
-        self._alarms.note("zone files", text, "all zone files are loaded")
+        self._alarms.note(NOT_LOADED, text, "all zone files are loaded")
 
     def stop(self) -> None:
         """Stop reading files, and abandon any that is being read."""

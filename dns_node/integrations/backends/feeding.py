@@ -19,7 +19,7 @@ from dns_node.config.typed_values import duration_s, for_node
 from dns_node.features.statistics.readings import Readings
 from dns_node.features.transfers.processes.current_views import FixedViews
 from dns_node.integrations.backends.control import Feed, FeedReport
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
 from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
@@ -29,6 +29,8 @@ from dns_node.system.typed_messages import parse_message
 from dns_node.transfers.backend_state import BackendState, describe_delay
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 
+NOT_FED: Final = AlarmKind("backend", Audience.CLUSTER, Place("cluster"))
+
 _MODULE: Final = "dns_node.integrations.backends.feed_process"
 
 
@@ -37,11 +39,11 @@ def feeds(backend: BackendSection, node: str, *, is_leading: bool) -> bool:
     return is_leading if backend.node is None else backend.node == node
 
 
-def find_unowned(backends: Iterable[BackendSection], nodes: Collection[str]) -> dict[str, str]:
+def find_unowned(backends: Iterable[BackendSection], nodes: Collection[str]) -> dict[Subject, str]:
     """Return an alarm, as {subject: message}, for each of *backends* whose assigned node is not
     among the cluster's *nodes*."""
     return {
-        f"backend {backend.name}": (
+        NOT_FED.about(backend.name): (
             f"the backend {backend.name} is not fed: the cluster has no node {backend.node}. "
             "Correct it in backends.servers."
         )
@@ -92,7 +94,7 @@ class BackendFeeds:
         self._processes = FeedProcesses(reactor)
         self._views = FixedViews(Path(api.launch.node.data_dir))
         self._locked: set[str] = set()
-        self._unowned: dict[str, str] = {}
+        self._unowned: dict[Subject, str] = {}
 
     def has_work(self) -> bool:
         """Return whether any backends are configured."""
@@ -157,17 +159,17 @@ class BackendFeeds:
         return tuple(state for _, state in sorted(self._processes.states().items()))
 
     @alarm_check(may_begin=has_work)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return {alarm subject: message} for the problems with backends."""
         now_ms = time.time_ns() // 1_000_000
         found = dict(self._unowned)
-        found |= {f"backend {one.name}": describe_delay(one, now_ms) for one in self.states()}
+        found |= {NOT_FED.about(one.name): describe_delay(one, now_ms) for one in self.states()}
         for name in self._processes.failing():
-            found[f"backend {name}"] = (
+            found[NOT_FED.about(name)] = (
                 f"the backend {name} is not fed: its process keeps exiting. The log says why."
             )
         for name in self._locked:
-            found[f"backend {name}"] = (
+            found[NOT_FED.about(name)] = (
                 f"the backend {name} is not fed: this node can't read its password. Only voters "
                 "can; set the password again if this persists."
             )

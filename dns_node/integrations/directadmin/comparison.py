@@ -6,12 +6,11 @@ must agree before it removes a zone.
 """
 
 import logging
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
+from twisted.internet.defer import ensureDeferred, gatherResults
 
 from dns_node.cluster.operations.conditions import ZoneIs, ZoneIsFrom
 from dns_node.cluster.operations.zones import DropZone
@@ -21,6 +20,7 @@ from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.owner import DIRECTADMIN, Panel, owner_of
 from dns_node.integrations.directadmin.domain_list import ListError
 from dns_node.integrations.directadmin.reconciliation import Finding, Memory, Owned, compare
+from dns_node.service.alarms import AlarmKind, Audience, Place
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.sealed_settings import find_password
@@ -29,6 +29,8 @@ from dns_node.service.scheduler import task
 from dns_node.service.slices import Slices
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
+
+NOT_COMPARED: Final = AlarmKind("directadmin", Audience.CLUSTER, Place("setting", "directadmin"))
 
 SHOWN_MAX: Final = 20
 
@@ -44,7 +46,6 @@ class _Watched:
 
     memory: Memory = field(default_factory=Memory)
     asked_s: float = float("-inf")
-    is_busy: bool = False
 
 
 class PanelComparison:
@@ -66,35 +67,40 @@ class PanelComparison:
         "comparing zones with DirectAdmin",
         interval_s=1.0,
         has_work=lambda self: self._api.settings.directadmin.servers,
+        is_leader_only=True,
+        on_step_down=lambda self: self._watch(()),
     )
-    def look(self) -> None:
-        """Start a check of every server that is due."""
+    async def look(self) -> None:
+        """Check all servers that are due, at the same time."""
         settings = self._api.settings.directadmin
-        is_asking = self._is_leading() and not self._api.quiet_reason()
-        servers = settings.servers if is_asking else ()
+        self._watch(() if self._api.quiet_reason() else settings.servers)
+        now_s = self._reactor.seconds()
+        checks = [
+            ensureDeferred(self._check(server, watched))
+            for server, watched in self._watched.items()
+            if now_s - watched.asked_s >= settings.look_every_s
+        ]
+        await gatherResults(checks, consumeErrors=True)
+
+    def _watch(self, servers: Sequence[DirectAdminServer]) -> None:
         for gone in self._watched.keys() - set(servers):
             ended = f"this node no longer polls {gone.hostname} with the previous settings"
-            self._api.alarms.note(_subject(gone), "", ended)
+            self._api.alarms.note(NOT_COMPARED.about(gone.hostname), "", ended)
         self._watched = {server: self._watched.get(server) or _Watched() for server in servers}
-        now_s = self._reactor.seconds()
-        for server, watched in self._watched.items():
-            if not watched.is_busy and now_s - watched.asked_s >= settings.look_every_s:
-                watched.is_busy, watched.asked_s = True, now_s
-                done = ensureDeferred(self._compare(server, watched))
-                done.addBoth(self._compared, server, watched)
 
-    def _compared(self, result: Any, server: DirectAdminServer, watched: _Watched) -> None:
-        watched.is_busy = False
-        if server not in self._watched:
-            return
-        text = result
-        if isinstance(result, Failure):
-            text = str(result.value)
-            if not result.check(DnsNodeError):
-                _log.error("internal error", exc_info=result.value)
+    async def _check(self, server: DirectAdminServer, watched: _Watched) -> None:
+        watched.asked_s = self._reactor.seconds()
+        try:
+            text = await self._compare(server, watched)
+        except Exception as error:
+            text = str(error)
+            if not isinstance(error, DnsNodeError):
+                _log.exception("internal error")
         about = f"the zones of {server.hostname} can't be compared with its domains"
         text = text and f"{about}: {text}. Nothing is removed."
-        self._api.alarms.note(_subject(server), text, f"{server.hostname} lists its domains again")
+        self._api.alarms.note(
+            NOT_COMPARED.about(server.hostname), text, f"{server.hostname} lists its domains again"
+        )
 
     async def _compare(self, server: DirectAdminServer, watched: _Watched) -> str:
         """Check *server* once. Return the reason why zones that it no longer lists were not
@@ -153,10 +159,6 @@ class PanelComparison:
             _log.warning("%s: %s removed: %s", panel.hostname, what, _names(found.remove))
             return ""
         return " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
-
-
-def _subject(server: DirectAdminServer) -> str:
-    return f"directadmin {server.hostname}"
 
 
 def _names(apexes: Iterable[WireName]) -> str:

@@ -9,7 +9,7 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.sealing import shared_cache_key
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.integrations.shared_cache.control import CacheReport, ClusterState
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -17,6 +17,9 @@ from dns_node.system.typed_messages import parse_message
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 
 SUBJECT: Final = "shared cache"
+UNUSED: Final = AlarmKind(
+    SUBJECT, place=Place("setting", "recursion.shared_cache"), urgency=Urgency.MINOR
+).about()
 CLOCK_STEP_MS: Final = 50
 """Minimum change in the offset between cluster time and local time that is sent to the process."""
 
@@ -84,7 +87,7 @@ class SharedCacheSupervisor:
             self._problem = report.problem
 
     @alarm_check(may_begin=has_work)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return {alarm subject: message} if the shared cache can't be used."""
         why = self._problem
         if self._processes.failing():
@@ -92,7 +95,7 @@ class SharedCacheSupervisor:
         if not why:
             return {}
         text = f"the shared cache is not used: {why}. Names are resolved without it."
-        return {SUBJECT: text}
+        return {UNUSED: text}
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:

@@ -16,12 +16,14 @@ from dns_node.interfaces.http.listener import HttpListener
 from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router, endpoints_of
 from dns_node.interfaces.kv import KvListener
 from dns_node.interfaces.listening import Ports
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Subject, Urgency, alarm_check
 from dns_node.service.features import Features
 from dns_node.service.node import NodeApi
 from dns_node.system.sockets import without_unavailable_ipv6
 from dns_node.transports.clients import Proxies, parse_proxies
 from dns_node.transports.server_certificate import ServerCertificate
+
+NOT_LISTENING: Final = AlarmKind("{}", urgency=Urgency.OUTAGE)
 
 MONITORING_PATHS: Final = ("/health/", "/metrics")
 API_KEY: Final = "x-api-key"
@@ -73,10 +75,12 @@ class Listeners:
             await listener.stop()
 
     @alarm_check()
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return {listener name: reason why its ports can't be opened}, with '' for a listener that
         has no problem."""
-        return {each.ports.listener: each.ports.problem for each in self._listeners}
+        return {
+            NOT_LISTENING.about(each.ports.listener): each.ports.problem for each in self._listeners
+        }
 
     def _make_http_listener(self, ports: Ports) -> HttpListener:
         places = self._node.http_loc

@@ -13,13 +13,14 @@ from twisted.internet.task import Clock
 from dns_node.config.shared_settings import in_force
 from dns_node.features.accounts.accounts import check_account
 from dns_node.features.accounts.openid.errors import ProviderError
-from dns_node.features.accounts.openid.flow import ALARM, ATTEMPT_S, LOOK_AGAIN_S
+from dns_node.features.accounts.openid.flow import ALARM, ATTEMPT_S
 from dns_node.features.accounts.openid.people import account_name
 from tests.cluster.operations.keyrings import first_keyring
 from tests.features.accounts.identity_provider import CLIENT, SECRET, IdentityProvider, new_key
 from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once
 from tests.interfaces.fake_node import NOW_MS, ask, session_at
 from tests.interfaces.http.conftest import Client
+from tests.service.background import run_tasks
 
 PATH = "/v1/session/openid"
 NOW_S = NOW_MS // 1000
@@ -203,22 +204,22 @@ def test_a_provider_that_stays_away_is_an_alarm_until_it_is_back(client, provide
     provider.is_away = True
     assert browser.ask("POST", PATH, {"origin": browser.origin})[0] == 503
     assert browser.log_in() == 200 and not node.alarms.is_on(ALARM)
-    node.openid.clock.pump([LOOK_AGAIN_S] * 2)
+    run_tasks(node, node.openid)
     assert node.alarms.is_on(ALARM)
     provider.is_away = False
-    node.openid.clock.advance(LOOK_AGAIN_S)
-    assert not node.alarms.is_on(ALARM) and not node.openid.clock.getDelayedCalls()
+    run_tasks(node, node.openid)
+    assert not node.alarms.is_on(ALARM)
 
 
 def test_a_wrong_client_secret_is_an_alarm_until_it_is_changed(client, provider):
     node = client.node
     put(client, "openid.provider", known(provider, password="wrong"))
     assert log_in(Browser(client), provider)[0] == 503
-    node.openid.clock.pump([LOOK_AGAIN_S] * 2)
+    run_tasks(node, node.openid)
     assert node.alarms.is_on(ALARM)
     put(client, "openid.provider", known(provider))
-    node.openid.clock.advance(LOOK_AGAIN_S)
-    assert not node.alarms.is_on(ALARM) and not node.openid.clock.getDelayedCalls()
+    run_tasks(node, node.openid)
+    assert not node.alarms.is_on(ALARM)
 
 
 @pytest.mark.parametrize("header", [{}, {"kid": "other"}, {"x5c": ["A" * 2000]}], ids=range(3))

@@ -7,11 +7,20 @@ from msgspec.structs import replace
 from twisted.internet.task import Clock
 
 from dns_node.cluster.members.hello import Peer
-from dns_node.features.alarms.shared_alarms import EVERY_S, SharedAlarms, find_shared
-from dns_node.features.statistics.readings import add_readings, compose_readings, parse_readings
+from dns_node.features.alarms.shared_alarms import EVERY_S, SharedAlarms, merge
+from dns_node.features.certificates.tasks import ORDER
+from dns_node.features.statistics.readings import (
+    AlarmDetails,
+    add_readings,
+    compose_readings,
+    parse_readings,
+)
+from dns_node.features.transfers.secondary_zones import NOT_REFRESHED
+from dns_node.service.alarms import DISK, Place
 from tests.interfaces.fake_node import FakeNode
+from tests.service.background import run_tasks
 
-COPY = "copy example.com."
+COPY = NOT_REFRESHED.about("example.com.")
 
 
 @pytest.fixture
@@ -36,30 +45,33 @@ def test_a_node_says_whether_it_is_calm_and_asks_no_node_that_is(node):
         return {}
 
     shared = SharedAlarms(Clock(), node, member, SimpleNamespace(ask=ask))
-    for subject, text in ("disk", "DISK LOW"), (COPY, "its ZONEMD is wrong"), (COPY, ""):
+    for subject, text in (DISK, "DISK LOW"), (COPY, "its ZONEMD is wrong"), (COPY, ""):
         node.alarms.note(subject, text)
-        shared.look()
+        run_tasks(node, shared)
     assert member.said == [True, False, True] and not asked
 
 
 def test_a_node_shows_what_another_one_says_until_that_is_over(node):
-    clock, theirs = Clock(), {COPY: "its ZONEMD is wrong", "disk": "DISK LOW"}
+    clock, theirs = Clock(), {COPY: "its ZONEMD is wrong"}
 
     async def ask(nodes):
         assert list(nodes) == ["1"]
-        sent = replace(add_readings(()), alarms=find_shared(theirs))
+        # Release 1.0.0 sends no details.
+        sent = replace(
+            add_readings(()), alarms={str(s): text for s, text in (theirs or {}).items()}
+        )
         return {"1": parse_readings(compose_readings(sent)) if theirs is not None else "silent"}
 
     member = member_with(Peer("1", "key"))
     shared = SharedAlarms(clock, node, member, SimpleNamespace(ask=ask))
 
     def look():
-        shared.look()
+        run_tasks(node, shared)
         clock.advance(EVERY_S)
         return list(shared.problems().values())
 
     (text,) = look()
-    assert "node 1" in text and "ZONEMD" in text and "DISK" not in text
+    assert "node 1" in text and "ZONEMD" in text
     node.alarms.note(COPY, "this node knows it too")
     assert not look()
     node.alarms.note(COPY, "")
@@ -68,8 +80,25 @@ def test_a_node_shows_what_another_one_says_until_that_is_over(node):
     theirs = {}
     assert not look()
     theirs = {COPY: "its ZONEMD is wrong"}
-    shared.look()
+    run_tasks(node, shared)
     assert shared.problems()
     member.links.peers = lambda: {"1": Peer("1", "key", is_calm=True)}
-    shared.look()
+    run_tasks(node, shared)
     assert not shared.problems(), "it needs no question to end them"
+
+
+def test_alarms_for_the_cluster_reach_others_with_their_places(node):
+    for subject in (COPY, ORDER, DISK):
+        node.alarms.note(subject, "wrong")
+    shared = SharedAlarms(Clock(), node, None, None)
+    sent = replace(
+        add_readings(()),
+        alarms=shared.shared_texts() | {"new": "of a later release"},
+        alarm_details=shared.shared_details() | {"new": AlarmDetails("UNKNOWN", "unknown")},
+    )
+    heard = merge({}, {"0": parse_readings(compose_readings(sent))})
+    assert {subject: subject.place for subject in heard} == {
+        "node 0, copy example.com.": Place("secondary_zone", "example.com."),
+        "node 0, acme order": Place("cluster"),
+        "node 0, new": None,
+    }

@@ -8,8 +8,9 @@ from twisted.internet.defer import fail, succeed
 from twisted.internet.task import Clock
 
 from dns_node.config.cluster_settings import QUIET
-from dns_node.features.alarms.webhook import RETRY_S_MAX, WAITING_MAX, AlarmWebhook
-from dns_node.service.alarms import Alarms
+from dns_node.features.alarms.webhook import WAITING_MAX, AlarmWebhook
+from dns_node.service.alarms import AlarmKind, Alarms
+from tests.service.background import run_tasks
 
 URL = "https://hooks.example/secret"
 
@@ -30,6 +31,12 @@ class Hook:
     def settings(self):
         return SimpleNamespace(alarms=SimpleNamespace(webhook=self.url))
 
+    def note(self, subject, *texts):
+        self.alarms.note(AlarmKind(subject).about(), *texts)
+
+    def send(self):
+        run_tasks(self, self.webhook)
+
     def quiet_reason(self):
         return ""
 
@@ -45,14 +52,14 @@ def test_what_could_not_be_sent_is_sent_later_in_order_and_the_failure_is_logged
     caplog.set_level(logging.INFO)
     hook = Hook()
     hook.status = None
-    hook.alarms.note("disk", "DISK LOW")
-    hook.alarms.note("disk", "", "there is space again")
-    hook.clock.pump([RETRY_S_MAX] * 5)
+    hook.note("disk", "DISK LOW")
+    hook.note("disk", "", "there is space again")
+    hook.send()
     hook.status = 500
-    hook.clock.pump([RETRY_S_MAX] * 5)
-    assert hook.taken == [] and 5 <= hook.tries <= 11
+    hook.send()
+    assert hook.taken == [] and hook.tries == 2
     hook.status = 200
-    hook.clock.advance(RETRY_S_MAX)
+    hook.send()
     assert hook.taken == [
         ("disk", "firing", "DISK LOW"), ("disk", "resolved", "there is space again"),
     ]  # fmt: skip
@@ -66,12 +73,13 @@ def test_only_the_newest_alarms_wait_and_none_without_a_webhook():
     hook = Hook()
     hook.status = 503
     for number in range(WAITING_MAX + 20):
-        hook.alarms.note(str(number), "wrong")
+        hook.note(str(number), "wrong")
     hook.status = 200
-    hook.clock.advance(RETRY_S_MAX)
+    hook.send()
     assert len(hook.taken) == WAITING_MAX and hook.taken[-1][0] == str(WAITING_MAX + 19)
     hook.url = None
-    hook.alarms.note("disk", "DISK LOW")
+    hook.note("disk", "DISK LOW")
+    hook.send()
     assert len(hook.taken) == WAITING_MAX
 
 
@@ -79,13 +87,14 @@ def test_once_there_is_a_webhook_it_hears_of_the_alarms_that_are_still_on():
     hook = Hook()
     hook.url = None
     for subject in ("disk", "over", "later", QUIET.name):
-        hook.alarms.note(subject, "wrong")
-    hook.alarms.note("over", "")
+        hook.note(subject, "wrong")
+    hook.note("over", "")
     hook.url = URL
-    hook.alarms.note("later", "")
-    hook.alarms.note(QUIET.name, "")
-    hook.webhook.look()
-    hook.webhook.look()
+    hook.note("later", "")
+    hook.note(QUIET.name, "")
+    hook.send()
+    hook.send()
     assert hook.taken == [("disk", "firing", "wrong")]
-    hook.alarms.note("disk", "", "well")
+    hook.note("disk", "", "well")
+    hook.send()
     assert hook.taken[1:] == [("disk", "resolved", "well")]

@@ -7,6 +7,8 @@ from hypothesis import strategies as st
 
 from dns_node.features.members.health_rules import (
     BACK_S,
+    MAJORITY,
+    MEMBER,
     STARTING_S,
     ClusterState,
     HealthRules,
@@ -16,6 +18,7 @@ from dns_node.features.members.health_rules import (
     follow_leader,
     settle,
 )
+from dns_node.service.alarms import DISK, KEYS_LOST
 
 WELL = ClusterState("0", 3, 3, "1", {"0": "voter", "1": "voter", "2": "voter"})
 AT = ("127.0.0.1:2",)
@@ -65,9 +68,9 @@ def test_voters_that_hang_are_not_asked_to_be_started():
 
 def test_the_end_tells_a_member_that_came_back_from_one_that_was_removed():
     back = "node 2 is connected again: 3 of 3 voters are connected"
-    assert describe_end("member 2", WELL) == back
-    assert "not a member any more" in describe_end("member 3", WELL)
-    assert "changes are accepted again" in describe_end("majority", WELL)
+    assert describe_end(MEMBER.about("2"), WELL) == back
+    assert "not a member any more" in describe_end(MEMBER.about("3"), WELL)
+    assert "changes are accepted again" in describe_end(MAJORITY, WELL)
 
 
 def test_without_any_worker_nothing_is_answered():
@@ -86,7 +89,7 @@ def test_workers_that_start_are_no_alarm_until_it_lasts():
 def test_a_condition_is_told_once_it_has_lasted_and_ends_once_it_has_been_away():
     conditions, history = {}, []
     for now_s in range(20):
-        found = {"member 2": "gone"} if 3 <= now_s < 12 else {}
+        found = {MEMBER.about("2"): "gone"} if 3 <= now_s < 12 else {}
         conditions = settle(conditions, found, float(now_s))
         history.append(bool(told(conditions)))
     assert history == [8 <= now_s < 13 for now_s in range(20)]
@@ -96,7 +99,7 @@ def test_a_condition_is_told_once_it_has_lasted_and_ends_once_it_has_been_away()
 def test_what_comes_and_goes_is_never_told_more_often_than_its_patience_allows(looks):
     conditions, before = {}, set()
     for now_s, is_missing in enumerate(looks):
-        conditions = settle(conditions, {"majority": "x"} if is_missing else {}, float(now_s))
+        conditions = settle(conditions, {MAJORITY: "x"} if is_missing else {}, float(now_s))
         if told(conditions) != before:
             before = told(conditions)
             timeout_s = 2 if before else int(BACK_S)
@@ -104,7 +107,7 @@ def test_what_comes_and_goes_is_never_told_more_often_than_its_patience_allows(l
             assert window == [bool(before)] * (timeout_s + 1)
 
 
-@given(st.sets(st.sampled_from(["disk", "keys", "fork"])))
+@given(st.sets(st.sampled_from([DISK, KEYS_LOST])))
 def test_what_needs_no_patience_is_told_at_once(subjects):
     assert told(settle({}, dict.fromkeys(subjects, "x"), 0.0)) == subjects
 

@@ -17,6 +17,7 @@ from dns_node.features.monitoring.metrics_page import (
     list_rows,
     prepare_metrics,
 )
+from dns_node.features.zone_files.managed_files import NOT_LOADED
 from dns_node.service.status import NodeStatus
 from tests.interfaces.fake_node import made
 from tests.interfaces.http.pages import families, full_page, series
@@ -56,10 +57,10 @@ def test_both_formats_have_the_same_series(node):
 
 
 def test_an_alarm_shows_until_it_ends(node):
-    node.alarms.note("zone files", "ZONE FILES are not all loaded: …")
+    node.alarms.note(NOT_LOADED, "ZONE FILES are not all loaded: …")
     found = series(prepare_metrics(node, node.pools)())
     assert found["dns_node_alarm", "zone files"] == 1 and found["dns_node_healthy",] == 0
-    node.alarms.note("zone files", "")
+    node.alarms.note(NOT_LOADED, "")
     found = series(prepare_metrics(node, node.pools)())
     assert ("dns_node_alarm", "zone files") not in found and found["dns_node_healthy",] == 1
 

@@ -21,6 +21,7 @@ from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A
 from tests.cluster.operations.commands import add
 from tests.dns.answer.test_views import Place
+from tests.service.background import run_tasks
 from tests.service.overlay_node import APEX, ZONE, OverlayNode
 
 MAIL = f"mail.{ZONE}"
@@ -45,12 +46,13 @@ def addresses(node):
 def run_task(node):
     """Let a leader that is alone publish what is due."""
     log = SimpleNamespace(voters=lambda: ["0"], is_leading=lambda: True)
-    PoolMonitor(
+    monitor = PoolMonitor(
         Clock(),
         node,
         SimpleNamespace(log=log, serve_questions=lambda *_: SimpleNamespace(ask=None)),
         node.pools,
-    ).look()
+    )
+    run_tasks(node, monitor)
 
 
 def test_the_records_follow_the_place_of_a_member(node):

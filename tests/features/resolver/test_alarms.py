@@ -15,6 +15,7 @@ from dns_node.resolver.failure_causes import Cause
 from dns_node.resolver.from_config import read
 from dns_node.resolver.upstreams.server_sets import SetReport
 from dns_node.service.alarms import Alarms
+from tests.service.background import run_tasks
 
 ROOT = SetReport("", False, ("192.0.2.1", "192.0.2.2"), 1_800_000_000.0, UNANSWERED_MIN)
 
@@ -46,7 +47,7 @@ def watch(recursion, reply):
     settings = SimpleNamespace(is_resolving=True, recursion=read(recursion))
     api = SimpleNamespace(settings=settings, ask_workers=ask_workers, alarms=Alarms())
     made = ResolverWatch(api, SimpleNamespace(totals=lambda names: dict.fromkeys(names, 1)))
-    made.look()
+    run_tasks(api, made)
     assert not api.alarms.texts() and made.has_news == bool(made.problems())
     return set(made.problems())
 

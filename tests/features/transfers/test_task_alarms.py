@@ -11,9 +11,12 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.features.kerberos.service import KerberosService
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.exchange import TransferServer
+from dns_node.features.transfers.notify import NotifiedServers
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.features.transfers.view_serials import ViewSerials
+from dns_node.service.alarms import failure_of
 from tests.interfaces.fake_node import FakeNode
+from tests.service.background import run_tasks
 
 FOLLOWER = SimpleNamespace(
     log=SimpleNamespace(is_formed=lambda: True, is_leading=lambda: False),
@@ -32,8 +35,8 @@ def secondary_zones(node):
     return SecondaryZones(Clock(), node, FOLLOWER, None)
 
 
-def server(node):
-    notices = SimpleNamespace(orders=lambda may_transfer: None)
+def server(node, notices=None):
+    notices = notices or NotifiedServers(node, FOLLOWER)
     return TransferServer(
         Clock(), node, FOLLOWER, node.workers, notices, None, KerberosService(node)
     )
@@ -43,16 +46,25 @@ PARTS = {
     "answering an update": server,
     "taking copied zones": secondary_zones,
     "hearing of copied zones": secondary_zones,
-    "keeping the catalog zone": lambda node: CatalogUpdater(node, lambda: False),
-    "raising serials for views": lambda node: ViewSerials(float, node, lambda: False, server(node)),
+    "keeping the catalog zone": lambda node: CatalogUpdater(node),
+    "raising serials for views": lambda node: ViewSerials(node, server(node)),
 }
 
 
 @pytest.mark.parametrize("task", PARTS)
 def test_the_alarm_ends_when_the_node_no_longer_has_the_task(node, task):
-    node.alarms.note_task(task, StoreError("the store is closed"))
-    PARTS[task](node).look()
+    node.alarms.note_failure(failure_of(task).about(), StoreError("the store is closed"))
+    run_tasks(node, PARTS[task](node), is_leading=False)
     assert not node.alarms.listed()
+
+
+def test_the_last_secondary_server_is_forgotten_when_it_leaves_the_settings(node):
+    log = SimpleNamespace(is_formed=lambda: True, is_leading=lambda: True)
+    notices = NotifiedServers(node, SimpleNamespace(log=log))
+    notices.take(SimpleNamespace(state=object(), is_first=True, is_last=True))
+    assert notices.states()
+    run_tasks(node, server(node, notices))
+    assert not notices.states()
 
 
 def test_watched_work_raises_the_alarm_until_it_succeeds(node):
@@ -60,7 +72,7 @@ def test_watched_work_raises_the_alarm_until_it_succeeds(node):
         return 6 // divisor
 
     with pytest.raises(ZeroDivisionError):
-        asyncio.run(node.alarms.watch("dividing", divide(0)))
+        asyncio.run(node.alarms.watch(failure_of("dividing").about(), divide(0)))
     assert node.alarms.listed()
-    assert asyncio.run(node.alarms.watch("dividing", divide(2))) == 3
+    assert asyncio.run(node.alarms.watch(failure_of("dividing").about(), divide(2))) == 3
     assert not node.alarms.listed()

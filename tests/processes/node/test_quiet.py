@@ -18,6 +18,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode, ask, session_at
+from tests.service.background import run_tasks
 
 PANEL = {
     "hostname": "da1.test", "account": "panel", "url": "https://da1.test:2222", "username": "admin",
@@ -55,10 +56,10 @@ def test_no_directadmin_server_is_asked(node):
     clock = Clock()
     task = PanelComparison(clock, node, lambda: True, list_domains)
     set_quiet(node, "true")
-    task.look()
+    run_tasks(node, task)
     assert not asked
     set_quiet(node, "false")
-    task.look()
+    run_tasks(node, task)
     assert asked == ["da1.test"]
 
 

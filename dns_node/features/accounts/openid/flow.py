@@ -16,7 +16,6 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 from twisted.internet import reactor
-from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, key_id, seal, unseal
 from dns_node.config.openid_section import Provider
@@ -34,15 +33,17 @@ from dns_node.features.accounts.openid.provider import (
     discover,
     find_person,
 )
+from dns_node.service.alarms import AlarmKind, Place, Urgency
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor
 from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.node import NodeApi
+from dns_node.service.scheduler import task
 from dns_node.store.rows import AccountRow
 
 ATTEMPT_S: Final = 900
 LOOK_AGAIN_S: Final = 30.0
-ALARM: Final = "openid"
+ALARM: Final = AlarmKind("openid", place=Place("accounts"), urgency=Urgency.OUTAGE).about()
 SETUP_ALARM_S: Final = 3600.0
 """Duration of the alarm about a misconfiguration.  It expires because only another login can test
 the configuration."""
@@ -144,19 +145,17 @@ class ProviderLogins:
             if isinstance(error, SetupError):
                 setup = provider, self._read_secret(provider)
                 self._wrong_setup = setup, text, self.clock.seconds()
-            if not self._is_watching:
-                self._is_watching = True
-                self._schedule_recheck()
+            self._is_watching = True
             raise StoreError(text) from None
         finally:
             self._queue.leave()
 
-    def _schedule_recheck(self) -> None:
-        self.clock.callLater(LOOK_AGAIN_S, lambda: ensureDeferred(self._recheck()))
-
-    async def _recheck(self) -> None:
+    @task("checking the identity provider", interval_s=LOOK_AGAIN_S)
+    async def recheck(self) -> None:
         """After a failed login, keep an alarm raised while the provider is unreachable or known to
         be misconfigured."""
+        if not self._is_watching:
+            return
         provider, text = self._api.settings.openid.provider, ""
         try:
             if provider is not None:
@@ -165,10 +164,7 @@ class ProviderLogins:
         except ProviderError as error:
             assert provider is not None
             text = _failure(provider, error)
-        finally:
-            self._is_watching = bool(text)
-        if text:
-            self._schedule_recheck()
+        self._is_watching = bool(text)
         self._alarms.note(ALARM, text, "logins through the identity provider no longer fail")
 
     def _recall_wrong_setup(self, provider: Provider) -> str:
