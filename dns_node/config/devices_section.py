@@ -1,8 +1,10 @@
 """`devices`: names for clients, and the addresses, MAC addresses and ids that identify them."""
 
 import ipaddress
+import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
 from itertools import islice
@@ -141,10 +143,29 @@ class DeviceSection:
         return (*self.addresses, *self.macs, *self.ids)
 
 
+_DEVICE: Final = section_shape(DeviceSection)
+
+
+def _read_device(value: Any, path: str, reading: ParseContext) -> Any:
+    with suppress(TypeError, ValueError, RecursionError):
+        if device := _parse_valid_device(json.dumps(value)):
+            return device
+    return _DEVICE.read(value, path, reading)
+
+
+@lru_cache(maxsize=16_384)
+def _parse_valid_device(text: str) -> DeviceSection | None:
+    """Return the device in the JSON *text*, or None if the parser has anything to report. Cached,
+    because the whole list is validated several times when one device changes."""
+    reading = ParseContext("/")
+    device: DeviceSection = _DEVICE.read(json.loads(text), "", reading)
+    return device if reading == ParseContext("/") else None
+
+
 def device_list() -> Shape:
     """Return the parser for a list of devices. Conflicts are recorded as problems, but the list is
     still returned, so that a stored value keeps working: the first matching device wins."""
-    inner = list_of(section_shape(DeviceSection))
+    inner = list_of(Shape(_DEVICE.expected, _read_device))
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         devices = inner.read(value, path, reading)

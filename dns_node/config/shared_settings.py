@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from functools import cache, lru_cache
 from typing import Any
 
-from dns_node.config.cluster_settings import PRIVATE, QUIET, SETTINGS, VIEWS, ClusterSetting
+from dns_node.config.cluster_settings import LARGE, PRIVATE, QUIET, SETTINGS, ClusterSetting
 from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.schema import General, Settings
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8
@@ -130,14 +130,14 @@ def _read(setting: ClusterSetting, text: str | None) -> tuple[Any, str]:
     """
     if text is None:
         return _default(setting.name), ""
-    return _read_views(text) if setting.name == VIEWS else _read_text(setting, text)
+    return _read_large(setting.name, text) if setting.name in LARGE else _read_text(setting, text)
 
 
-@lru_cache(maxsize=2)
-def _read_views(text: str) -> tuple[Any, str]:
-    """Parse `views`. Cached, because the value may be large and is read whenever any setting
+@lru_cache(maxsize=2 * len(LARGE))
+def _read_large(name: str, text: str) -> tuple[Any, str]:
+    """Parse a setting that may be large. Cached, because it is read whenever any setting
     changes."""
-    return _read_text(LIVE[VIEWS], text)
+    return _read_text(LIVE[name], text)
 
 
 def _read_text(setting: ClusterSetting, text: str) -> tuple[Any, str]:
