@@ -8,10 +8,10 @@ from dns_node.features.kerberos.acceptor import load_library
 from dns_node.features.kerberos.grants import principal_accounts
 from dns_node.features.kerberos.keytab import KerberosError, ServiceKey, read_keytab
 from dns_node.features.kerberos.negotiation import NegotiationState
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
 from dns_node.service.node import NodeApi
 
-SUBJECT: Final = "kerberos"
+SUBJECT: Final = AlarmKind("kerberos", place=Place("accounts")).about()
 
 
 class KerberosService:
@@ -73,6 +73,6 @@ class KerberosService:
         return self._has_rules
 
     @alarm_check(may_begin=lambda self: self.keytab)
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return why updates with Kerberos fail, by the subject of the alarm."""
         return {SUBJECT: self.check()[1]}

@@ -10,11 +10,13 @@ from twisted.internet.defer import Deferred
 from twisted.internet.threads import deferToThread
 
 from dns_node.config.schema import Settings
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
 from dns_node.service.node import NodeApi
+from dns_node.service.scheduler import task
 from dns_node.store.generation import GEO_COPY
 from dns_node.store.geo_copy import GeoContents, Stamp, stamp_of, take_copy
 
+GEO_DATABASE: Final = AlarmKind("geo database", place=Place("setting", "geo_database")).about()
 RETRY_POLLS: Final = 60
 """Number of polls after which a failed copy is retried, even if the file is unchanged."""
 
@@ -30,27 +32,34 @@ class GeoWatch:
         self._api, self._directory, self._run = api, Path(data_dir), run
         self._seen: Stamp | None = None
         self._tried: Stamp | None = None
-        self._is_copying = False
         self._failure = ""
         self._failed_looks = 0
         self._contents: GeoContents | None = None
 
-    @alarm_check(may_begin=lambda self: self._api.settings.geo_database)
-    def problems(self) -> dict[str, str]:
-        """Poll the geo database file, and return its alarm text by subject."""
-        return {"geo database": self.look()}
+    @task(
+        "copying the geo database",
+        interval_s=1.0,
+        has_work=lambda self: self._api.settings.geo_database,
+    )
+    async def poll(self) -> None:
+        """Copy the geo database if its file has changed."""
+        if (path := self._api.settings.geo_database) is not None:
+            await self._follow(Path(path))
+            return
+        self._seen, self._tried, self._failure = None, None, ""
+        # The process for transfers and updates uses the copy for as long as it is there.
+        with suppress(OSError):
+            (self._directory / GEO_COPY).unlink()
 
-    def look(self) -> str:
-        """Copy the geo database if its file has changed. Return an alarm text, or '' for none."""
+    @alarm_check(may_begin=lambda self: self._api.settings.geo_database)
+    def problems(self) -> dict[Subject, str]:
+        """Return the alarm text about the geo database, by subject."""
+        return {GEO_DATABASE: self._describe()}
+
+    def _describe(self) -> str:
         settings = self._api.settings
         if settings.geo_database is None:
-            self._seen, self._tried, self._failure = None, None, ""
-            # The process for transfers and updates uses the copy for as long as it is there.
-            with suppress(OSError):
-                (self._directory / GEO_COPY).unlink()
             return _describe_missing(settings)
-        if not self._is_copying:
-            self._follow(Path(settings.geo_database))
         if not self._failure:
             return _describe_lacking(settings, self._contents) if self._contents else ""
         meanwhile = "The last good one stays in use."
@@ -59,7 +68,7 @@ class GeoWatch:
         what = f"the geo database {settings.geo_database} can't be used"
         return f"{what}: {self._failure}. {meanwhile}"
 
-    def _follow(self, path: Path) -> None:
+    async def _follow(self, path: Path) -> None:
         try:
             stamp = stamp_of(path)
         except OSError as error:
@@ -69,18 +78,17 @@ class GeoWatch:
         is_settled, self._seen = self._seen in (None, stamp), stamp
         self._failed_looks += bool(self._failure)
         if is_settled and (stamp != self._tried or self._failed_looks >= RETRY_POLLS):
-            self._tried, self._is_copying, self._failed_looks = stamp, True, 0
-            copying = self._run(take_copy, path, self._directory)
-            copying.addCallbacks(self._on_copied, self._on_failure, (path,))
+            self._tried, self._failed_looks = stamp, 0
+            await self._copy(path)
 
-    def _on_copied(self, contents: GeoContents, path: Path) -> None:
-        self._is_copying, self._failure, self._contents = False, "", contents
-        _log.info("loaded the geo database %s (%r)", path, contents.kind[:80])
-
-    def _on_failure(self, failure: Any) -> None:
-        error = failure.value
-        self._is_copying = False
-        self._failure = getattr(error, "strerror", None) or str(error) or type(error).__name__
+    async def _copy(self, path: Path) -> None:
+        try:
+            contents = await self._run(take_copy, path, self._directory)
+        except Exception as error:  # A damaged file can make the reader raise anything.
+            self._failure = getattr(error, "strerror", None) or str(error) or type(error).__name__
+        else:
+            self._failure, self._contents = "", contents
+            _log.info("loaded the geo database %s (%r)", path, contents.kind[:80])
 
 
 def _describe_lacking(settings: Settings, contents: GeoContents) -> str:

@@ -16,6 +16,8 @@ from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import zone_limits
+from dns_node.cluster.operations.staging import PublishRows
+from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.check import ZoneFinding, ZoneLimits, check_node
 from dns_node.dns.zone.differences import merge
@@ -67,6 +69,8 @@ def _may_break_rules(snapshot: StoreSnapshot, operation: Operation) -> bool:
     new = operation.find_new_zone()
     zone = None if isinstance(operation, Remove) else operation.find_edited_zone(snapshot, set())
     apex = zone[0] if zone else new.apex if new else None
+    if isinstance(operation, PublishRows | RestoreZone):
+        apex = operation.apex
     header = None if apex is None else snapshot.zone(apex)
     return header is not None and bool(view_overlays(header))
 

@@ -1,5 +1,6 @@
 """The geo database follows the operator's file, and a broken file costs nothing but an alarm."""
 
+import asyncio
 from types import SimpleNamespace
 
 import pytest
@@ -22,7 +23,9 @@ class Node:
 
     def look(self):
         """Return the country of an address after two seconds, and whether there is an alarm."""
-        alarm = [self._watch.look() for _ in range(2)][-1]
+        for _ in range(2):
+            asyncio.run(self._watch.poll())
+        (alarm,) = self._watch.problems().values()
         self._worker.follow()
         return self._worker.find_place(bytes([203, 0, 113, 1])).country, bool(alarm)
 

@@ -6,6 +6,7 @@ from contextlib import closing
 import pytest
 
 from dns_node.cluster.operations.overlays import InView
+from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.changes.answer import Refused
@@ -57,6 +58,16 @@ def test_a_file_that_clashes_with_a_view_is_refused(node):
     at_apex = [(APEX, node.nodes(ZONE)[APEX][t].with_signatures(())) for t in (2, 6)]
     rows = (*at_apex, (parse_name(BELOW), RRset(A, 60, (bytes(4),))))
     load = Import(SourceKey("0", "/file", APEX), "replace", rows, (), b"")
+    answer = node.ask(Edits((load,)), is_forced=True)
+    assert isinstance(answer, Refused) and "office" in answer.reasons[0]
+
+
+def test_a_staged_file_that_clashes_with_a_view_is_refused(node):
+    node.do(f"ADD: {DNAME} view=office")
+    at_apex = tuple(node.nodes(ZONE)[APEX][t].with_signatures(()) for t in (2, 6))
+    below = parse_name(BELOW), (RRset(A, 60, (bytes(4),)),)
+    node.make(StageRows.of(b"file", [(APEX, at_apex), below]))
+    load = PublishRows(b"file", APEX, "replace", b"", "0", "/file")
     answer = node.ask(Edits((load,)), is_forced=True)
     assert isinstance(answer, Refused) and "office" in answer.reasons[0]
 
