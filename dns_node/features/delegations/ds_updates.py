@@ -3,19 +3,19 @@ alarms about those that are broken."""
 
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final
-
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
+from itertools import groupby
+from typing import Final
 
 from dns_node.cluster.operations.note_keys import DELEGATIONS
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError, Problem, StoreError
-from dns_node.features.delegations.plans import plan_ds_update, search_managed
+from dns_node.features.delegations.plans import plan_ds_update, require_cut, search_managed
 from dns_node.features.delegations.state import find_fault
+from dns_node.features.dnssec.hosted_parent import Cut
 from dns_node.features.dnssec.renewal import require_done
-from dns_node.features.dnssec.signal_updates import PAUSE_FACTOR
+from dns_node.service.alarms import AlarmKind, Audience, Place
 from dns_node.service.changes.answer import Done
+from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.service.node import NodeApi
@@ -25,103 +25,109 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 TASK: Final = "updating DS records"
+BROKEN_DELEGATION: Final = AlarmKind("delegation", Audience.CLUSTER, Place("dnssec"))
+PAUSE_FACTOR: Final = 20
+"""After a check that finds no work, the task pauses this many times as long as the check took."""
 PAUSE_S_MAX: Final = 30.0
-"""The longest pause between two checks, which also follows a failure."""
+BATCH_ZONES: Final = 50
 ALARMS_MAX: Final = 20
 
 
 class DsUpdater:
-    """Checks all managed delegations whenever the store has changed. *seconds* is a monotonic
-    clock."""
+    """Compares all managed delegations with their zones' keys whenever the store has changed.
+    *seconds* is a monotonic clock."""
 
-    def __init__(self, seconds: Callable[[], float], api: NodeApi, is_leading: Callable[[], bool]):
-        self._seconds, self._api, self._is_leading = seconds, api, is_leading
+    def __init__(self, seconds: Callable[[], float], api: NodeApi):
+        self._seconds, self._api = seconds, api
         self._settled: object = None
         """The store revision and the settings for which all DS records were last up to date."""
         self._next_s = 0.0
-        self._is_busy = False
-        self._raised: set[str] = set()
         self.has_work = False
         """Whether a change has not been checked yet."""
 
-    @task("looking for outdated DS records", interval_s=1.0, has_work=lambda self: self.has_work)
-    def look(self) -> None:
-        """On the leader, start checking the managed delegations if anything has changed."""
-        if self._is_busy:
-            return
-        state = None
-        if self._is_leading():
-            with self._api.store.snapshot() as snapshot:
-                if any(snapshot.values(DELEGATIONS)):
-                    state = snapshot.revision(), self._api.settings
-        self.has_work = state is not None and state != self._settled
-        if state is None:
-            self._settled = None
-            self._update_alarms({})
-            self._api.alarms.note_task(TASK, None)
-        elif self.has_work and self._seconds() >= self._next_s:
-            self._is_busy = True
-            ensureDeferred(self._follow(state)).addBoth(self._end)
+    def _reset(self) -> None:
+        self._settled, self.has_work = None, False
+        self._update_alarms({})
 
-    async def _follow(self, state: object) -> None:
-        began_s = self._seconds()
+    @task(
+        TASK,
+        interval_s=1.0,
+        has_work=lambda self: self.has_work,
+        is_leader_only=True,
+        on_step_down=_reset,
+    )
+    async def update(self) -> bool:
+        """Update all outdated DS records. Return whether any changed, and need another check."""
+        with self._api.store.snapshot() as snapshot:
+            if not any(snapshot.values(DELEGATIONS)):
+                self._reset()
+                return False
+            state = snapshot.revision(), self._api.settings
+        self.has_work, began_s = state != self._settled, self._seconds()
+        if not self.has_work or began_s < self._next_s:
+            return False
         outdated, faults = await self._api.store.plan(TASK, self._search)
-        pause_s = min(PAUSE_FACTOR * (self._seconds() - began_s), PAUSE_S_MAX)
-        self._next_s = self._seconds() + pause_s
         self._update_alarms(faults)
-        problems = []
-        for apex, above in outdated.items():
-            try:
-                await self._update(above, apex)
-            except DnsNodeError as error:  # One zone must not hold up the others.
-                problems.append(f"{name_text(apex)}: {error}")
-        if problems:
-            raise StoreError(problems[0])
-        if not outdated:
-            self._settled = state
+        if outdated:
+            return await self._update_all(outdated)
+        now_s, self._settled = self._seconds(), state
+        self._next_s = now_s + min(PAUSE_FACTOR * (now_s - began_s), PAUSE_S_MAX)
+        return False
 
-    def _search(
-        self, snapshot: LmdbReader
-    ) -> tuple[dict[WireName, WireName], dict[WireName, Problem]]:
-        """Return the parents of the zones whose DS records are outdated, and the faults of the
-        delegations, both by child zone."""
+    def _search(self, snapshot: LmdbReader) -> tuple[list[Cut], dict[WireName, Problem]]:
+        """Return the delegations whose DS records are outdated, and the faults by child zone. A
+        wrong record can break validation and a missing one can't, so wrong ones come first."""
         settings, keys = self._api.settings, self._api.store.keys()
         outdated, faults = {}, {}
         for above, apex in search_managed(snapshot, DELEGATIONS):
             if plan_ds_update(snapshot, apex, settings, keys):
-                outdated[apex] = above
+                outdated[apex] = require_cut(snapshot, apex)
             if fault := find_fault(snapshot, above, apex, settings, keys):
                 faults[apex] = fault
-        return outdated, faults
+        return sorted(outdated.values(), key=lambda cut: (not cut.ds, cut.above)), faults
 
-    async def _update(self, above: WireName, apex: WireName) -> None:
+    async def _update_all(self, outdated: list[Cut]) -> bool:
+        problems, has_changed = [], False
+        for above, cuts in groupby(outdated, lambda cut: cut.above):
+            children = [cut.apex for cut in cuts]
+            for at in range(0, len(children), BATCH_ZONES):
+                try:
+                    has_changed |= await self._update_batch(above, children[at : at + BATCH_ZONES])
+                except DnsNodeError as error:  # One parent zone must not hold up the others.
+                    problems.append(f"{name_text(above)}: {error}")
+        if problems:
+            raise StoreError(problems[0])
+        return has_changed
+
+    async def _update_batch(self, above: WireName, children: list[WireName]) -> bool:
         api, store = self._api, self._api.store
 
         def plan(snapshot: LmdbReader) -> Edits | Done:
-            edits = plan_ds_update(snapshot, apex, api.settings, store.keys())
-            return edits or Done(snapshot.revision(), has_changed=False)
+            found = (
+                plan_ds_update(snapshot, apex, api.settings, store.keys()) for apex in children
+            )
+            if not (parts := list(filter(None, found))):
+                return Done(snapshot.revision(), has_changed=False)
+            return Edits(
+                tuple(each for part in parts for each in part.operations),
+                tuple(dict.fromkeys(each for part in parts for each in part.preconditions)),
+                parts[0].reason if len(parts) == 1 else "DS records follow the keys of child zones",
+                NO_LOSS,
+            )
 
-        actor, zones = Actor.of_node("signer", api.node_id), map(Resource.zone, (above, apex))
+        actor, zones = Actor.of_node("signer", api.node_id), map(Resource.zone, (above, *children))
         planning = partial(store.plan, actor.name, plan)
-        require_done(await store.change_as_planned(actor, list(zones), planning))
-
-    def _end(self, result: Any) -> None:
-        self._is_busy = False
-        error = result.value if isinstance(result, Failure) else None
-        if error is not None:
-            self._next_s = self._seconds() + PAUSE_S_MAX
-        self._api.alarms.note_task(TASK, error)
+        require_done(answer := await store.change_as_planned(actor, list(zones), planning))
+        return isinstance(answer, Done) and answer.has_changed
 
     def _update_alarms(self, faults: dict[WireName, Problem]) -> None:
         """Raise an alarm for each of the first *faults*, and clear all others."""
         more = len(faults) - ALARMS_MAX
         rest = f" {more} more delegations have faults." if more > 0 else ""
         texts = {
-            f"delegation {name_text(apex)}": AlarmText(
+            BROKEN_DELEGATION.about(name_text(apex)): AlarmText(
                 f"DELEGATION: {fault.what} {fault.hint}{rest}", f"{fault.what}{rest}"
             )
             for apex, fault in list(faults.items())[:ALARMS_MAX]
         }
-        for subject in self._raised | texts.keys():
-            self._api.alarms.note(subject, texts.get(subject, ""))
-        self._raised = set(texts)
+        self._api.alarms.replace(BROKEN_DELEGATION, texts)

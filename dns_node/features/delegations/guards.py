@@ -1,15 +1,18 @@
-"""How managed delegations take part in other changes: deleting a zone, and editing DS records."""
+"""How managed delegations take part in other changes: deleting a zone, and editing the parent."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import takewhile
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import KeyIs, Precondition, ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import delegation_key, delegation_prefix
+from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.features.delegations.plans import search_managed
 from dns_node.features.dnssec.hosted_parent import (
@@ -18,6 +21,7 @@ from dns_node.features.dnssec.hosted_parent import (
     find_cut,
     find_managed_cut,
 )
+from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.consequences import IneffectiveSetting
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.request import Edits
@@ -31,7 +35,8 @@ from dns_node.service.changes.validation import (
     rewrite,
     warning,
 )
-from dns_node.wire.names import is_subdomain, name_text
+from dns_node.wire.codes import NOTZONE
+from dns_node.wire.names import ancestors, is_subdomain, name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, ANY, DS, NS, A
 
@@ -49,17 +54,17 @@ def remove_with_zone(change: PendingChange) -> Edits:
         return edits
     dropped -= {each.apex for each in find_named(edits.operations)}
     dropped -= {each.apex for each in edits.operations if isinstance(each, RestoreZone)}
-    written = _written_keys(change)  # An UNDO has the operations already.
+    written = written_keys(change)  # An UNDO has the operations already.
     added: list[Operation] = []
     conditions: list[Precondition] = []
     for apex in sorted(dropped):
         below = search_managed(snapshot, delegation_prefix(apex))
         notes = [DeleteKey(key) for each in below if (key := delegation_key(*each)) not in written]
-        added += notes if _may(change, notes) else ()
+        added += notes if may_apply(change, notes) else ()
         cut = find_cut(snapshot, apex)
         if cut is None or cut.above in dropped or cut.key in written or not cut.is_managed:
             continue
-        if _may(change, removal := [*_remove_delegation(change, cut), DeleteKey(cut.key)]):
+        if may_apply(change, removal := [*_remove_delegation(change, cut), DeleteKey(cut.key)]):
             added += removal
             header = cut.header
             conditions.append(ZoneIs(cut.above, header.zone_id, header.serial))
@@ -73,11 +78,12 @@ def remove_with_zone(change: PendingChange) -> Edits:
     )
 
 
-def _written_keys(change: PendingChange) -> set[str]:
+def written_keys(change: PendingChange) -> set[str]:
+    """Return the keys and notes that *change* writes or deletes."""
     return {each.key for each in change.edits.operations if isinstance(each, PutKey | DeleteKey)}
 
 
-def _may(change: PendingChange, operations: Sequence[Operation]) -> bool:
+def may_apply(change: PendingChange, operations: Sequence[Operation]) -> bool:
     """Return whether the actor of *change* has the rights for *operations*."""
     snapshot, is_forced = change.snapshot, change.options.is_forced
     found = authorize(snapshot, change.actor, (*operations,), change.now_ms, is_forced=is_forced)
@@ -131,7 +137,7 @@ def check_managed_ds(change: PendingChange) -> None:
             continue
         cut = find_managed_cut(snapshot, each.owner, change.settings, keys)
         zone = each.find_edited_zone(snapshot, set())
-        if cut is None or zone is None or zone[0] != cut.above or cut.key in _written_keys(change):
+        if cut is None or zone is None or zone[0] != cut.above or cut.key in written_keys(change):
             continue
         own = compute_due_ds(snapshot, cut, keys).own & cut.ds
         if isinstance(each, Replace):
@@ -143,3 +149,31 @@ def check_managed_ds(change: PendingChange) -> None:
             what = f"this DS record follows the keys of {name}, so it would come back."
             hint = f"DNSSEC {name} off removes it safely; DELEGATE {name} manual leaves it to you."
             raise InputError([Problem("", what, hint)])
+
+
+@guard(Stage.EVERY_CHANGE)
+def check_update_zone(change: PendingChange) -> Refused | None:
+    """Refuse a DNS UPDATE that adds records to the parent below a managed delegation. Nobody would
+    get them, and the reply has no room for a warning."""
+    snapshot = change.snapshot
+    for each in change.edits.operations if change.actor.interface == "dns" else ():
+        edit = each.edit if isinstance(each, InView) else each
+        if not isinstance(edit, Add | Replace) or edit.zone is None:
+            continue
+        for apex in takewhile(edit.zone.__ne__, ancestors(edit.owner)):
+            cut = snapshot.zone(apex) and find_managed_cut(
+                snapshot, apex, change.settings, change.keys
+            )
+            if cut and not _is_part_of_delegation(change, cut, edit):
+                what = f"{name_text(edit.owner)} is in the zone {name_text(apex)}"
+                problem = Problem("", what, "Send the update for that zone.")
+                return Refused(Code.CONFLICT, (problem,), rcode=NOTZONE)
+    return None
+
+
+def _is_part_of_delegation(change: PendingChange, cut: Cut, edit: Add | Replace) -> bool:
+    if edit.rrtype not in (A, AAAA):
+        return edit.owner == cut.apex and edit.rrtype in (NS, DS)
+    own = (change.snapshot.node(cut.header.zone_id, cut.above) or {}).get(NS)
+    servers = (*cut.servers, *(own.rdatas if own else ()))
+    return edit.owner in servers or _is_edited(change, cut.apex, NS)

@@ -5,6 +5,7 @@ import pytest
 from dns_node.features.delegations.ds_updates import DsUpdater
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_type, rdata_text, type_text
+from tests.service.background import run_tasks
 from tests.service.signed_node import SignedNode
 
 PARENT, CHILD = "example.com", "lab.example.com"
@@ -17,7 +18,7 @@ class ParentNode(SignedNode):
 
     def __init__(self, folder, monkeypatch, **more):
         super().__init__(folder, monkeypatch, data_dir=str(folder), **more)
-        self._updater = DsUpdater(lambda: self.now_s, self, lambda: True)
+        self._updater = DsUpdater(lambda: self.now_s, self)
         self.do(
             f"ADD: {SERVER} A 192.0.2.53",
             f"REPLACE: {PARENT} NS {SERVER}",
@@ -27,8 +28,11 @@ class ParentNode(SignedNode):
     def wait(self, seconds=0):
         """Let *seconds* pass, and the leader do all that is due."""
         super().wait(seconds)
-        for _ in range(2):
-            self._updater.look()
+        self.update_ds()
+
+    def update_ds(self):
+        """Run only the task that maintains DS records."""
+        run_tasks(self, self._updater)
 
     def records(self, zone, name, rrtype):
         """Return the records of *rrtype* that *zone* has at *name*, as text."""

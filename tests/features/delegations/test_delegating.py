@@ -2,6 +2,7 @@
 
 import asyncio
 
+import dns.update
 import pytest
 
 from dns_node.cluster.operations.zone_files import Import, hand_over
@@ -10,7 +11,8 @@ from dns_node.dns.zone.owner import RELEASED, Panel, Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.delegations.moving import MOVED_MAX
 from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Edits
+from dns_node.service.changes.request import Actor, Edits, Update
+from dns_node.wire.codes import NOTZONE
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A
@@ -308,3 +310,15 @@ def test_a_delegation_that_only_lacks_a_server_is_repaired_without_force(node):
     node.do(f"DELEGATE {CHILD}", f"REMOVE: zone={PARENT} {CHILD} NS ns.example.net")
     node.do(f"DELEGATE {CHILD}")
     assert set(node.records(PARENT, CHILD, "NS")) == {SERVER, "ns.example.net."}
+
+
+@pytest.mark.parametrize(
+    ("zone", "host", "rcode"), [(PARENT, "db", NOTZONE), (PARENT, "ns", 0), (CHILD, "db", 0)]
+)
+def test_an_update_of_the_parent_may_add_only_glue_below_the_delegation(node, zone, host, rcode):
+    create(node, file=FILE, delegate=True)
+    message = dns.update.UpdateMessage(zone)
+    message.replace(f"{host}.{CHILD}.", 60, "A", "192.0.2.32")
+    update = Update(parse_name(zone), message.to_wire(), "", 0)
+    answer = asyncio.run(node.store.change(Actor("dns"), update))
+    assert (0 if isinstance(answer, Done) else answer.rcode) == rcode

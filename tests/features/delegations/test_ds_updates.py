@@ -10,7 +10,7 @@ from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrtypes import DS
 from tests.features.delegations.conftest import CHILD, PARENT, VIEWS
 from tests.interfaces.http.conftest import Client
-from tests.service.signed_node import DAY_S, HOUR_S
+from tests.service.signed_node import DAY_S, HOUR_S, SignedNode
 
 FOREIGN = f"1 13 2 {'ab' * 32}"
 STEP_S = MARGIN_S
@@ -170,3 +170,42 @@ def test_both_zones_pass_the_checks_of_other_programs(secure):
     secure.wait(DAY_S)  # The bootstrapping signal goes, which kzonecheck does not know.
     secure.verify(PARENT)
     secure.verify(CHILD)
+
+
+def test_the_ds_records_of_several_children_are_added_in_one_change(node):
+    children = [f"c{n}.{PARENT}" for n in range(3)]
+    for child in children:
+        node.do(f"DELEGATE {child}", f"DNSSEC {child} on")
+    SignedNode.wait(node, DAY_S)
+    before = node.revision()
+    node.update_ds()
+    assert all(node.records(PARENT, child, "DS") for child in children)
+    assert node.revision() == before + 1
+
+
+def test_a_rollback_of_the_parent_keeps_the_ds_record_of_the_current_key(early):
+    without = early.revision()
+    early.wait(DAY_S)
+    with_old, old = early.revision(), ds(early)
+    early.do(f"DNSSEC {CHILD} roll")
+    for _ in range(4):
+        early.wait(DAY_S // 2)
+    current = ds(early)
+    assert current and current != old
+    for revision in (with_old, without):
+        early.do(f"ADD: new.{PARENT} A 192.0.2.1", f"UNDO {PARENT} {revision}")
+        assert ds(early) == current and not early.records(PARENT, f"new.{PARENT}", "A")
+
+
+@pytest.mark.parametrize("zone", [CHILD, PARENT])
+def test_a_restored_zone_has_its_managed_delegation_again(secure, zone):
+    boss, before = Client(secure, "allow all"), secure.contents()
+    secure.do(f"DROP {zone}")
+    assert boss.ask("POST", f"/v1/zones/{zone}/restore")[0] == 200
+    assert secure.contents() == before
+
+
+def test_a_restore_leaves_a_newer_delegation_alone_and_warns(node):
+    node.do(f"DELEGATE {CHILD}", f"DROP {CHILD}", f"ADD: {CHILD} NS ns.example.net.")
+    assert "DELEGATE" in str(node.do(f"UNDO {CHILD} {node.revision() - 2}"))
+    assert node.records(PARENT, CHILD, "NS") == ["ns.example.net."]
