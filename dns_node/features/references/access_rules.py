@@ -1,0 +1,157 @@
+"""References to zones in the rules of accounts, `transfers.rules` and `openid.groups`."""
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import partial
+from itertools import product
+from typing import Final
+
+from msgspec import structs
+
+from dns_node.cluster.operations.conditions import AccountIs
+from dns_node.cluster.operations.needs import Need, is_denial, plain
+from dns_node.cluster.operations.secrets import PutAccount
+from dns_node.diagnostics.errors import Problem
+from dns_node.features.accounts.accounts import RULES_OCTETS_MAX
+from dns_node.features.accounts.openid.people import rules_of
+from dns_node.features.references.changed_names import ChangedNames, NameKind, ZoneMove
+from dns_node.features.references.draft import READ_SETTINGS, ReferenceDraft
+from dns_node.features.references.rule_moves import allows_more, follow_move, is_widened
+from dns_node.service.access.rules import Rule, known_rules
+from dns_node.store.rows import AccountRow
+
+_TRANSFER_RULES: Final = "transfers.rules"
+_GROUPS: Final = "openid.groups"
+
+_RuleLists = Mapping[str, tuple[str, ...]]
+"""Lists of rules by group. A holder without groups has one list, under ''."""
+
+
+@dataclass(frozen=True, slots=True)
+class _RuleHolder:
+    """An account or setting with rules. Reading it takes the right *need*. *put* stores other
+    rules, and returns whether it could."""
+
+    label: str
+    need: Need
+    lists: _RuleLists
+    put: Callable[[_RuleLists], bool]
+
+
+def follow_in_rules(draft: ReferenceDraft, changed: ChangedNames) -> None:
+    """Make access rules follow splits and merges, and report the rules that stay behind."""
+    deleted, now_ms = changed.gone[NameKind.ZONE], draft.change.now_ms
+    for holder in _find_holders(draft) if changed.moves or deleted else ():
+        lists, followed = holder.lists, []
+        for move in changed.moves:
+            if (after := _follow(lists, move, now_ms)) != lists:
+                lists = after
+                followed.append(move)
+        if followed and not holder.put(lists):
+            lists, followed = holder.lists, []
+        for move in followed:
+            draft.tell(holder.need, _describe_following(holder, move))
+        for rules in _combine(lists, now_ms):
+            for move in changed.moves:
+                _report_move(draft, holder, rules, move)
+            for zone in (zone for rule in rules for zone in rule.zones if zone in deleted):
+                draft.tell(holder.need, f"{holder.label} still has a rule for the zone {zone}")
+
+
+def _follow(lists: _RuleLists, move: ZoneMove, now_ms: int) -> _RuleLists:
+    is_due = move.is_inherited or move.has_records
+    if is_due or (move.is_split and _is_any_widened(lists, move, now_ms)):
+        return {key: tuple(follow_move(text, move) for text in lists[key]) for key in lists}
+    return lists
+
+
+def _describe_following(holder: _RuleHolder, move: ZoneMove) -> str:
+    if not move.is_split:
+        return f"the rules of {holder.label} for {plain(move.target)} no longer list {move.child}"
+    which = "rules" if move.is_inherited else "deny rules"
+    return f"the {which} of {holder.label} for {plain(move.source)} now also cover {move.child}"
+
+
+def _report_move(
+    draft: ReferenceDraft, holder: _RuleHolder, rules: list[Rule], move: ZoneMove
+) -> None:
+    source, target = plain(move.source), plain(move.target)
+    if not move.is_split:
+        if allows_more(rules, move.target, move.source, move.child):
+            text = f"the rules of {holder.label} for {target} now apply to the names of {source}"
+            draft.tell(holder.need, text)
+    elif allows_more(rules, move.source, move.target, move.child):
+        report = draft.warn if move.is_inherited else draft.tell
+        report(
+            holder.need,
+            f"{holder.label} has rights in {source} that it lacks in the new zone {target}. If it "
+            "needs them there, add the zone to its rules.",
+        )
+    elif move.is_inherited and any(
+        "transfer" in each.verbs and target in each.zones for each in rules
+    ):
+        draft.tell(holder.need, f"add {target} to secondary servers that don't use a catalog zone")
+
+
+def find_widened_rules(draft: ReferenceDraft, changed: ChangedNames) -> Iterator[Problem]:
+    """Yield a problem for each account or setting that would allow more after the change."""
+    for holder, move in product(_find_holders(draft), changed.moves):
+        if not _is_any_widened(holder.lists, move, draft.change.now_ms):
+            continue
+        if draft.may(holder.need):
+            what = (
+                f"the names of {move.child} would pass from the zone {plain(move.source)} to "
+                f"{plain(move.target)}, where the rules of {holder.label} allow more."
+            )
+            yield Problem(
+                "", what, "First make these rules the same for both zones, or remove them."
+            )
+        else:
+            what = f"this would give somebody more access to the names of {move.child}."
+            yield Problem("", what, "Ask an administrator to make the change.")
+
+
+def _is_any_widened(lists: _RuleLists, move: ZoneMove, now_ms: int) -> bool:
+    return any(is_widened(rules, move) for rules in _combine(lists, now_ms))
+
+
+def _combine(lists: _RuleLists, now_ms: int) -> Iterator[list[Rule]]:
+    """Yield the unexpired rules of each group, alone and after those of each group with a denial,
+    because a person can be in both."""
+    denying = [texts for texts in lists.values() if any(map(is_denial, texts))]
+    for first, second in product([(), *denying], lists.values()):
+        rules = known_rules(first + second)
+        if first != second and any(each.zones for each in rules):
+            yield [each for each in rules if each.until_ms is None or now_ms < each.until_ms]
+
+
+def _find_holders(draft: ReferenceDraft) -> Iterator[_RuleHolder]:
+    """Yield everything that has rules, as it is after the change."""
+    operations = draft.change.edits.operations
+    written = {each.name: each.account for each in operations if isinstance(each, PutAccount)}
+    for name, stored in draft.change.snapshot.accounts():
+        if row := written.get(name, stored):
+            put = partial(_put_account, draft, AccountIs(name, stored), row)
+            yield _RuleHolder(f"the account {name}", Need("accounts"), {"": row.rules}, put)
+    yield _RuleHolder(
+        f"the setting {_TRANSFER_RULES}",
+        READ_SETTINGS,
+        {"": draft.value(_TRANSFER_RULES)},
+        lambda lists: draft.put_setting(_TRANSFER_RULES, lists[""]),
+    )
+    roles = draft.value(_GROUPS)
+    groups = {name: rules_of([name], roles) for name in roles}
+    put = partial(_put_groups, draft, groups)
+    yield _RuleHolder(f"the setting {_GROUPS}", READ_SETTINGS, groups, put)
+
+
+def _put_account(
+    draft: ReferenceDraft, unchanged: AccountIs, row: AccountRow, lists: _RuleLists
+) -> bool:
+    put = PutAccount(unchanged.name, structs.replace(row, rules=lists[""]))
+    return len("".join(lists[""]).encode()) <= RULES_OCTETS_MAX and draft.add(unchanged, put)
+
+
+def _put_groups(draft: ReferenceDraft, before: _RuleLists, after: _RuleLists) -> bool:
+    changed = {name: rules for name, rules in after.items() if rules != before[name]}
+    return draft.put_setting(_GROUPS, draft.json_value(_GROUPS) | changed)

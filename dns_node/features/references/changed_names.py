@@ -1,0 +1,139 @@
+"""Finds the splits, merges, renames and deletions in the operations of a change."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from enum import Enum
+
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.operations.needs import find_holder, plain
+from dns_node.cluster.operations.note_keys import delegation_key
+from dns_node.cluster.operations.overlays import PutInOverlay
+from dns_node.cluster.operations.records import Remove, Replace
+from dns_node.cluster.operations.secrets import PutAccount
+from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.zones import DropZone, RestoreZone
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.devices_section import DEVICES, Devices
+from dns_node.config.shared_settings import read_shared
+from dns_node.config.stored_views import renamed_views, view_names
+from dns_node.service.changes.domain_guard import find_named
+from dns_node.store.rows import StoreSnapshot
+from dns_node.wire.names import ancestors
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import ANY, DS, NS
+
+
+class NameKind(Enum):
+    """The kinds of things that rules and settings refer to by name."""
+
+    ZONE = "zone"
+    VIEW = "view"
+    DEVICE = "device"
+    ACCOUNT = "account"
+
+
+Renames = Mapping[str, str | None]
+"""New names by old name in lower case. None stands for a deletion."""
+
+
+@dataclass(frozen=True, slots=True)
+class ZoneMove:
+    """A split or a merge: names pass from the zone *source* to the zone *target*.
+
+    *has_records* says that their records move too. *is_inherited* says that a new zone continues a
+    part of its parent, and so has the same users; any other new zone may be another tenant's.
+    """
+
+    source: WireName
+    target: WireName
+    has_records: bool
+    is_inherited: bool = False
+
+    @property
+    def is_split(self) -> bool:
+        """Whether the target is a new zone below the source."""
+        return len(self.target) > len(self.source)
+
+    @property
+    def child(self) -> str:
+        """The name of the lower zone, as written in rules."""
+        return plain(self.target if self.is_split else self.source)
+
+
+@dataclass(frozen=True, slots=True)
+class ChangedNames:
+    """The *moves* of a change, and the names that are *gone* after it."""
+
+    moves: Sequence[ZoneMove]
+    gone: Mapping[NameKind, Renames]
+
+    def __bool__(self) -> bool:
+        return bool(self.moves) or any(self.gone.values())
+
+
+def find_changed_names(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> ChangedNames:
+    """Return what *operations* split, merge, rename and delete in *snapshot*."""
+    loaded = {each.apex for each in find_named(operations)}
+    present = loaded | {each.apex for each in operations if isinstance(each, RestoreZone)}
+    dropped = {o.apex for o in operations if isinstance(o, DropZone) and snapshot.zone(o.apex)}
+    dropped -= present
+    notes = {each.key for each in operations if isinstance(each, PutKey)}
+    edited = set(_edited_domains(operations)) if present or dropped else set()
+    moves = []
+    for apex in sorted(present):
+        if (above := snapshot.enclosing_zone(apex)) and above[0] != apex:
+            has_records = (above[0], apex, False) in edited
+            is_delegated = apex in loaded and delegation_key(above[0], apex) in notes
+            moves.append(ZoneMove(above[0], apex, has_records, has_records or is_delegated))
+    for apex in sorted(dropped):
+        if above := find_holder(snapshot.enclosing_zone, apex, ANY, dropped):
+            has_records = (above[0], apex, True) in edited
+            moves.append(ZoneMove(apex, above[0], has_records))
+    settings = changed_settings(operations)
+    accounts = (o.name for o in operations if isinstance(o, PutAccount) and o.account is None)
+    gone: dict[NameKind, Renames] = {
+        NameKind.ZONE: dict.fromkeys(map(plain, dropped)),
+        NameKind.ACCOUNT: dict.fromkeys(filter(snapshot.account, accounts)),
+        NameKind.VIEW: _gone_views(snapshot, settings[VIEWS]) if VIEWS in settings else {},
+        NameKind.DEVICE: _gone_devices(snapshot, settings[DEVICES]) if DEVICES in settings else {},
+    }
+    return ChangedNames(moves, gone)
+
+
+def _edited_domains(
+    operations: Sequence[Operation],
+) -> Iterator[tuple[WireName | None, WireName, bool]]:
+    """Yield (zone, domain, whether records arrive) for each domain that gains or loses records in a
+    zone. The NS and DS records of a domain's own delegation don't count."""
+    for each in operations:
+        if isinstance(each, Remove):
+            zone, edits = each.zone, [(each.owner, each.rrtype, False)]
+        elif isinstance(each, Replace):
+            zone, edits = each.apex or each.zone, [(each.owner, each.rrtype, bool(each.rdatas))]
+        elif isinstance(each, PutInOverlay):
+            zone, edits = each.apex, [(o, t, rrset is not None) for o, t, rrset in each.rrsets]
+        else:
+            continue
+        for owner, rrtype, is_arriving in edits:
+            domains = (name for name in ancestors(owner) if name != owner or rrtype not in (NS, DS))
+            yield from ((zone, domain, is_arriving) for domain in domains)
+
+
+def _gone_views(snapshot: StoreSnapshot, after: str | None) -> Renames:
+    before = snapshot.setting(VIEWS)
+    renamed, kept = renamed_views(before, after), view_names(after)
+    return {name: renamed.get(name) for name in view_names(before) if name not in kept}
+
+
+def _gone_devices(snapshot: StoreSnapshot, after: str | None) -> Renames:
+    """Return the devices that lose their name. A device is renamed if one with a new name has one
+    of its identifiers."""
+    old, new = (Devices(read_shared(DEVICES, text)) for text in (snapshot.setting(DEVICES), after))
+    gone = {}
+    for device in old.sections:
+        if not new.with_name(device.name):
+            heirs = filter(None, map(new.named, device.identifiers))
+            names = (each.name for each in heirs if not old.with_name(each.name))
+            gone[device.name.lower()] = next(names, None)
+    return gone

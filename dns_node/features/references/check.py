@@ -1,0 +1,50 @@
+"""The check of references before a split, merge, rename or deletion.
+
+It reads the operations of a change, so it is the same for every interface and for UNDO. First the
+references follow, as far as the actor may change them. After authorization, the result is refused
+if it would widen anybody's access.
+"""
+
+from typing import Final
+
+from dns_node.cluster.operations.staging import PublishRows
+from dns_node.diagnostics.errors import InputError
+from dns_node.features.references.access_rules import find_widened_rules, follow_in_rules
+from dns_node.features.references.changed_names import ChangedNames, find_changed_names
+from dns_node.features.references.draft import ReferenceDraft
+from dns_node.features.references.in_settings import find_exposed_records, follow_in_settings
+from dns_node.features.references.list_rules import follow_in_lists
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.validation import PendingChange, Stage, guard, rewrite
+
+PROBLEMS_MAX: Final = 20
+
+
+@rewrite
+def follow_references(change: PendingChange) -> Edits:
+    """Return the edits, with those that make references follow, and remarks on the others."""
+    if not (changed := _find_unchecked(change)):
+        return change.edits
+    draft = ReferenceDraft(change)
+    for follow in (follow_in_rules, follow_in_settings, follow_in_lists):
+        follow(draft, changed)
+    return draft.edits()
+
+
+@guard(Stage.NOT_SMALL)
+def refuse_wider_access(change: PendingChange) -> None:
+    """Raise InputError if a split or a merge would widen anybody's access, even with force."""
+    if (changed := _find_unchecked(change)) and changed.moves:
+        draft = ReferenceDraft(change)
+        problems = (*find_widened_rules(draft, changed), *find_exposed_records(draft, changed))
+        if problems:
+            raise InputError(list(dict.fromkeys(problems))[:PROBLEMS_MAX])
+
+
+def _find_unchecked(change: PendingChange) -> ChangedNames | None:
+    operations = change.edits.operations
+    if all(each.is_small for each in operations):
+        return None
+    if any(isinstance(each, PublishRows) and each.mode == "sign" for each in operations):
+        return None  # The change was checked before its large zones were signed.
+    return find_changed_names(change.snapshot, operations)
