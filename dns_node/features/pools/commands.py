@@ -56,6 +56,10 @@ FindOwners = Callable[[Sequence[str]], Awaitable[Mapping[str, str]]]
 PoolEdit = Callable[[Pool | None], Pool | None]
 """A function from the current pool to the new one (None: no pool).  May raise InputError."""
 
+_UNNAMED_RISK = Problem(
+    "", "no member that is known to be up would be left to serve.", "Add force if that is intended."
+)
+
 
 class NoPoolError(InputError):
     """The request names a pool or member that does not exist."""
@@ -135,6 +139,7 @@ async def _plan(
     operations: tuple[Operation, ...]
     if apex is None:
         raise _error(f"{name_text(owner)} lies in no zone of this cluster.", "Create the zone.")
+    may_read = actor.read_filter(api.store.now_ms()).may_read(apex, owner)
     if pool is None:
         operations, notes = (put_pool(apex, owner, None),), list(_removal_notes(stored))
     elif before is not None and pool == replace(before, paused=True):
@@ -156,11 +161,11 @@ async def _plan(
         published = address_operations(apex, owner, pool, chosen, node, view_nodes, before)
         operations = put_pool(apex, owner, pool), *published
         if stored and not options.is_forced and (risk := _risk(stored, pool, pools.verdicts)):
-            return Refused(Code.NEEDS_FORCE, (risk,))
+            return Refused(Code.NEEDS_FORCE, (risk if may_read else _UNNAMED_RISK,))
         notes = list(_change_notes(before, pool) if before else _creation_notes(pool, node))
         notes += _view_warnings(pool, before, view_nodes)
     condition = OverlayHas(apex, POOLS, owner, POOL, stored.rrset if stored else None)
-    return Edits(operations, (condition,), notes=tuple(notes))
+    return Edits(operations, (condition,), notes=tuple(notes) if may_read else ())
 
 
 def _forbidden(what: str, hint: str = "") -> Refused:
