@@ -10,7 +10,7 @@ from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.log_compaction import LIVE_S
 from dns_node.cluster.replication.status import NEAR_ENTRIES
 from dns_node.features.members.health import LOOK_S, HealthMonitor
-from dns_node.features.members.health_rules import LAG_S
+from dns_node.features.members.health_rules import LAG
 from dns_node.processes.node.startup import Startup
 from dns_node.service.alarms import Alarms
 from dns_node.service.features import Features
@@ -96,7 +96,7 @@ def test_a_lag_that_lasts_is_an_alarm_until_the_node_has_caught_up(new_cluster, 
             cluster.run(LOOK_S)
         return list(alarms.by_subject())
 
-    assert look_for(LAG_S) == []
+    assert look_for(LAG.kind.delay_s) == []
     assert look_for(3) == ["lag"]
     Transfers(cluster, random.Random(1), 0)
     assert look_for(5) == []
@@ -111,7 +111,7 @@ def test_a_follower_that_always_lacks_the_newest_changes_raises_no_alarm(new_clu
     follower = min(cluster.voters - {leader})
     alarms, watching = watch(cluster, follower)
     looks_s = []
-    for number in range(round((LAG_S + 3) / 0.02)):
+    for number in range(round((LAG.kind.delay_s + 3) / 0.02)):
         cluster.propose(leader, number)
         cluster.turn(0.02)
         is_due = not looks_s or cluster.now_s >= looks_s[-1] + LOOK_S
@@ -119,4 +119,4 @@ def test_a_follower_that_always_lacks_the_newest_changes_raises_no_alarm(new_clu
             looks_s.append(cluster.now_s)
             watching.look()
             assert alarms.listed() == []
-    assert looks_s[-1] - looks_s[0] > LAG_S
+    assert looks_s[-1] - looks_s[0] > LAG.kind.delay_s

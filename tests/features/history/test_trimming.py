@@ -1,10 +1,16 @@
 """What the node forgets by itself."""
 
+import asyncio
+from contextlib import closing
+from pathlib import Path
+from types import SimpleNamespace
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import astuple
 
+from dns_node.cluster.operations.command import compose_entry
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import NEWEST_KEPT, PutToken, Trim
 from dns_node.cluster.operations.staging import StageSlice
@@ -15,16 +21,20 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.features.history.trimming import (
     FUTURE_MS_MAX,
     REVISIONS_KEPT,
+    ROWS_PER_STEP,
     STAGE_S,
+    HistoryTrimmer,
     StageWatch,
     find_kept_from,
     find_trim,
     limit_key_history,
 )
+from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.rewind import rewind
 from dns_node.store.rows import TokenRow
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.commands import NOW_MS, Store, add, candidates, command
+from tests.interfaces.fake_node import FakeNode
 
 YEAR_MS = 365 * 86_400_000
 MIB = 1 << 20
@@ -43,6 +53,19 @@ def test_history_is_kept_from_the_first_revision_that_is_young_enough(times, sin
 def test_a_revision_with_a_date_in_the_future_keeps_no_older_ones():
     made = {1: 10, 2: 9 * FUTURE_MS_MAX, 3: 11, 4: 99, 5: 9 * FUTURE_MS_MAX, 6: 12}
     assert find_kept_from(made.get, 1, 6, 50, 100) == 4
+
+
+def test_trimming_goes_on_while_a_backlog_remains(tmp_path):
+    with closing(FakeNode(tmp_path)) as node:
+        Path(node.launch.node.data_dir).mkdir(parents=True, exist_ok=True)
+        changes = [command(PutKey("k", str(n))) for n in range(REVISIONS_KEPT + ROWS_PER_STEP + 9)]
+        first = node.machine.applied()[0] + 1
+        entries = (compose_entry((each,), STORE_SCHEMA) for each in changes)
+        node.machine.apply([(index, 1, entry) for index, entry in enumerate(entries, first)])
+        node.replica.progress.now_ms = lambda: NOW_MS + 9 * YEAR_MS
+        member = SimpleNamespace(log=SimpleNamespace(is_formed=lambda: True))
+        trimmer = HistoryTrimmer(float, node, member)
+        assert [asyncio.run(trimmer.trim()) for _ in range(2)] == [True, False]
 
 
 def test_a_clock_that_is_years_ahead_leaves_the_newest_revisions(tmp_path):
