@@ -11,6 +11,8 @@ from functools import lru_cache
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any, Final
 
+import msgspec
+
 from dns_node.config.cluster_settings import ClusterSetting, parse_setting
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
@@ -86,13 +88,20 @@ REVERSE_RECORDS: Final = ClusterSetting(
 def read_followed_zones(stored: str | None) -> dict[WireName, Networks]:
     """Return the zones in the *stored* setting, each with its networks (none: all addresses). The
     caller must not change the result."""
-    found = REVERSE_RECORDS.shape.read(json.loads(stored or "[]"), "", ParseContext("/"))
-    return {
-        parse_name(each.zone): ()
-        if "any" in each.networks
-        else tuple(map(ip_network, each.networks))
-        for each in (() if found is UNREADABLE else found)
-    }
+    try:
+        entries = msgspec.json.decode(stored or "[]", type=list[msgspec.Raw])
+    except msgspec.MsgspecError:
+        return {}
+    return dict(filter(None, map(_read_entry, map(bytes, entries))))
+
+
+@lru_cache(maxsize=1 << 16)
+def _read_entry(entry: bytes) -> tuple[WireName, Networks] | None:
+    found = REVERSE_RECORDS.shape.read([json.loads(entry)], "", ParseContext("/"))
+    if found is UNREADABLE:
+        return None
+    networks = () if "any" in found[0].networks else found[0].networks
+    return parse_name(found[0].zone), tuple(map(ip_network, networks))
 
 
 def compose_followed_zones(zones: Mapping[WireName, Iterable[object]]) -> str | None:

@@ -24,6 +24,7 @@ from dns_node.store.growing_map import GrowingMap, first_map_octets
 from dns_node.store.history import HistoryRow, parse_history
 from dns_node.store.key_history import KeyHistory, parse_key_history
 from dns_node.store.private_files import FILE_MODE
+from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, find_entry
 from dns_node.wire.rrset import Node, WireName
 
 _TABLES_OF_EVERY_SCHEMA = (
@@ -346,6 +347,8 @@ class LmdbSnapshot:
 
     def setting(self, name: str) -> str | None:
         """Return the value of a cluster setting as JSON, None when it has its default."""
+        if name.startswith(ENTRY_PREFIX):
+            return find_entry(self.setting(LIST_NAME), name)
         value = self._get(rows.compose_setting_key(name), self._tables.kv)
         return None if value is None else value.decode()
 

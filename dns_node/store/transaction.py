@@ -20,6 +20,7 @@ from dns_node.store import layout, rows
 from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, with_entry
 from dns_node.store.tallies import TallyBuilder
 from dns_node.store.write_buffer import Summary, TableRows, WriteBuffer
 from dns_node.store.zone_totals import KEY as TOTALS
@@ -316,6 +317,8 @@ class WriteTransaction(LmdbSnapshot):
     def put_setting(self, name: str, value: str | None) -> None:
         """Set a cluster setting, or restore its default (None)."""
         self.concerns_cluster = True
+        if name.startswith(ENTRY_PREFIX):
+            name, value = LIST_NAME, with_entry(self.setting(LIST_NAME), name, value)
         key = rows.compose_setting_key(name)
         self._set("kv", key, None if value is None else value.encode())
 

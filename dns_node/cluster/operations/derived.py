@@ -32,6 +32,9 @@ class Derived(LogOperation, frozen=True, tag="derived"):
             if not add_line(draft.notes, remark):
                 return
 
+    def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:
+        return iter(())
+
 
 class MarkDerived(LogOperation, frozen=True, tag="mark"):
     """Mark RRsets of the zone at *apex* as derived. Each of *marks* is (owner, type, source); the

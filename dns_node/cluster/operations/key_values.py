@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dns_node.cluster.operations.derived_marks import FIELD_SINCE, keep_source
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.needs import SIGNING, AuthorizationContext, Need
-from dns_node.cluster.operations.note_keys import PREFIX, need_of, parse_key
+from dns_node.cluster.operations.note_keys import PREFIX, need_of, parse_key, split_variant
 from dns_node.cluster.operations.operation import LogOperation
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX
 
@@ -49,10 +49,11 @@ class DeleteKey(LogOperation, frozen=True, tag="del"):
 
 
 def _write(draft: Draft, key: str, value: str | None) -> None:
-    """Set *key* to *value*. A note keeps the mark of derived records."""
+    """Set *key* to *value*. A note of the base zone keeps the mark of derived records."""
     is_note = key.startswith(PREFIX) and len(key.encode()) <= KEY_OCTETS_MAX
     if is_note and draft.meta.schema >= FIELD_SINCE:
-        value = keep_source(key, value, draft.value(key))
+        _, view_name = split_variant(key.split(" ")[1])
+        value = keep_source(key, value, None if view_name else draft.value(key))
     set_key(draft, key, value)
 
 

@@ -21,10 +21,16 @@ from dns_node.config.cluster_settings import (
     parse_setting,
     read_setting,
 )
-from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
+from dns_node.store.setting_entries import (
+    ENTRIES_SINCE,
+    ENTRY_PREFIX,
+    LIST_NAME,
+    name_of_entry,
+    with_entry,
+)
 from dns_node.wire.rrtypes import PTR
 
 SHARED_OCTETS_MAX = 32 * 1024
@@ -62,6 +68,8 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         return "" if is_right else "name or value is too long"
 
     def needed_schema(self) -> int:
+        if self.name.startswith(ENTRY_PREFIX):
+            return ENTRIES_SINCE
         if self.name == VIEWS and self.value is not None:
             return VIEWS_SINCE
         if self.name in LARGE and len((self.value or "").encode()) > VALUE_OCTETS_MAX:
@@ -79,6 +87,10 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
                 value = parse_setting(SETTINGS[name], value)
             except InputError as error:
                 draft.refuse(" ".join(str(error).split("\n")))
+                return
+        elif name.startswith(ENTRY_PREFIX):
+            if value is not None and (why := _check_entry(draft, name, value)):
+                draft.refuse(why)
                 return
         elif (
             value is not None
@@ -105,7 +117,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         yield Need("resolver" if self.name.startswith(ORDERS) else "settings")
         if self.name.startswith("openid."):
             yield Need("accounts")  # These settings grant rights.
-        if self.name == REVERSE_RECORDS.name:
+        if self.name.startswith(LIST_NAME):
             # It lets other accounts cause PTR records in any reverse zone, even in a future one.
             yield Need("update", rrtype=PTR)
 
@@ -113,6 +125,15 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
 def changed_settings(operations: Iterable[LogOperation]) -> dict[str, str | None]:
     """Return the values of the settings that *operations* change, by their names."""
     return {each.name: each.value for each in operations if isinstance(each, PutSetting)}
+
+
+def _check_entry(draft: Draft, name: str, entry: str) -> str:
+    """Return why *entry* can't be stored as the entry *name* of its list, or ''."""
+    if name_of_entry(entry.encode()) != name:
+        return f"the value of {name} does not name that zone"
+    if len(with_entry(draft.setting(LIST_NAME), name, entry) or "") > LARGE_OCTETS_MAX:
+        return f"the setting {LIST_NAME} would take more than {LARGE_OCTETS_MAX >> 20} MiB"
+    return ""
 
 
 def _has_denial(value: str) -> bool:

@@ -10,6 +10,7 @@ from operator import itemgetter
 from typing import Final, Literal, NamedTuple
 
 from dns_node.cluster.operations.comments import find_comment
+from dns_node.cluster.operations.derived_marks import shown_comment
 from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.cluster.operations.record_notes import (
     disabled_records,
@@ -130,7 +131,8 @@ class ZoneRecords:
         search = re.compile("|".join(map(re.escape, ['"disabled"', *parts]))).search
         found, start = set(), None if after is None else owner_key(after)
         for key, value in stored_record_notes(self._snapshot, self.apex, self.view_name):
-            subject = parse_key(key) if search(value.lower()) else None
+            mark = shown_comment(key, value) if words and '"derived"' in value else ""
+            subject = parse_key(key) if search(f"{value} {mark}".lower()) else None
             if subject and subject[1] and is_subdomain(subject[1], self.apex):
                 found.add(owner_key(subject[1]))
         return sorted(key for key in found if start is None or key > start)

@@ -1,23 +1,21 @@
 """The actions that turn reverse records on and off for a zone, and show their state."""
 
-from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import Final
 
 from msgspec import Struct
 
-from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.conditions import SettingIs, ZoneIs
+from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.needs import plain
-from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config.reverse_records import compose_followed_zones, read_followed_zones
+from dns_node.config.reverse_records import read_followed_zones
+from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import owner_key
-from dns_node.features.reverse.hooks import SETTING
 from dns_node.features.reverse.marks import NewMark, write_marks
 from dns_node.features.reverse.obstacles import Obstacle
 from dns_node.features.reverse.plan import Plan
+from dns_node.features.reverse.switches import SETTING, put_switch, switches_are
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -28,7 +26,7 @@ from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.wire.names import ancestors, name_text
+from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 MISSING_MAX: Final = 1000
@@ -60,22 +58,26 @@ class MissingReverseRecord(Struct):
 class ReverseState(Struct):
     """Whether the addresses of a zone get PTR records, and in which *networks* (none: in all).
     *matching* address records have a PTR record that points back, and *missing* ones don't.
-    *first_missing* lists up to 1,000 of those."""
+    *first_missing* lists up to 1,000 of those. *adoptable* of the matching PTR records were set by
+    hand, and follow their address only after a change with *adopt*."""
 
     enabled: bool
     networks: list[str]
     matching: int
     missing: int
     first_missing: list[MissingReverseRecord]
+    adoptable: int = 0
 
 
 class ReverseChange(Struct, forbid_unknown_fields=True):
     """Turns reverse records on or off. If there are *networks*, only their addresses get PTR
-    records. Turning them off removes the PTR records, unless *keep* makes them ordinary ones."""
+    records. Turning them off removes the PTR records, unless *keep* makes them ordinary ones.
+    With *adopt*, existing PTR records that match an address follow it from now on."""
 
     enabled: bool
     networks: list[str] = []
     keep: bool = False
+    adopt: bool = False
 
 
 @action("GET /v1/reverse-records", ReverseSources, right=Need("read"))
@@ -104,7 +106,7 @@ async def show_reverse_records(call: Call) -> ReverseState:
 def _describe(plan: Plan, apex: WireName) -> ReverseState:
     if apex not in plan.hosts.zones:
         return ReverseState(False, [], 0, 0, [])
-    plan.review_all()
+    plan.review([apex])
     pending = {(step.address, step.name) for step in plan.steps if step.name != step.now.followed}
     pairs = sorted(set(plan.hosts.search_zone(apex)), key=lambda p: (owner_key(p[1]), p[0]))
     missing = [
@@ -119,7 +121,8 @@ def _describe(plan: Plan, apex: WireName) -> ReverseState:
         for name, address, why in missing[:MISSING_MAX]
     ]
     networks = list(map(str, plan.hosts.zones[apex]))
-    return ReverseState(True, networks, len(pairs) - len(missing), len(missing), first)
+    adoptable = len(plan.adoptable_in(apex))
+    return ReverseState(True, networks, len(pairs) - len(missing), len(missing), first, adoptable)
 
 
 @action(
@@ -133,25 +136,24 @@ async def put_reverse_records(call: Call[ChangeOptions, ReverseChange]) -> Answe
     """Turn reverse records on or off for a zone. The PTR records change in the same revision. This
     also needs the right to update PTR records in all zones."""
     apex, store, wanted = call.name("zone"), call.api.store, call.body
-    if wanted.keep if wanted.enabled else wanted.networks:
-        what = "networks is only for turning reverse records on, and keep for turning them off."
+    if wanted.keep if wanted.enabled else wanted.networks or wanted.adopt:
+        what = "networks and adopt are for turning reverse records on, keep for turning them off."
         raise ActionError.of(Code.INVALID, what)
     settings, keys = call.api.settings, store.keys()
 
     def edits(snapshot: LmdbSnapshot) -> Edits:
-        stored = snapshot.setting(SETTING)
-        zones = read_followed_zones(stored)
-        if wanted.enabled or apex not in zones:
+        if wanted.enabled or apex not in read_followed_zones(snapshot.setting(SETTING)):
             _require_zone(snapshot, apex)
-        others = {each: networks for each, networks in zones.items() if each != apex}
-        value = compose_followed_zones(
-            {**zones, apex: wanted.networks} if wanted.enabled else others
-        )
-        put = PutSetting(SETTING, value)
-        plan = Plan(snapshot, Effects(), settings, keys)
-        released = tuple(_release(plan, apex)) if wanted.keep else ()
+        put = put_switch(snapshot, apex, wanted.networks if wanted.enabled else None)
+        effects = Effects(settings={put.name: put.value} if wanted.adopt else {})
+        plan = Plan(snapshot, effects, settings, keys)
+        marks = _adopt(plan, apex) if wanted.adopt else _release(plan, apex) if wanted.keep else []
         zones_read = (each for each in plan.store.preconditions() if isinstance(each, ZoneIs))
-        return Edits((put, *released), (SettingIs(SETTING, stored), *zones_read))
+        return Edits(
+            (put, *write_marks(marks, snapshot.meta().schema)),
+            (*switches_are(snapshot, [apex]), *zones_read),
+            notes=(f"adopted {counted(len(marks), 'PTR record')}",) if wanted.adopt else (),
+        )
 
     resources = Resource.setting(SETTING), Resource.zone(apex)
     return await store.change_as_planned(
@@ -162,15 +164,21 @@ async def put_reverse_records(call: Call[ChangeOptions, ReverseChange]) -> Answe
     )
 
 
-def _release(plan: Plan, apex: WireName) -> Iterator[Operation]:
-    """Yield the operations that turn the PTR records for the zone at *apex* into ordinary ones."""
-    marks = []
-    for place in plan.places.search_marked():
-        now = plan.places.contents(place)
-        zones = (each for each in ancestors(now.followed or b"\0") if each in plan.hosts.zones)
-        if now.followed and next(zones, None) == apex:
-            marks.append(NewMark(place.apex, place.owner, None, now.note))
-    yield from write_marks(marks, plan.store.snapshot.meta().schema)
+def _adopt(plan: Plan, apex: WireName) -> list[NewMark]:
+    """Return the marks for the ordinary PTR records that match addresses of the zone at *apex*."""
+    plan.review([apex])
+    steps = plan.adoptable_in(apex)
+    return [NewMark(each.place.apex, each.place.owner, each.name, each.now.note) for each in steps]
+
+
+def _release(plan: Plan, apex: WireName) -> list[NewMark]:
+    """Return the marks that turn the PTR records for the zone at *apex* into ordinary ones."""
+    found = ((place, plan.places.contents(place)) for place in plan.places.search_marked())
+    return [
+        NewMark(place.apex, place.owner, None, now.note)
+        for place, now in found
+        if now.followed and plan.hosts.zone_of(now.followed) == apex
+    ]
 
 
 def _require_zone(snapshot: LmdbSnapshot, apex: WireName) -> None:

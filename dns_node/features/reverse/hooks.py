@@ -1,22 +1,23 @@
 """The part of reverse records in every change: it adds the PTR records that follow from it."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cache, lru_cache
 from typing import Final
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.comments import PutComments
-from dns_node.cluster.operations.conditions import KeyIs, Precondition, RRsetIs, SettingIs
+from dns_node.cluster.operations.conditions import KeyIs, Precondition, SettingIs
+from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.derived_marks import find_mark
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.evaluate import too_new
-from dns_node.cluster.operations.key_values import DeleteKey, PutKey
-from dns_node.cluster.operations.needs import Need, plain, secret_name
+from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import signing_key
 from dns_node.cluster.operations.note_values import lines_of
 from dns_node.cluster.operations.records import Add, Remove, Replace
-from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
@@ -25,21 +26,36 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.features.reverse.marks import NewMark, marked_name, write_marks
 from dns_node.features.reverse.names import TREES, is_reverse
 from dns_node.features.reverse.places import Place
-from dns_node.features.reverse.plan import Plan, Step
-from dns_node.features.reverse.remarks import compose_remarks
+from dns_node.features.reverse.plan import Pending, Plan, Rank, Step
+from dns_node.features.reverse.remarks import compose_remarks, offer_adoption
+from dns_node.features.reverse.switches import SETTING, switches_are
 from dns_node.service.changes.derivation import DerivedEdits, Inputs, NotQuickError
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import PendingChange, Stage, derivation, guard, rewrite
 from dns_node.service.changes.zone_signing import unseal_keys
 from dns_node.store.rows import StoreSnapshot
-from dns_node.wire.names import ROOT
+from dns_node.store.setting_entries import ENTRY_PREFIX
+from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, CNAME, PTR, A
+from dns_node.wire.rrtypes import CNAME, PTR
 
 STEPS_MAX: Final = 2000
 """Maximum number of PTR records that one change alters, because other changes wait while it is
-applied. `ReverseRepair` alters the others."""
-SETTING: Final = REVERSE_RECORDS.name
+applied. `ReverseRepair` alters the others. Records that show a private name are never left."""
+
+
+@dataclass(frozen=True, slots=True)
+class RepairBatch(Edits):
+    """A change without edits of its own, which derives the records of the *pending* addresses."""
+
+    pending: Sequence[Pending] = ()
+
+
+class _LongText(str):
+    """A cache key that is compared, but not hashed: hashing a long text takes much longer."""
+
+    def __hash__(self) -> int:
+        return len(self)
 
 
 @guard(Stage.NOT_SMALL)
@@ -54,43 +70,74 @@ def check_setting(change: PendingChange) -> None:
 
 def find_inputs(snapshot: StoreSnapshot) -> Inputs:
     """Return the data on which PTR records depend."""
-    return _inputs(snapshot.setting(SETTING))
+    return _inputs(_LongText(snapshot.setting(SETTING) or ""))
 
 
 @lru_cache(maxsize=2)
-def _inputs(stored: str | None) -> Inputs:
-    if zones := read_followed_zones(stored):
-        return Inputs(frozenset((SETTING, VIEWS)), TREES.union(zones))
-    return Inputs(frozenset((SETTING,)))
+def _inputs(stored: _LongText) -> Inputs:
+    if zones := read_followed_zones(str(stored)):
+        return Inputs(frozenset((SETTING, VIEWS)), TREES.union(zones), _is_request)
+    return Inputs(frozenset((SETTING,)), concerns=_is_request)
+
+
+def _is_request(operation: Operation) -> bool:
+    """Return whether *operation* switches a zone, restores a mark or is that of a `RepairBatch`."""
+    if isinstance(operation, PutSetting):
+        return operation.name.startswith(ENTRY_PREFIX)
+    if isinstance(operation, PutKey):
+        return bool(Place.of_key(operation.key) and marked_name(operation.value))
+    return isinstance(operation, Derived)
 
 
 @derivation(find_inputs)
 def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | None:
-    """Return the edits of PTR records that follow from the *effects* of *change*. Any write of the
-    setting, even of the same value, reviews all records."""
+    """Return the edits of PTR records that follow from the *effects* of *change*."""
     snapshot, operations = change.snapshot, change.edits.operations
     if snapshot.meta().schema < REVERSE_RECORDS.since:
         return None
     adopted = _find_adopted(snapshot, operations)
     plan = Plan(snapshot, effects, change.settings, change.keys, adopted)
-    if SETTING in changed_settings(operations) or VIEWS in effects.settings or plan.is_structural():
-        if change.must_be_quick:
-            raise NotQuickError
-        plan.review_all()
-    else:
-        plan.review_changed(must_be_quick=change.must_be_quick)
+    names = (name for name in changed_settings(operations) if name.startswith(ENTRY_PREFIX))
+    switched = [parse_name(name.removeprefix(ENTRY_PREFIX)) for name in names]
+    _review(plan, change, switched)
     may_write = cache(lambda apex: _may_write(change, plan, apex))
-    possible = (step for step in plan.steps if may_write(step.place.apex))
-    # Records that are wrong go first: they may name a zone that has become private.
-    steps = sorted(possible, key=lambda step: step.now.followed in (None, step.name))[:STEPS_MAX]
-    may_read = cache(change.actor.zone_reader(change.now_ms))
-    remarks = tuple(compose_remarks(plan, steps, len(plan.steps) - len(steps), may_read))
-    conditions: tuple[Precondition, ...] = (
-        *(SettingIs(name, snapshot.setting(name)) for name in (SETTING, VIEWS)),
-        *plan.store.preconditions(),
-        *(KeyIs(step.place.key, snapshot.value(step.place.key)) for step in steps),
+    steps = _most_urgent(plan, [step for step in plan.steps if may_write(step.place.apex)])
+    postponed = {step.place for step in plan.steps} - {step.place for step in steps}
+    edits = list(_operations_for(steps, snapshot.meta().schema))
+    for each in plan.hidings:
+        if may_write(each.place.apex) and (each.is_hidden or each.place not in postponed):
+            edits += each.operations
+    may_read = cache(change.actor.read_filter(change.now_ms).may_read_zone)
+    remarks = (
+        *compose_remarks(plan, steps, len(postponed), may_read),
+        *offer_adoption(plan, filter(may_read, switched)),
     )
-    return DerivedEdits(tuple(_operations_for(steps, snapshot.meta().schema)), conditions, remarks)
+    conditions: tuple[Precondition, ...] = (
+        SettingIs(VIEWS, snapshot.setting(VIEWS)),
+        *switches_are(snapshot, [apex for apex in plan.store.zones_read if not is_reverse(apex)]),
+        *plan.store.preconditions(),
+        *(KeyIs(step.place.key, snapshot.value(step.place.key)) for step in steps[:STEPS_MAX]),
+    )
+    return DerivedEdits(tuple(edits), conditions, remarks)
+
+
+def _review(plan: Plan, change: PendingChange, switched: Sequence[WireName]) -> None:
+    """Have *plan* review what *change* concerns. A write of the whole setting concerns all."""
+    edits = change.edits
+    if not isinstance(edits, RepairBatch) and SETTING not in changed_settings(edits.operations):
+        plan.review(switched, must_be_quick=change.must_be_quick)
+    elif change.must_be_quick:
+        raise NotQuickError
+    elif isinstance(edits, RepairBatch):
+        plan.review_pending(edits.pending)
+    else:
+        plan.review_all()
+
+
+def _most_urgent(plan: Plan, steps: Sequence[Step]) -> list[Step]:
+    """Return those of *steps* that can't be left to `ReverseRepair`."""
+    ranked = sorted(((plan.rank(step), step) for step in steps), key=lambda pair: pair[0])
+    return [s for at, (rank, s) in enumerate(ranked) if at < STEPS_MAX or rank is Rank.REVEALING]
 
 
 def _find_adopted(
@@ -157,58 +204,3 @@ def make_room_for_aliases(change: PendingChange) -> Edits:
     if len(operations) == len(change.edits.operations):
         return change.edits
     return replace(change.edits, operations=tuple(operations))
-
-
-@rewrite
-def leave_followers_out_of_undo(change: PendingChange) -> Edits:
-    """Return the edits of an UNDO without those followed PTR records that the actor may not change,
-    or that have changed since. They follow the restored addresses anyway."""
-    edits = change.edits
-    checked = {
-        Place(each.apex, each.owner): each
-        for each in edits.preconditions
-        if isinstance(each, RRsetIs) and each.rrtype == PTR
-    }
-    if not checked or not find_inputs(change.snapshot).domains:
-        return edits
-    left_out = set(_find_left_out(change, checked))
-    keys = {place.key for place in left_out}
-
-    def is_kept(part: Operation | Precondition) -> bool:
-        if isinstance(part, PutKey | DeleteKey | KeyIs):
-            return part.key not in keys
-        if isinstance(part, Replace | RRsetIs) and part.rrtype == PTR and part.apex:
-            return Place(part.apex, part.owner) not in left_out
-        return True
-
-    operations = tuple(filter(is_kept, edits.operations))
-    if not left_out or not operations:
-        return edits
-    conditions = tuple(filter(is_kept, edits.preconditions))
-    return replace(edits, operations=operations, preconditions=conditions)
-
-
-def _find_left_out(change: PendingChange, checked: dict[Place, RRsetIs]) -> Iterator[Place]:
-    snapshot, edits = change.snapshot, change.edits
-    notes_after = {each.key: each.value for each in edits.preconditions if isinstance(each, KeyIs)}
-    notes_before = {each.key: each.value for each in edits.operations if isinstance(each, PutKey)}
-    restored = [each for each in edits.operations if isinstance(each, Replace) and each.apex]
-    hosts = {each.owner for each in restored if each.rrtype in (A, AAAA)}
-    for each in restored:
-        place = Place(each.apex or ROOT, each.owner)
-        if each.rrtype != PTR or place not in checked or not (key := place.key):
-            continue
-        after, note = checked[place].rrset, snapshot.value(key)
-        names_after = set(after.rdatas if after else ())
-        if key in notes_after:
-            had_mark = set(each.rdatas) <= {marked_name(notes_before.get(key))}
-            is_followed = had_mark and names_after <= {marked_name(notes_after[key])}
-        else:  # The mark stays the same if only the TTL follows.
-            is_followed = set(each.rdatas) == names_after <= hosts
-        header = snapshot.zone(place.apex)
-        now = ((header and snapshot.node(header.zone_id, each.owner)) or {}).get(PTR)
-        is_same = (now and (now.ttl_s, now.rdatas)) == (after and (after.ttl_s, after.rdatas))
-        is_same = is_same and header is not None and note == notes_after.get(key, note)
-        need = Need("update", plain(place.apex), plain(each.owner), PTR)
-        if is_followed and not (is_same and change.actor.may(need, change.now_ms)):
-            yield place

@@ -1,6 +1,7 @@
 """The forward side: which names have an address, and whether a PTR record may point to them."""
 
 from collections.abc import Collection, Iterator
+from functools import lru_cache
 from ipaddress import ip_address
 from typing import Final
 
@@ -14,10 +15,12 @@ from dns_node.features.reverse.obstacles import Obstacle
 from dns_node.features.reverse.store_after import StoreAfter
 from dns_node.wire.names import ancestors, is_wildcard
 from dns_node.wire.rrset import Node, WireName
-from dns_node.wire.rrtypes import AAAA, ALIAS, NS, A
+from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, NS, A
 
 SEARCHED_MAX: Final = 16
 """Up to this many addresses are searched for in the encoded rows, which is faster than decoding."""
+ROWS_PER_ZONE: Final = 20
+"""Opening a zone takes about as long as searching this many rows."""
 _TYPES: Final = {4: A, 16: AAAA}
 """The record types of addresses, by their size in octets."""
 _BASE: Final = ""
@@ -29,6 +32,12 @@ def addresses_in(layers: dict[str, Node]) -> set[bytes]:
     return {rdata for rrset in rrsets for rdata in rrset.rdatas if len(rdata) in _TYPES}
 
 
+@lru_cache(maxsize=4)
+def audiences(visibility: ZoneVisibility) -> dict[WireName, list[str]]:
+    """Return the views of each private zone. Nothing else in `views` matters for PTR records."""
+    return {apex: sorted(visibility.views_listing(apex)) for apex in visibility.private}
+
+
 class Hosts:
     """The address records of the followed *zones* in *store*, including those of their views."""
 
@@ -38,18 +47,37 @@ class Hosts:
 
     def zone_ids(self, apex: WireName) -> dict[str, int]:
         """Return the ids of the rows of a zone ('') and of its overlays; none if it is absent."""
-        header = self._store.zone(apex)
+        header = self._store.peek_zone(apex)
         return {_BASE: header.zone_id, **self._store.overlays(apex, header)} if header else {}
 
     def layers(self, apex: WireName, name: WireName) -> dict[str, Node]:
         """Return the nodes at *name* in the zone ('') and in those overlays that have one."""
-        ids = self.zone_ids(apex).items()
+        ids = self.zone_ids(apex).items() if self._store.zone(apex) else ()
         return {layer: node for layer, each in ids if (node := self._store.node(each, name))}
 
-    def count_names(self) -> int:
-        """Return roughly how many rows a search reads."""
-        headers = filter(None, map(self._store.zone, self.zones))
-        return sum(h.names + sum(each.edited.names for each in h.overlays) for h in headers)
+    def has_more_rows(self, limit: int) -> bool:
+        """Return whether a search takes longer than reading *limit* rows."""
+        if (limit := limit - ROWS_PER_ZONE * len(self.zones)) < 0:
+            return True
+        headers = filter(None, map(self._store.peek_zone, self.zones))
+        return sum(h.names + sum(each.edited.names for each in h.overlays) for h in headers) > limit
+
+    def zone_of(self, name: WireName) -> WireName | None:
+        """Return the closest followed zone at or above *name*."""
+        return next((each for each in ancestors(name) if each in self.zones), None)
+
+    def hiding_views(self, name: WireName, address: bytes, reverse_apex: WireName) -> set[str]:
+        """Return the views that see the reverse zone, but from which the records with the *address*
+        of *name* are hidden."""
+        found, rrtype = set(), _TYPES[len(address)]
+        for apex in ancestors(name):
+            if apex in self.zones and len(self.zone_ids(apex)) > 1:
+                layers = self.layers(apex, name)
+                base = layers.pop(_BASE, {})
+                for view, own in layers.items() if rrtype in base else ():
+                    if {rrtype, CNAME}.isdisjoint(merge(base, own)):
+                        found.add(view)
+        return {view for view in found if self._visibility.is_visible(reverse_apex, view)}
 
     def search(self, wanted: Collection[bytes] | None = None) -> Iterator[tuple[bytes, WireName]]:
         """Yield (address, name) for the *wanted* addresses, or for all, in all followed zones."""

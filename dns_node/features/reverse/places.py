@@ -1,6 +1,7 @@
 """The reverse side: where the PTR record of an address belongs, and what is there."""
 
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 from typing import Final, cast
 
 import msgspec
@@ -24,13 +25,13 @@ from dns_node.wire.rrtypes import CNAME, DNAME, NS, PTR
 ALIASES_MAX: Final = 8
 
 
-class Place(msgspec.Struct, frozen=True):
+class Place(msgspec.Struct, frozen=True, dict=True):
     """The name *owner* in the reverse zone at *apex*."""
 
     apex: WireName
     owner: WireName
 
-    @property
+    @cached_property
     def key(self) -> str:
         """The key of the note on its PTR records; '' if the name is too long for a note."""
         return record_key(self.apex, self.owner, PTR) or ""
@@ -64,8 +65,11 @@ class Contents(msgspec.Struct, frozen=True):
     @property
     def has_foreign(self) -> bool:
         """Whether somebody has set a record here. It may be disabled."""
-        if any(name != self.marked for name in self.names):
-            return True
+        return any(name != self.marked for name in self.names) or self.has_disabled
+
+    @property
+    def has_disabled(self) -> bool:
+        """Whether somebody has disabled a record here."""
         may_have_disabled = self.note is not None and '"disabled"' in self.note
         note = parse_note(self.note if may_have_disabled else None, RecordNote)
         return bool(disabled_records(note, PTR, self.rrset))

@@ -6,6 +6,7 @@ among names that share an address. A small change looks only at the addresses th
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
+from enum import IntEnum
 from typing import Final
 
 import msgspec
@@ -18,7 +19,8 @@ from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.pool_choices import POOL
-from dns_node.features.reverse.hosts import Hosts, addresses_in
+from dns_node.features.reverse.hiding import Hiding, plan_hiding
+from dns_node.features.reverse.hosts import Hosts, addresses_in, audiences
 from dns_node.features.reverse.marks import marked_name
 from dns_node.features.reverse.names import address_of, is_reverse
 from dns_node.features.reverse.obstacles import Obstacle
@@ -40,6 +42,16 @@ _STRUCTURAL: Final = (NS, CNAME, DNAME, DNSKEY)
 """The types in a reverse zone that decide where PTR records go, and whether they can."""
 
 
+class Rank(IntEnum):
+    """What is amiss with a PTR record, from the most urgent to the least."""
+
+    REVEALING = 0
+    """It shows a private name."""
+    WRONG = 1
+    INCOMPLETE = 2
+    """It is absent, or only its TTL or its mark has to change."""
+
+
 class Step(msgspec.Struct, frozen=True):
     """Changes what is at *place* from *now* to a marked record for *name*. If *name* is None, the
     mark and the record that it stands for are removed."""
@@ -51,12 +63,22 @@ class Step(msgspec.Struct, frozen=True):
     ttl_s: int = 0
 
 
+class Pending(msgspec.Struct, frozen=True):
+    """An *address* that needs a change, with the *names* that may get its PTR record, and the
+    *places* that may have a mark for it."""
+
+    address: bytes
+    names: tuple[WireName, ...]
+    places: tuple[Place, ...]
+
+
 class Plan:
     """The *steps* that follow from the *effects* of a command on *snapshot*.
 
     *settings* are those of the node, and *keys* its cluster keys. *adopted* has owner and target
     of the PTR records that the command itself sets. After planning, *gained* has the names that are
-    new at each address.
+    new at each address, *hidings* the changes in views, and *adoptable* the ordinary PTR records
+    that could follow their address.
     """
 
     def __init__(
@@ -70,7 +92,13 @@ class Plan:
             Places(self.store, visibility, keys),
         )
         self._hosts_before = Hosts(StoreAfter(snapshot, Effects()), visibility)
+        before = effective_visibility(snapshot.setting(VIEWS), settings)
+        self._has_new_audiences = before is not visibility and audiences(before) != audiences(
+            visibility
+        )
         self.steps: list[Step] = []
+        self.hidings: list[Hiding] = []
+        self.adoptable: list[Step] = []
         self.gained: dict[bytes, set[WireName]] = defaultdict(set)
         self._lost: set[bytes] = set()
         self._doubtful: set[bytes] = set()
@@ -79,20 +107,42 @@ class Plan:
         """Places that may have a mark, by address."""
         self._chosen: dict[bytes, WireName] = {}
 
-    def is_structural(self) -> bool:
-        """Return whether the command can affect addresses other than those that it names."""
-        changes = [each for each in self.store.effects.zones if self._is_relevant(each.apex)]
-        history = self.store.effects.history
-        return any(map(self._is_replaced, changes)) or any(
-            (entry.before and entry.before.rdatas) != (entry.after and entry.after.rdatas)
-            for zone in (history.zones if history else ())
-            if self._is_relevant(zone.apex)
-            for entry in zone.diff
-            if entry.rrtype in (_STRUCTURAL if is_reverse(zone.apex) else (NS,))
-        )
+    def review(self, switched: Collection[WireName] = (), *, must_be_quick: bool = False) -> None:
+        """Plan for the addresses that the command can affect, and for those of the *switched*
+        zones. With *must_be_quick*, raise NotQuickError instead of doing much work."""
+        restructured = self._find_restructured()
+        is_total = self._has_new_audiences or any(map(is_reverse, restructured))
+        above = (apex for each in restructured for apex in ancestors(each))
+        zones = {*switched, *(apex for apex in above if apex in self.hosts.zones)}
+        if must_be_quick and (is_total or zones):
+            raise NotQuickError
+        if is_total:
+            self.review_all()
+        else:
+            self._review_changed(self._note_zones(sorted(zones)), must_be_quick=must_be_quick)
 
-    def _is_relevant(self, apex: WireName) -> bool:
-        return is_reverse(apex) or any(each in self.hosts.zones for each in ancestors(apex))
+    def _find_restructured(self) -> set[WireName]:
+        """Return the zones in which the command can affect names other than those it changes."""
+        effects = self.store.effects
+        return {each.apex for each in effects.zones if self._is_replaced(each)} | {
+            zone.apex
+            for zone in (effects.history.zones if effects.history else ())
+            for entry in zone.diff
+            if entry.rrtype in _STRUCTURAL
+            and (entry.rrtype == NS or is_reverse(zone.apex))
+            and (entry.before and entry.before.rdatas) != (entry.after and entry.after.rdatas)
+        }
+
+    def _note_zones(self, apexes: Collection[WireName]) -> dict[bytes, set[WireName]]:
+        """Note all addresses that these zones have or had, and return their present names."""
+        old, new = (
+            {pair for apex in apexes if apex in hosts.zones for pair in hosts.search_zone(apex)}
+            for hosts in (self._hosts_before, self.hosts)
+        )
+        for address, name in new - old:
+            self.gained[address].add(name)
+        self._lost.update(address for address, _ in old - new)
+        return _by_address(new)
 
     def _is_replaced(self, change: ZoneChange) -> bool:
         old, new = self.store.snapshot.zone(change.apex), change.header
@@ -113,18 +163,46 @@ class Plan:
         for address in sorted({*names, *self._marked}):
             self._settle(address, names.get(address, ()))
 
-    def review_changed(self, *, must_be_quick: bool) -> None:
-        """Plan for the addresses that the command touches. With *must_be_quick*, raise
-        NotQuickError instead of doing much work."""
+    def review_pending(self, pending: Iterable[Pending]) -> None:
+        """Plan for addresses that an earlier plan found, without searching the zones again."""
+        for each in pending:
+            self._marked[each.address].update(dict.fromkeys(each.places))
+            self._settle(each.address, each.names)
+
+    def pending(self) -> list[Pending]:
+        """Return the addresses that need a change, the most urgent first."""
+        in_views = filter(None, (address_of(each.place.owner) for each in self.hidings))
+        addresses = (*in_views, *(step.address for step in sorted(self.steps, key=self.rank)))
+        return [
+            Pending(
+                each,
+                (self._chosen[each],) if each in self._chosen else (),
+                tuple(self._marked.get(each, ())),
+            )
+            for each in dict.fromkeys(addresses)
+        ]
+
+    def rank(self, step: Step) -> Rank:
+        """Return how urgent *step* is."""
+        if (old := step.now.followed) is None or old == step.name:
+            return Rank.INCOMPLETE
+        if self._has_new_audiences:
+            return Rank.REVEALING
+        verdict = self.hosts.check(old, step.address, step.place.apex)
+        return Rank.REVEALING if verdict is Obstacle.PRIVATE else Rank.WRONG
+
+    def _review_changed(self, known: Mapping[bytes, set[WireName]], *, must_be_quick: bool) -> None:
+        """Plan for the addresses that the command touches, and for those with *known* names."""
         for change in self.store.effects.zones:
             if change.apex in self.hosts.zones:
                 self._note_host_changes(change.apex)
         self._note_reverse_changes()
-        addresses = sorted({*self.gained, *self._lost, *self._doubtful})
+        addresses = sorted({*known, *self.gained, *self._lost, *self._doubtful})
         if must_be_quick and len(addresses) > QUICK_ADDRESSES_MAX:
             raise NotQuickError
-        if vacant := {each for each in addresses if not self._settle(each, None)}:
-            if must_be_quick and len(vacant) * self.hosts.count_names() > QUICK_NAMES_MAX:
+        vacant = {a for a in addresses if not self._settle(a, known.get(a, ()), has_all=False)}
+        if vacant:
+            if must_be_quick and self.hosts.has_more_rows(QUICK_NAMES_MAX // len(vacant)):
                 raise NotQuickError
             names = _by_address(self.hosts.search(vacant))
             for address in sorted(vacant):
@@ -147,6 +225,9 @@ class Plan:
             for entry in zone.diff if is_reverse(zone.apex) else ():
                 if entry.rrtype == PTR and not entry.is_signer_generated:
                     self._note_place(Place(zone.apex, entry.owner))
+            for overlay in zone.overlays if is_reverse(zone.apex) else ():
+                for entry in overlay.edited:
+                    self._note_place(Place(zone.apex, entry.owner))
         for place in filter(None, map(Place.of_key, effects.keys)):
             self._note_place(place)
         self._doubtful.update(filter(None, (address_of(owner) for owner, _ in self._adopted)))
@@ -162,9 +243,9 @@ class Plan:
         is_adopted = (place.owner, found.marked) in self._adopted
         return msgspec.structs.replace(found, marked=None) if is_adopted else found
 
-    def _settle(self, address: bytes, names: Iterable[WireName] | None) -> bool:
-        """Add the steps for *address*, given all *names* that have it. If these are None, but are
-        needed to choose one, add nothing and return False."""
+    def _settle(self, address: bytes, names: Iterable[WireName], *, has_all: bool = True) -> bool:
+        """Add the steps for *address*, given *names* that have it. If these are not all, and the
+        others are needed to choose one, add nothing and return False."""
         home = self.places.locate(address)
         places = [*([home] if isinstance(home, Place) else ()), *self._marked.get(address, ())]
         found = {p: self._contents(p) for p in places if not self.places.check_zone(p.apex)}
@@ -174,20 +255,36 @@ class Plan:
             marks = [*(each.followed for each in found.values()), *map(marked_name, notes_before)]
             holders = list(filter(None, marks))
             newcomers = sorted(self.gained.get(address, ()), key=owner_key)
-            others = sorted(names or (), key=owner_key)
+            others = sorted(names, key=owner_key)
             chosen = self._choose(address, home, found[home], (*holders, *newcomers, *others))
-            if chosen is None and names is None and (holders or address in self._doubtful):
+            if chosen is None and not has_all and (holders or address in self._doubtful):
                 return False
+        elif isinstance(home, Place) and home in found:
+            self._note_adoptable(address, home, found[home])
         for place, now in found.items():
-            if chosen is not None and place == home:
-                if now.rrset is None or (now.followed, now.rrset.ttl_s) != (
-                    chosen.name,
-                    chosen.ttl_s,
-                ):
-                    self.steps.append(chosen)
-            elif marked_name(now.note):
-                self.steps.append(Step(address, place, now))
+            self._add(chosen if chosen and place == home else Step(address, place, now))
         return True
+
+    def _add(self, step: Step) -> None:
+        """Add *step* if it changes something, and the changes in views that go with it."""
+        now, name, views = step.now, step.name, set[str]()
+        if name is None:
+            is_needed = marked_name(now.note) is not None
+        else:
+            is_needed = not now.rrset or (now.followed, now.rrset.ttl_s) != (name, step.ttl_s)
+            views = self.hosts.hiding_views(name, step.address, step.place.apex)
+        if is_needed:
+            self.steps.append(step)
+        self.hidings += plan_hiding(self.store, step.place, now, name, views)
+
+    def _note_adoptable(self, address: bytes, home: Place, now: Contents) -> None:
+        is_single = len(now.names) == 1 and not now.has_disabled
+        if is_single and isinstance(self.hosts.check(now.names[0], address, home.apex), int):
+            self.adoptable.append(Step(address, home, now, now.names[0]))
+
+    def adoptable_in(self, apex: WireName) -> list[Step]:
+        """Return those of `adoptable` that point into the zone at *apex*."""
+        return [s for s in self.adoptable if s.name and self.hosts.zone_of(s.name) == apex]
 
     def _choose(
         self, address: bytes, home: Place, now: Contents, names: Iterable[WireName]
@@ -202,6 +299,8 @@ class Plan:
     def explain(self, name: WireName, address: bytes) -> Obstacle | None:
         """Return why the PTR record of *address* does not point to *name* once the steps are done,
         or None if it does."""
+        if self._chosen.get(address) == name:
+            return None
         home = self.places.locate(address)
         verdict = self.hosts.check(name, address, home.apex if isinstance(home, Place) else None)
         if isinstance(home, Obstacle):

@@ -8,7 +8,7 @@ from typing import Final
 from dns_node.diagnostics.printable import counted
 from dns_node.features.reverse.marks import marked_name
 from dns_node.features.reverse.plan import Plan, Step
-from dns_node.wire.names import ancestors, name_text
+from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 LINES_MAX: Final = 10
@@ -33,6 +33,20 @@ def compose_remarks(
     yield from _shortened(missing, "more addresses got no PTR record; REVERSE show ZONE lists them")
 
 
+def offer_adoption(plan: Plan, apexes: Iterable[WireName]) -> Iterator[str]:
+    """Yield a remark for each of these zones to which ordinary PTR records point back."""
+    for apex in apexes:
+        if count := len(plan.adoptable_in(apex)):
+            yield describe_adoptable(count, name_text(apex), map(str, plan.hosts.zones[apex]))
+
+
+def describe_adoptable(count: int, zone: str, networks: Iterable[str]) -> str:
+    """Return the line that says how to adopt *count* PTR records."""
+    command = " ".join(("REVERSE", zone, "on", *networks, "adopt"))
+    records = counted(count, "matching PTR record")
+    return f"{records} set by hand will not follow address changes; to change that: {command}"
+
+
 def _shortened(lines: Iterable[str], rest: str) -> Iterator[str]:
     lines = iter(lines)
     yield from islice(lines, LINES_MAX)
@@ -41,8 +55,7 @@ def _shortened(lines: Iterable[str], rest: str) -> Iterator[str]:
 
 
 def _is_readable(plan: Plan, name: WireName | None, may_read: Callable[[WireName], bool]) -> bool:
-    zones = (each for each in (ancestors(name) if name else ()) if each in plan.hosts.zones)
-    return (apex := next(zones, None)) is not None and may_read(apex)
+    return (apex := name and plan.hosts.zone_of(name)) is not None and may_read(apex)
 
 
 def _describe(plan: Plan, step: Step, may_read: Callable[[WireName], bool]) -> str:

@@ -1,87 +1,137 @@
 """Makes the changes of PTR records that could not be part of the change that caused them."""
 
-from collections.abc import Callable
-from typing import Any, Final
+from collections.abc import Callable, Iterator
+from enum import IntEnum
+from typing import Final
 
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
-
-from dns_node.cluster.operations.conditions import SettingIs
+from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.effects import Effects
-from dns_node.cluster.operations.settings import PutSetting
+from dns_node.config.cluster_settings import VIEWS
 from dns_node.diagnostics.errors import StoreError
-from dns_node.features.reverse.hooks import SETTING
-from dns_node.features.reverse.plan import Plan
+from dns_node.dns.answer.visibility import effective_visibility
+from dns_node.features.reverse import hooks
+from dns_node.features.reverse.hosts import audiences
+from dns_node.features.reverse.names import is_reverse
+from dns_node.features.reverse.plan import Pending, Plan
+from dns_node.features.reverse.switches import SETTING
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+from dns_node.store.history import parse_history
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.rows import compose_u64
 
 TASK: Final = "keeping reverse records"
 INTERFACE: Final = "reverse"
 PAUSE_FACTOR: Final = 30
-"""After a review that found nothing, the next one waits this many times as long as it took."""
-RETRY_S: Final = 10.0
+"""A routine review waits this many times as long as the previous review took."""
+
+
+class Urgency(IntEnum):
+    """How soon all PTR records have to be reviewed."""
+
+    NONE = 0
+    ROUTINE = 1
+    AT_ONCE = 2
 
 
 class ReverseRepair:
-    """Reviews all PTR records on the leader, after changes. *seconds* is a monotonic clock.
+    """Compares all PTR records with the addresses when this node begins to lead, and after changes
+    that concern them. *seconds* is a monotonic clock.
 
     It finds work if a change concerned too many records, if its node could not sign a reverse zone,
     or if a configuration file has made a zone private.
     """
 
-    def __init__(self, seconds: Callable[[], float], api: NodeApi, is_leading: Callable[[], bool]):
-        self._seconds, self._api, self._is_leading = seconds, api, is_leading
-        self._reviewed: tuple[int, object] | None = None
-        """The revision and the views for which the last review found nothing."""
-        self._was_on = self._is_due = self._is_busy = False
-        self._next_s = 0.0
+    def __init__(self, seconds: Callable[[], float], api: NodeApi):
+        self._seconds, self._api = seconds, api
+        self._urgency, self._next_s = Urgency.AT_ONCE, 0.0
+        self._revision = 0
+        """The last revision that `_urgency` accounts for."""
+        self._circumstances: object = None
 
-    @task("watching reverse records", interval_s=1.0, has_work=lambda self: self._is_due)
-    def look(self) -> None:
-        """Start a review if something has changed since the last one."""
-        snapshot = self._api.store.shared_snapshot()
-        is_on = snapshot.setting(SETTING) is not None
-        self._was_on |= is_on  # Records may be left after the last zone is turned off.
-        state = snapshot.revision(), self._api.settings.views
-        self._is_due = self._was_on and state != self._reviewed and self._is_leading()
-        if not self._is_due:
-            self._api.alarms.note_task(TASK, None)
-        elif not self._is_busy and self._seconds() >= self._next_s:
-            self._is_busy = True
-            ensureDeferred(self._review(state, is_on)).addBoth(self._end)
+    def _start_over(self) -> None:
+        self._urgency = Urgency.AT_ONCE
 
-    async def _review(self, state: tuple[int, object], is_on: bool) -> None:
-        store, start_s = self._api.store, self._seconds()
+    @task(
+        TASK,
+        interval_s=1.0,
+        has_work=lambda self: self._urgency,
+        is_leader_only=True,
+        on_step_down=_start_over,
+    )
+    async def converge(self) -> bool:
+        """If a review is due, correct all that it finds. Return whether to review again."""
+        await self._note_changes()
+        start_s = self._seconds()
+        if not self._urgency or (self._urgency is Urgency.ROUTINE and start_s < self._next_s):
+            return False
+        store = self._api.store
         settings, keys = self._api.settings, store.keys()
+        pending = await store.plan(
+            TASK, lambda snapshot: _find_pending(Plan(snapshot, Effects(), settings, keys))
+        )
+        self._next_s = self._seconds() + PAUSE_FACTOR * (self._seconds() - start_s)
+        self._urgency = Urgency.AT_ONCE if pending else Urgency.NONE
+        has_changed = False
+        for at in range(0, len(pending), hooks.STEPS_MAX):
+            has_changed |= await self._correct(pending[at : at + hooks.STEPS_MAX])
+        if pending and not has_changed and store.shared_snapshot().revision() == self._revision:
+            raise StoreError("this node does not have the keys that sign a reverse zone.")
+        return has_changed
 
-        def count_steps(snapshot: LmdbSnapshot) -> int:
-            plan = Plan(snapshot, Effects(), settings, keys)
-            plan.review_all()
-            return len(plan.steps)
+    async def _note_changes(self) -> None:
+        snapshot, known = self._api.store.shared_snapshot(), self._revision
+        visibility = effective_visibility(snapshot.setting(VIEWS), self._api.settings)
+        revision = snapshot.revision()
+        circumstances = snapshot.meta().schema, audiences(visibility)
+        if circumstances != self._circumstances or revision < known:
+            self._urgency = Urgency.AT_ONCE
+        if revision != known and self._urgency is not Urgency.AT_ONCE:
+            found = await self._api.store.plan(TASK, lambda now: max(_rate_changes(now, known)))
+            self._urgency = max(self._urgency, found)
+        self._revision, self._circumstances = revision, circumstances
 
-        async def rewrite_setting() -> Edits:
-            stored = store.shared_snapshot().setting(SETTING)
-            edits = (PutSetting(SETTING, stored),), (SettingIs(SETTING, stored),)
-            return Edits(*edits, "PTR records follow their addresses")
+    async def _correct(self, pending: list[Pending]) -> bool:
+        async def edits() -> Edits:
+            reason = "PTR records follow their addresses"
+            return hooks.RepairBatch((Derived(),), reason=reason, pending=pending)
 
-        if not await store.plan(TASK, count_steps):
-            self._reviewed, self._was_on = state, is_on
-            self._next_s = self._seconds() + PAUSE_FACTOR * (self._seconds() - start_s)
-            return
         actor = Actor.of_node(INTERFACE, self._api.node_id)
-        answer = await store.change_as_planned(actor, [Resource.setting(SETTING)], rewrite_setting)
+        answer = await self._api.store.change_as_planned(actor, [Resource.setting(SETTING)], edits)
         if isinstance(answer, Refused):
             raise StoreError(" ".join(answer.reasons))
-        if isinstance(answer, Done) and not answer.has_changed and answer.revision == state[0]:
-            raise StoreError("this node does not have the keys that sign a reverse zone.")
+        if not isinstance(answer, Done):
+            raise StoreError("the cluster did not confirm a change of PTR records in time.")
+        return answer.has_changed
 
-    def _end(self, result: Any) -> None:
-        self._is_busy = False
-        error = result.value if isinstance(result, Failure) else None
-        if error is not None:
-            self._next_s = self._seconds() + RETRY_S
-        self._api.alarms.note_task(TASK, error)
+
+def _find_pending(plan: Plan) -> list[Pending]:
+    """Return the addresses that need a change. A cluster that has not used reverse records keeps
+    the marked records that it got from another cluster's exports."""
+    plan.review_all()
+    pending = plan.pending()
+    if pending and not plan.hosts.zones:
+        rows = plan.store.snapshot.rows_of("history", compose_u64(0))
+        return pending if any(SETTING.encode() in row for _, row in rows) else []
+    return pending
+
+
+def _rate_changes(snapshot: LmdbSnapshot, revision: int) -> Iterator[Urgency]:
+    """Yield how urgent a review is after each of the changes since *revision*."""
+    yield Urgency.ROUTINE if snapshot.meta().history_horizon > revision + 1 else Urgency.NONE
+    inputs = hooks.find_inputs(snapshot)
+    for _, stored in snapshot.rows_of("history", compose_u64(revision + 1)):
+        if SETTING.encode() in stored or b".arpa. PTR" in stored:  # A switch or a note.
+            yield Urgency.ROUTINE
+        elif not inputs.domains:
+            continue
+        row = parse_history(stored)
+        reverse = [zone for zone in row.zones if is_reverse(zone.apex)]
+        is_full = len(row.keys) + sum(len(zone.diff) for zone in reverse) >= hooks.STEPS_MAX
+        if reverse and (is_full or any(z.zone_id_before != z.zone_id_after for z in reverse)):
+            yield Urgency.AT_ONCE
+        elif any(inputs.has_name(zone.apex) for zone in row.zones):
+            yield Urgency.ROUTINE

@@ -12,6 +12,7 @@ from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.changed_zone import Row, changed_rows
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import KEY_OCTETS_MAX
+from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, with_entry
 from dns_node.wire.names import ancestors, is_subdomain
 from dns_node.wire.rrset import Node, WireName
 
@@ -26,9 +27,10 @@ class StoreAfter:
     def __init__(self, snapshot: LmdbSnapshot, effects: Effects):
         self.snapshot, self.effects = snapshot, effects
         self._headers = {each.apex: each.header for each in effects.zones}
+        self._stored: dict[WireName, ZoneHeader | None] = {}
         self._nodes: dict[int, dict[WireName, Node]] = {}
         self._overlays: dict[WireName, dict[str, int]] = {}
-        self._zones_read: dict[WireName, None] = {}
+        self.zones_read: dict[WireName, None] = {}
         self._names_looked_up: dict[WireName, None] = {}
         for each in effects.zones:
             if each.rows is not None:
@@ -41,10 +43,16 @@ class StoreAfter:
 
     def zone(self, apex: WireName) -> ZoneHeader | None:
         """Return the header of the zone at *apex*. Its counts may be those before the command."""
-        header = self._headers[apex] if apex in self._headers else self.snapshot.zone(apex)
+        header = self.peek_zone(apex)
         if header is not None:
-            self._zones_read[apex] = None
+            self.zones_read[apex] = None
         return header
+
+    def peek_zone(self, apex: WireName) -> ZoneHeader | None:
+        """Like `zone`, but the zone does not count as read."""
+        if apex not in self._stored:
+            self._stored[apex] = self.snapshot.zone(apex)
+        return self._headers.get(apex, self._stored[apex])
 
     def enclosing_zone(self, name: WireName) -> tuple[WireName, ZoneHeader] | None:
         """Return the closest zone at or above *name*."""
@@ -91,7 +99,13 @@ class StoreAfter:
 
     def setting(self, name: str) -> str | None:
         """Return the cluster setting *name* as JSON, None if it has its default."""
-        return self.effects.settings.get(name, self.snapshot.setting(name))
+        stored = self.snapshot.setting(name)
+        for changed, value in self.effects.settings.items():
+            if changed == name:
+                stored = value
+            elif name == LIST_NAME and changed.startswith(ENTRY_PREFIX):
+                stored = with_entry(stored, changed, value)
+        return stored
 
     def secret(self, name: str) -> str | None:
         """Return the secret *name* in encrypted form."""
@@ -99,7 +113,7 @@ class StoreAfter:
 
     def preconditions(self) -> Iterator[Precondition]:
         """Yield the conditions under which the zones that were read are still the same."""
-        for apex in self._zones_read:
+        for apex in self.zones_read:
             header = self.snapshot.zone(apex)
             yield ZoneIs(apex, header.zone_id, header.serial) if header else ZoneIs(apex, None)
         for name in islice(self._names_looked_up, LOOKUPS_CHECKED_MAX):

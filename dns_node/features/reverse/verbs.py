@@ -5,6 +5,7 @@ from typing import Annotated, Final
 
 from dns_node.diagnostics.printable import counted
 from dns_node.features.reverse import actions
+from dns_node.features.reverse.remarks import describe_adoptable
 from dns_node.service.actions.arguments import read_name, zone_names
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, form
@@ -32,7 +33,8 @@ REVERSE: Final = Verb(
     "REVERSE",
     "keep PTR records for the addresses of a zone",
     "ZONE is the zone that has the A and AAAA records. PTR records go only into reverse zones that "
-    "exist here. PTR records that were set by hand stay.",
+    "exist here. PTR records that were set by hand stay, but with adopt, those that match an "
+    "address follow it from then on.",
     rank=122,
     topic=Topic.ZONES,
 )
@@ -62,14 +64,14 @@ def show_zone(zone: ForwardZone) -> Invocation:
 
 @form(
     REVERSE,
-    "ZONE on [NETWORK...]",
+    "ZONE on [NETWORK...] [adopt]",
     "keep PTR records for all addresses, or those in the networks",
     example="REVERSE example.com on 192.0.2.0/24",
-    also=("on|add ZONE [NETWORK...]",),
+    also=("on|add ZONE [NETWORK...] [adopt]",),
     writes=NAMES,
 )
-def turn_on(zone: ForwardZone, network: Sequence[Network] = ()) -> Invocation:
-    change = actions.ReverseChange(True, " ".join(network).replace(",", " ").split())
+def turn_on(zone: ForwardZone, network: Sequence[Network] = (), adopt: bool = False) -> Invocation:
+    change = actions.ReverseChange(True, " ".join(network).replace(",", " ").split(), adopt=adopt)
     return Invocation(actions.put_reverse_records, {"zone": zone}, body=change)
 
 
@@ -100,6 +102,8 @@ def _show(found: actions.ReverseState, call: Call) -> Iterator[str]:
     where = f" for {' '.join(found.networks)}" if found.networks else ""
     total = counted(found.matching + found.missing, "address record")
     yield f"on{where}: a PTR record points back to {found.matching:,} of {total}"
+    if found.adoptable:
+        yield describe_adoptable(found.adoptable, call.path["zone"], found.networks)
     if rows := [(each.name, each.address, each.reason) for each in found.first_missing]:
         yield from table(("NAME", "ADDRESS", "WHY NOT"), rows)
     if found.missing > len(rows):

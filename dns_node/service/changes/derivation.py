@@ -15,7 +15,7 @@ from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.derived import MarkDerived
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
-from dns_node.cluster.operations.note_keys import parse_key, record_key
+from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting
@@ -23,10 +23,8 @@ from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.service.changes.resources import Resource
-from dns_node.store.history import HistoryRow, ZoneDiff
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import PTR
 
 DERIVED_LOCK: Final = Resource("derived", b"")
 """The lock of all changes that concern a derivation. Which zones such a change reads and writes is
@@ -77,37 +75,6 @@ class Inputs(msgspec.Struct, frozen=True):
             else self.domains and any(map(self.has_name, changed_names(each)))
             for each in operations
         )
-
-
-def without_unreadable_followers(
-    row: HistoryRow, may_read: Callable[[WireName], bool]
-) -> HistoryRow:
-    """Return *row* without the PTR records that followed it into zones that fail *may_read*, so
-    that an account can see and undo its own changes."""
-    if len(row.zones) < 2:
-        return row
-    keys = {each.key for each in row.keys}
-    hidden = {z.apex for z in row.zones if not may_read(z.apex) and _has_only_followers(z, keys)}
-    if not 0 < len(hidden) < len(row.zones):
-        return row
-    return msgspec.structs.replace(
-        row,
-        zones=tuple(zone for zone in row.zones if zone.apex not in hidden),
-        keys=tuple(key for key in row.keys if (parse_key(key.key) or (None,))[0] not in hidden),
-    )
-
-
-def _has_only_followers(zone: ZoneDiff, keys: set[str]) -> bool:
-    """Return whether only PTR records changed in *zone*, each in its TTL or with its note."""
-    return zone.zone_id_before == zone.zone_id_after and all(
-        entry.rrtype == PTR
-        and (
-            record_key(zone.apex, entry.owner, PTR) in keys
-            or (entry.before and entry.before.rdatas) == (entry.after and entry.after.rdatas)
-        )
-        for entry in zone.diff
-        if not entry.is_signer_generated
-    )
 
 
 def changed_names(operation: Operation) -> Iterator[WireName]:

@@ -10,10 +10,11 @@ from dns_node.cluster.members.key_exchange import write_keys
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.apex import template
+from dns_node.dns.zone.differences import hidden_types
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.reverse import hooks, plan
-from dns_node.features.reverse.repair import RETRY_S, ReverseRepair
+from dns_node.features.reverse.repair import ReverseRepair
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Edits
 from dns_node.wire.names import name_text, parse_name
@@ -22,6 +23,7 @@ from dns_node.wire.rrtypes import NS, PTR, SOA, A
 from tests.features.backups import places
 from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
+from tests.service.background import run_tasks
 from tests.service.signed_node import SignedNode, are_done, compete
 
 REVERSE = "2.0.192.in-addr.arpa"
@@ -61,10 +63,14 @@ class Node(SignedNode):
         assert reply[0] == 200, reply
 
     def repair(self):
-        repair = ReverseRepair(lambda: self.now_s, self, lambda: True)
-        for _ in range(5):
-            repair.look()
-            self.now_s += int(RETRY_S)
+        """Run the background task as a node does that has just started."""
+        run_tasks(self, ReverseRepair(lambda: self.now_s, self))
+
+    def is_hidden(self, view):
+        snapshot = self.store.shared_snapshot()
+        overlay = snapshot.zone(parse_name(REVERSE)).overlay(view)
+        own = overlay and snapshot.node(overlay.zone_id, parse_name(ONE))
+        return PTR in hidden_types(own or {})
 
 
 @pytest.fixture
@@ -208,6 +214,95 @@ def test_the_leader_finishes_a_large_change(node, monkeypatch):
     assert len(node.pointers()) == 3
     node.repair()
     assert len(node.pointers()) == 6
+    node.do("REVERSE example.com off")
+    assert len(node.pointers()) == 4
+    node.repair()
+    assert node.pointers() == {}
+
+
+def test_a_running_task_notices_postponed_records(node, monkeypatch):
+    monkeypatch.setattr(hooks, "STEPS_MAX", 1)
+    node.do(f"ADD: {APP} A 192.0.2.2", f"ADD: {APP} A 192.0.2.3")
+    run_tasks(node, repair := ReverseRepair(lambda: node.now_s, node))
+    for switch, count in ("off", 0), ("on", 3):
+        node.do(f"REVERSE example.com {switch}")
+        run_tasks(node, repair)
+        assert len(node.pointers()) == count
+
+
+@pytest.mark.parametrize("is_signed", [False, True])
+def test_a_zone_that_becomes_private_loses_all_records_at_once(node, monkeypatch, is_signed):
+    node.do(*(f"ADD: {APP} A 192.0.2.{n}" for n in (2, 3)), *[f"DNSSEC {REVERSE} on"] * is_signed)
+    monkeypatch.setattr(hooks, "STEPS_MAX", 1)
+    node.views(office=["example.com"])
+    assert node.pointers() == {}
+
+
+@pytest.mark.parametrize("is_signed", [False, True])
+def test_a_hidden_name_has_no_record_in_that_view_only(node, is_signed):
+    node.views(guests=[], office=[])
+    node.do(*[f"DNSSEC {REVERSE} on"] * is_signed, f"HIDE {WWW} view=guests")
+    hidden = node.revision()
+    assert node.is_hidden("guests") and not node.is_hidden("office")
+    assert node.pointers() == {"1": WWW}
+    tenant = Client(node, "allow read, update on example.com", name="tenant")
+    assert tenant.ask("POST", f"/v1/history/{hidden}/undo")[0] == 200
+    assert not node.is_hidden("guests")
+    node.do(f"HIDE {WWW} A view=guests", f"REMOVE: {ONE} PTR view=guests")
+    assert node.is_hidden("guests")
+    node.do(f"HIDE {ONE} PTR view=office", f"ADD: {APP} A 192.0.2.1", f"REMOVE: {WWW} A")
+    assert node.is_hidden("office") and not node.is_hidden("guests")
+
+
+def test_hiding_follows_a_renamed_view_and_outlasts_off_keep(node):
+    node.views(guests=[])
+    node.do(f"HIDE {WWW} view=guests", "VIEW rename guests visitors")
+    assert node.is_hidden("visitors") and not node.is_hidden("guests")
+    node.do(f"REMOVE: {WWW} ANY view=visitors")
+    assert not node.is_hidden("visitors")
+    node.do(f"HIDE {WWW} view=visitors", "REVERSE example.com off keep")
+    assert node.is_hidden("visitors")
+
+
+def test_comments_neither_remove_nor_make_the_mark(node):
+    node.do(f"COMMENT {ONE} PTR rack 4", f"ADD: 2.{REVERSE} PTR {WWW}", f"ADD: {WWW} A 192.0.2.2")
+    node.do(f'COMMENT 2.{REVERSE} PTR "follows {WWW} (automatic)"')
+    found = json.dumps(node.client.ask("GET", f"/v1/zones/{REVERSE}/rrsets?search=automatic")[1])
+    assert found.count("(automatic)") == 1 and "rack 4" in found
+    node.do(f"REMOVE: {WWW} A")
+    assert node.pointers() == {"2": WWW}
+    assert not list(node.store.shared_snapshot().values("powerdns "))
+
+
+@pytest.mark.parametrize("is_undone", [False, True])
+def test_adopt_takes_only_records_that_match(node, is_undone):
+    for n, name in (2, APP), (3, MAIL), (4, APP), (4, MAIL), (200, APP):
+        node.do(f"ADD: {n}.{REVERSE} PTR {name}", f"ADD: {APP} A 192.0.2.{n}")
+    assert node.client.ask("GET", "/v1/zones/example.com/reverse-records")[1]["adoptable"] == 2
+    node.do("REVERSE example.com on 192.0.2.0/25 adopt")
+    node.do(*[f"UNDO {node.revision()}"] * is_undone, f"REMOVE: {APP} A")
+    assert set(node.pointers()) == {"1", "3", "4", "200", *["2"] * is_undone}
+
+
+@pytest.mark.parametrize(("line", "expected"), [
+    (f"REPLACE: {WWW} A 192.0.2.2", {"2": WWW}), ("REVERSE example.com off", {}),
+])  # fmt: skip
+def test_rolling_a_reverse_zone_back_brings_no_stale_records(node, line, expected):
+    before = node.revision()
+    node.do(line, f"UNDO {REVERSE} {before}")
+    assert node.pointers() == expected
+
+
+def test_a_switch_among_many_is_a_small_change_of_the_released_setting(node):
+    path, others = "/v1/settings/reverse_records", [{"zone": f"z{n}.test"} for n in range(4000)]
+    assert node.client.ask("PUT", path, {"value": [{"zone": "Example.COM."}, *others]})[0] == 200
+    node.do("REVERSE example.com off")
+    off = node.revision()
+    assert len(repr(node.replica.commands[-1])) < 5000
+    shown = {s["name"]: s["value"] for s in node.client.ask("GET", "/v1/settings")[1]["settings"]}
+    assert (node.pointers(), shown["reverse_records"]) == ({}, others)
+    node.do("REVERSE z7.test off", f"UNDO {off}")
+    assert node.pointers() == {"1": WWW}
 
 
 def test_rfc2317_a_classless_zone_is_found_by_its_name_or_through_aliases(node):

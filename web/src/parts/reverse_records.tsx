@@ -10,7 +10,7 @@ import { NewZone } from "./new_zone";
 import { isConfirmed } from "./question";
 
 type State = components["schemas"]["ReverseState"];
-type Change = { enabled: boolean; networks?: string[]; keep?: boolean };
+type Change = { enabled: boolean; networks?: string[]; keep?: boolean; adopt?: boolean };
 
 const ROWS_SHOWN = 50;
 
@@ -119,6 +119,18 @@ export function ReverseRecords({ zone }: { zone: string }) {
         )}
       </div>
       {state.enabled && <p>{texts.state(state.matching, state.matching + state.missing)}</p>}
+      {!!state.adoptable && (
+        <p>
+          {texts.adoptable(state.adoptable)}{" "}
+          <button
+            type="button"
+            disabled={isLocked}
+            onClick={() => run(() => put({ enabled: true, networks: state.networks, adopt: true }))}
+          >
+            {texts.adopt}
+          </button>
+        </p>
+      )}
       <Missing state={state} />
       <Problems of={[...loaded.problems, ...problems]} />
     </section>

@@ -11,6 +11,9 @@ export const texts = {
   save: "Save networks",
   state: (matching: number, total: number) =>
     `Address records whose PTR record points back: ${matching} of ${total}.`,
+  adoptable: (count: number) =>
+    `Matching PTR records that were set by hand and don't follow their address: ${count}.`,
+  adopt: "Make them automatic",
   createZone: "Create the reverse zone",
   more: (count: number) => `And ${count} more.`,
   offSure: (zone: string) => `Stop keeping PTR records for ${zone}?`,

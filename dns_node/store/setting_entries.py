@@ -1,0 +1,57 @@
+"""Single entries of the setting `reverse_records`, a JSON list with one object per zone.
+
+From schema 9 on, the setting ``reverse_records ZONE`` stands for the entry of that zone. The store
+has only the list, but the log and the history of a switch hold one entry instead of thousands.
+"""
+
+from functools import lru_cache
+from typing import Final
+
+import msgspec
+
+from dns_node.wire.names import ParseError, name_text, parse_name
+from dns_node.wire.rrset import WireName
+
+ENTRIES_SINCE: Final = 9
+LIST_NAME: Final = "reverse_records"
+ENTRY_PREFIX: Final = f"{LIST_NAME} "
+
+
+class _Entry(msgspec.Struct):
+    zone: str
+
+
+def entry_name(apex: WireName) -> str:
+    """Return the name of the setting that stands for the entry of the zone at *apex*."""
+    return ENTRY_PREFIX + name_text(apex)
+
+
+@lru_cache(maxsize=1 << 16)
+def name_of_entry(entry: bytes) -> str:
+    """Return the `entry_name` for the JSON object *entry*, or '' if it names no zone."""
+    try:
+        return entry_name(parse_name(msgspec.json.decode(entry, type=_Entry).zone))
+    except (msgspec.MsgspecError, ParseError):
+        return ""
+
+
+@lru_cache(maxsize=2)
+def _entries(stored: str | None) -> dict[str, bytes]:
+    try:
+        entries = map(bytes, msgspec.json.decode(stored or "[]", type=list[msgspec.Raw]))
+    except msgspec.MsgspecError:
+        return {}
+    return {name_of_entry(each): each for each in entries}
+
+
+def find_entry(stored: str | None, name: str) -> str | None:
+    """Return the entry *name* of the *stored* list, or None."""
+    return _entries(stored).get(name, b"").decode() or None
+
+
+def with_entry(stored: str | None, name: str, entry: str | None) -> str | None:
+    """Return the *stored* list with the entry *name* set to *entry*, or removed if that is None.
+    Return None for an empty list."""
+    entries = _entries(stored) | {name: (entry or "").encode()}
+    joined = b",".join(filter(None, entries.values()))
+    return f"[{joined.decode()}]" if joined else None
