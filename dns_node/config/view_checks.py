@@ -87,6 +87,9 @@ def _owners_within(ranges: dict[int, Ranges], network: str, wanted: int) -> set[
 
 
 def _shadowed_problem(where: str, clients: str, view: ViewSection, earlier: ViewSection) -> Problem:
+    if clients in earlier.networks:
+        what = f"{clients} can't be in both the view {earlier.name} and the view {view.name}."
+        return Problem(where, what, "Remove it from one of them.")
     return Problem(
         where,
         f"{clients} of the view {view.name} overlaps with the view {earlier.name}, which comes "

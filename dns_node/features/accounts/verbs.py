@@ -390,8 +390,10 @@ class LoginLinks:
         with call.api.store.snapshot() as snapshot:
             row = snapshot.account(name)
         if row is None and name != ADMINISTRATOR:
-            why = f"there is no account {name}; ACCOUNT add {name} operator makes it"
-            return refused("LOGIN", why)
+            with call.api.store.snapshot() as snapshot:
+                near = get_close_matches(name, [each for each, _ in snapshot.accounts()], 1, 0.7)
+            hint = f"Did you mean {near[0]}?" if near else f"ACCOUNT add {name} ROLE creates it."
+            return refused("LOGIN", f"There is no account {name}. {hint}")
         if options_of(call).is_dry_run:
             accounts.require_local(name, row)
             who = name if row else f"a new account {name} that may do everything"

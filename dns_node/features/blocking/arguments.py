@@ -24,6 +24,9 @@ def _read_names(text: str) -> list[str]:
     word of the command is not taken for a top-level domain."""
     names = text.replace(",", " ").split()
     for name in names:
+        if re.match(r"\w+://[^/]*/.", name):
+            hint = "For a site, write only its domain. For a list of names, write: LIST add URL"
+            raise bad_line("a URL is not a domain name.", hint)
         if "." not in name or "=" in name:
             raise bad_line(f'"{name[:40]}" is not a domain name.', _hint_for(name[:40].lower()))
     return names

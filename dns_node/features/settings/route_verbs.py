@@ -1,5 +1,6 @@
 """ROUTE: sends the questions for a domain to servers of your choice."""
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Annotated, Final, Literal
@@ -23,8 +24,13 @@ from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 
+_SERVER: Final = re.compile(r"\d+(\.\d+){3}|[^/]*:[^/]*|\w+://.*")
+
 
 def _read_domain(text: str) -> str:
+    if _SERVER.fullmatch(text):
+        hint = "The domain comes first, as in: ROUTE add lan 192.0.2.53. For reverse names, give "
+        raise bad_line(f'"{text[:40]}" is not a domain.', f"{hint}a network such as 192.0.2.0/24.")
     read_as(SUFFIX, text)
     return text
 
@@ -32,6 +38,9 @@ def _read_domain(text: str) -> str:
 def _read_servers(text: str) -> list[str]:
     servers = list(filter(None, text.split(",")))
     for each in servers:
+        if each.isdigit():
+            hint = f"A port follows its address, as in 192.0.2.53:{each[:5]}"
+            raise bad_line(f'"{each[:40]}" is not a server.', hint)
         if each.isalpha():
             raise bad_line(f'"{each[:40]}" is not the IP address or the URL of a server.')
         read_as(upstream(), each)

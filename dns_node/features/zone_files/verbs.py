@@ -117,6 +117,14 @@ async def _render_load(subject: str, result: LoadResult, call: Call[object, Load
     return structs.replace(reply, lines=(*reply.lines[:-1], *offer, *reply.lines[-1:]))
 
 
+async def _render_reload(result: LoadResult, call: Call[object, str | None]) -> VerbReply:
+    reply = await _render("RELOAD", result, call)
+    if not (call.body and result.report.problems) or os.path.exists(_resolve(call, call.body)):
+        return reply
+    hint = "RELOAD takes the name of a file. ZONE show ZONE names the file of a zone."
+    return structs.replace(reply, lines=(*reply.lines[:-1], hint, reply.lines[-1]))
+
+
 class FileVerbs:
     """The actions that read files on the node's machine."""
 
@@ -218,7 +226,7 @@ def load_unquoted(file: Unquoted, *, view: View = "") -> Invocation:
     example=("RELOAD", "RELOAD example.com.zone"), writes=_RELOADING,
 )  # fmt: skip
 def reload_files(file: FileName | None = None) -> Invocation:
-    return Invocation(FileVerbs.reload, body=file, render=partial(_render, "RELOAD"))
+    return Invocation(FileVerbs.reload, body=file, render=_render_reload)
 
 
 @form(RELOAD, "FILE", writes=_RELOADING)

@@ -15,18 +15,21 @@ from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
 from dns_node.service.actions.arguments import Name, View, Zone
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import NAMES, bad_line
-from dns_node.service.actions.replies import VerbReply
+from dns_node.service.actions.replies import REFUSED, VerbReply, refused
 from dns_node.service.actions.results import Change, options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.changes.answer import Unknown
 from dns_node.service.changes.request import FORCE
 from dns_node.service.known_views import find_private, find_sections
 from dns_node.service.reading import list_zones
 from dns_node.service.slices import Slices
-from dns_node.wire.names import ParseError, name_text
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import NS
 
 NO_LIMIT: Final = 2**62
 _CLUSTER: Final = "cluster"
@@ -43,7 +46,8 @@ ZONE: Final = Verb(
     "list, create or delete zones",
     "A new zone gets SOA and NS records, and the records of a template from the setting "
     "zone_templates. Repeat ns= for each name server. A network such as 192.0.2.0/24 stands for "
-    "its reverse zone. To create a zone from a file, use LOAD.\n\n"
+    "its reverse zone. To create a zone from a file, use LOAD. Secondary (slave) zones are "
+    "listed in the setting transfers.secondaries.\n\n"
     "UNDO brings a deleted zone back. With view=NAME, remove keeps the zone and deletes only the "
     "differences of that view; without a zone, its differences in all zones.",
     rank=110,
@@ -88,6 +92,7 @@ def add_zone(
         body=messages.NewZone(name, template=template, name_servers=list(map(name_text, ns))),
         subject=name,
         render=_render_created,
+        explain=_explain_host,
         warnings=tuple(warnings),
     )
 
@@ -108,6 +113,21 @@ def remove_zone(zone: Zone | None = None, *, view: View = "") -> Invocation:
     if zone is None:
         raise bad_line("the zone is missing.", "For example: ZONE remove example.com")
     return Invocation(change_records, body=Change(DropZone(zone), name_text(zone)))
+
+
+def _explain_host(error: Exception, call: Call[object, messages.NewZone]) -> VerbReply | None:
+    """Add a caution to the refusal of a new zone whose name has records in the zone above."""
+    if not isinstance(error, ActionError) or isinstance(error.answer, Unknown):
+        return None
+    name, apex = call.body.name, parse_name(call.body.name)
+    with call.api.store.snapshot() as snapshot:
+        above = snapshot.enclosing_zone(apex)
+        node = snapshot.node(above[1].zone_id, apex) if above else None
+    if not node or NS in node:
+        return None
+    reasons = (f"{each.detail} {each.cure}".strip() for each in error.problems)
+    caution = f"warning: a zone would hide the records of {name} For a host, ADD: is enough."
+    return VerbReply((caution, *refused(name, *reasons).lines), REFUSED)
 
 
 def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:

@@ -164,6 +164,9 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
         hint = next((kind.hint for kind in kinds if isinstance(kind, Remainder)), "") or hint
         return bad_line(f"the line is incomplete; expected {' or '.join(missing)}.", hint)
     word = first.words[-first.words_left]
+    is_last = first.words_left == 1 and len({each.form for each in closest}) == 1
+    if is_last and not _looks_like_option(word) and (errors := first.option_errors()):
+        return errors[0]  # The word may be the value of the option that is missing.
     keywords = [each.spellings[0] for each in expected if isinstance(each, Keyword)]
     if near := get_close_matches(word.text[:40].lower(), keywords, 1, 0.7):
         hint = f"Did you mean {near[0]}? {hint}"

@@ -294,9 +294,7 @@ class Session:
 
     async def _begin(self, call: Call[object, tuple[str, ...]]) -> VerbReply:
         self.talk.transaction = Transaction(self.talk.lines, options_of(call), call.body)
-        line = (
-            "Transaction begun: COMMIT makes the lines that follow one change, ABORT discards them."
-        )
+        line = "Transaction begun: COMMIT applies the lines that follow, ABORT discards them."
         return VerbReply(() if self.talk.is_silent else (line,))
 
     def _take_transaction(self, request: Request) -> Invocation:

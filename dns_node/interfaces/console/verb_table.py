@@ -26,7 +26,7 @@ _SESSION: Final = Feature("console", (session_verbs,))
 _ALIASES = {"?": "HELP", "--HELP": "HELP", "-H": "HELP", "EXIT": "QUIT"}
 _SUGGESTIONS = {
     "DELETE": "REMOVE", "DEL": "REMOVE", "RM": "REMOVE", "CREATE": "ADD or ZONE add",
-    "INSERT": "ADD", "NEW": "ADD or ZONE add", "SET": "REPLACE or SETTINGS", "UPDATE": "REPLACE",
+    "INSERT": "ADD", "NEW": "ADD or ZONE add", "SET": "REPLACE or SETTINGS",
     "CHANGE": "REPLACE", "EDIT": "REPLACE", "LS": "ZONE list", "DOMAIN": "ZONE", "GET": "SHOW",
     "PRINT": "SHOW", "RECORD": "ADD or SHOW", "DIG": "WHY or SHOW", "LOOKUP": "WHY",
     "NSLOOKUP": "WHY", "RESOLVE": "WHY", "QUERY": "WHY or QUERIES", "NODE": "MEMBER",
@@ -39,7 +39,8 @@ _SUGGESTIONS = {
     "DISALLOW": "ALLOW remove or BLOCK add", "UNALLOW": "ALLOW remove", "DENY": "BLOCK",
     "BLACKLIST": "BLOCK", "BLOCKLIST": "LIST", "ADLIST": "LIST", "PAUSE": "BLOCKING pause",
     "RESUME": "BLOCKING resume", "UNHIDE": "REMOVE with view=NAME", "UNLOAD": "ZONE remove",
-    "STOP": "QUIT", "CERT": "CERTIFICATE",
+    "STOP": "QUIT", "CERT": "CERTIFICATE", "UPDATE": "ADD, REMOVE or REPLACE",
+    "BEDTIME": "BLOCKING schedule",
 }  # fmt: skip
 """Maps verbs familiar from other tools to the equivalent verb here, for suggestions."""
 
@@ -98,12 +99,14 @@ class VerbTable:
         verb = self.verbs.get(_ALIASES.get(word, word))
         if verb is not None:
             return verb
-        near = self._suggest(word)
+        near = self._suggest(word.rstrip(";"))
         hint = f"Did you mean {near}? " * bool(near) + "HELP lists the verbs."
         if word in ("CTL", "DNS-NODE", "./DNS-NODE"):
             hint = "This is the console already: type the verb alone, for example STATUS."
         elif word.startswith((";", "//", "--", "/*")):
             hint = "A comment begins with #."
+        elif word.rstrip(";") in self.verbs:
+            hint = f"Write {word.rstrip(';')} without a semicolon."
         elif "." in word:
             hint = "To add a record, write: ADD: www.example.com A 192.0.2.1"
         raise bad_line(f'"{name[:40]}" is not a verb.', hint)

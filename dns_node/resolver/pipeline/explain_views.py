@@ -73,9 +73,7 @@ def simulate_client_in(settings: AnswerSettings, view_name: str) -> SimulatedCli
     ]
     recursion = ANYONE if settings.recursion.texts or not alone else NOBODY
     made = msgspec.structs.replace(settings, views=Views(alone), query=ANYONE, recursion=recursion)
-    reason = (
-        "you named it" if view_name else "give from=ADDRESS or view=NAME to ask as another client"
-    )
+    reason = "you named it" if view_name else "give client=ADDRESS or view=NAME to ask as another"
     return SimulatedClient(Client(_LOCAL, 53, view_name=view_name), reason, made)
 
 

@@ -180,8 +180,13 @@ class Form:
 
     @property
     def usage(self) -> str:
-        """The regular spelling, with the verb and the form's own options."""
-        return " ".join(map(str, (self.verb.spelling, *self.patterns[0], *self.options.values())))
+        """The regular spelling, with the verb and the form's own options. Options that would be
+        data at the end of the line come first."""
+        kinds = (each.kind for each in leaves(self.patterns[0]) if isinstance(each, Argument))
+        keys = {key for kind in kinds if isinstance(kind, Remainder) for key in kind.data_keys}
+        first = (option for name, option in self.options.items() if name in keys)
+        last = (option for name, option in self.options.items() if name not in keys)
+        return " ".join(map(str, (self.verb.spelling, *first, *self.patterns[0], *last)))
 
     def _elements(self, parts: Iterator[str]) -> Iterator[Keyword | Argument | Group]:
         for part in parts:
