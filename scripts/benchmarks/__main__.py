@@ -16,6 +16,8 @@ BENCHMARKS = {
     "idle": "processor time of idle nodes, beside etcd",
     "join": "how a new or lagging node gets a large store under load",
     "page": "the web page in a browser",
+    "renewal": "renewing the expired signatures of many small zones",
+    "reverse": "processor time of automatic PTR records",
     "serve": "answers from zones, beside NSD, Knot DNS, BIND and PowerDNS",
     "shared-cache": "a new worker with and without a shared cache",
     "start": "how steadily a node answers while it starts",
