@@ -5,6 +5,7 @@ from typing import Final
 
 from dns_node.config.typed_values import duration_s
 from dns_node.features.backups.kept_backups import BackupDirectory
+from dns_node.service.alarms import Place
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 
@@ -19,7 +20,7 @@ class BackupSchedule:
     def __init__(self, api: NodeApi, backups: BackupDirectory):
         self._api, self._backups = api, backups
 
-    @task("backing up", interval_s=5.0, retry_s_max=RETRY_S)
+    @task("backing up", interval_s=5.0, retry_s_max=RETRY_S, place=Place("backups"))
     async def back_up_if_due(self) -> None:
         """Make a backup if the newest one is too old."""
         every = self._api.settings.backups.every

@@ -14,6 +14,7 @@ from typing import BinaryIO, cast
 
 from dns_node.cluster.operations.apply_entry import apply_command
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, Operation, Rejected
+from dns_node.cluster.operations.derived_marks import upgrade_note
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.overlays import PutInOverlay, PutPublished
 from dns_node.cluster.operations.settings import PutSetting
@@ -100,7 +101,7 @@ def import_rows(
                         importing.overlays.append(message)
                     case KeyValue(key, value):
                         importing.publish(transaction)
-                        importing.put(transaction, PutKey(key, value))
+                        importing.put(transaction, PutKey(key, upgrade_note(key, value) or value))
                     case Setting(name, value):
                         importing.do(transaction, PutSetting(name, value))
                     case Serial(apex, serial):
