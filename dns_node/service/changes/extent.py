@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import chain, islice
 from typing import Final
 
@@ -13,6 +13,7 @@ from dns_node.dns.zone.node_row import owner_key, parse_node, parse_owner_key
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.changes.overlay_wording import describe_hiding, describe_pool_change, in_view
 from dns_node.store.history import RRsetDiff, ZoneDiff
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -96,6 +97,8 @@ class _Count:
     unhidden: int = 0
     pools: int = 0
     is_shown: bool = True
+    may_read: Callable[[WireName, int], bool] = lambda owner, rrtype: False
+    """Whether an RRset of the current zone may be a sample."""
     end: str = ""
     """Suffix for the sample lines that names the current view."""
     lines: Mapping[str, list[str]] = field(default_factory=lambda: {"-": [], "+": []})
@@ -131,14 +134,17 @@ class _Count:
         `POOLS`."""
         self.end = "" if name == POOLS else in_view(name)
         for entry in entries:
+            is_readable = self.may_read(entry.owner, entry.rrtype)
             if name == POOLS:
                 self.pools += 1
-                self._add_line("-" if entry.after is None else "+", describe_pool_change(entry))
+                if is_readable:
+                    self._add_line("-" if entry.after is None else "+", describe_pool_change(entry))
             elif entry.rrtype == HIDDEN:
                 for sign, text in describe_hiding(entry):
                     self.hidden += sign == "-"
                     self.unhidden += sign == "+"
-                    self._add_line(sign, text)
+                    if is_readable:
+                        self._add_line(sign, text)
             else:
                 self.take(entry)
         self.end = ""
@@ -155,7 +161,7 @@ class _Count:
     ) -> None:
         """Add sample lines for the *wanted* records of *rrset*, up to `FIRST_MAX` lines."""
         lines = self.lines[sign]
-        if rrset is None or not self._needs_sample(sign):
+        if rrset is None or not self._needs_sample(sign) or not self.may_read(owner, rrset.rrtype):
             return
         name, head = name_text(rrset.spelled_owner or owner), (rrset.ttl_s, rrset.spelled_owner)
         shown = (rdata for rdata in rrset.written_rdatas if (*head, rdata) in wanted)
@@ -182,22 +188,21 @@ def _records(rrset: RRset | None) -> frozenset[_Written]:
 def compute_extent(
     snapshot: LmdbSnapshot,
     zones: Iterable[ZoneDiff],
+    shown: ReadFilter,
     effects: Effects | None = None,
-    *,
-    may_read: Callable[[WireName], bool] = lambda apex: True,
 ) -> Extent:
     """Count the zones and records affected by the diffs *zones*. *snapshot* is the store after the
     change or, if the pending writes are passed as *effects*, before it.
 
-    An actor who may delete or replace a whole zone is not necessarily allowed to read it, so sample
-    records of that zone are included only if *may_read* returns true for its apex.
+    Only the zones that *shown* may name are counted, and only readable records are samples.
     """
     store = ZoneContents(snapshot, effects)
     created = deleted = records_created = of_deleted = 0
     count = _Count()
-    for diff in zones:
+    for diff in (each for each in zones if shown.may_name_zone(each.apex)):
         before, after = diff.zone_id_before, diff.zone_id_after
-        count.is_shown = before in (0, after) or may_read(diff.apex)
+        count.is_shown = before == after or shown.may_read_zone(diff.apex)
+        count.may_read = partial(shown.may_read, diff.apex)
         if before and before == after:
             count.take_all(diff.diff)
         elif before and after:

@@ -6,7 +6,6 @@ No I/O and no shared state, so this may run in any thread.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
-from functools import partial
 from typing import Final
 
 import msgspec
@@ -57,6 +56,7 @@ from dns_node.service.changes.signed_overlays import sign_overlays
 from dns_node.service.changes.unanswered import find_hiding_ahead
 from dns_node.service.changes.validation import (
     AcceptedChange,
+    Derivation,
     Occasion,
     PendingChange,
     RecordChange,
@@ -171,11 +171,12 @@ def prepare(
     # Outside the leader's order, rights, zones or views may change before the command is applied.
     assumed += (*verdict, *rights.conditions)
     command = _sign(change, operation_id, assumed)
-    if (extended := _derive(change, command, given)) is not None:
-        if not isinstance(extended, Edits):
+    for derive in validation.derivations(snapshot, change.edits):
+        if isinstance(extended := _derive(derive, change, command, given), Edits):
+            change = structs.replace(change, edits=extended)
+            command = _sign(change, operation_id, assumed)
+        elif extended is not None:
             return extended
-        change = structs.replace(change, edits=extended)
-        command = _sign(change, operation_id, assumed)
     if not isinstance(command, Command):
         return command
     for guard in validation.command_guards:
@@ -252,16 +253,17 @@ def _sign(
 
 
 def _derive(
-    change: PendingChange, signed: Command | Answer | Edits, given: ChangeContext
+    derive: Derivation,
+    change: PendingChange,
+    signed: Command | Answer | Edits,
+    given: ChangeContext,
 ) -> Edits | Answer | None:
-    """Return the edits of *change* with those that the features derive from them, None if there is
+    """Return the edits of *change* with those that *derive* adds to them, None if there is
     nothing to add, or the refusal of a change that fails. *signed* is the result of `_sign`. A
     change that has to be signed in the background gets its derived edits in its last step."""
     snapshot, edits = change.snapshot, change.edits
     is_idle = isinstance(signed, Done) and not signed.has_changed
     if not (is_idle or isinstance(signed, Command)):
-        return None
-    if not (derivations := given.validation.derivations(snapshot, edits)):
         return None
     as_evaluated = structs.replace(change.options, is_dry_run=True)
     if change.must_be_quick and not is_quick(snapshot, edits, as_evaluated):
@@ -275,7 +277,7 @@ def _derive(
         if loss is None and may_remove_much(edits.operations):
             loss = compute_loss(snapshot, outcome, effects)
     operations, conditions = edits.operations, edits.preconditions
-    for found in filter(None, (derive(change, effects) for derive in derivations)):
+    if found := derive(change, effects):
         if found.operations or found.remarks:
             operations += (Derived(found.remarks), *found.operations)
         conditions += () if given.is_in_order else found.preconditions
@@ -299,19 +301,18 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
     answer, effects = answer_to(evaluated[0]), evaluated[1]
     if not isinstance(answer, Done) or (history := effects.history) is None:
         return answer
-    may_read = change.actor.zone_reader(change.now_ms)
+    shown = change.actor.read_filter(change.now_ms)
     accepted = AcceptedChange(snapshot, command, history, change.settings)
     reviewed = RecordChange(snapshot, history, change.settings, is_thorough=True, effects=effects)
-    may = partial(change.actor.may, now_ms=change.now_ms)
     return structs.replace(
         answer,
-        extent=compute_extent(snapshot, history.zones, effects, may_read=may_read),
+        extent=compute_extent(snapshot, history.zones, shown, effects),
         consequences=(
             *validation.warnings(Occasion.DRY_RUN, accepted),
-            *find_hiding_ahead(snapshot, history, change.settings, may_read, options),
-            *(each for each in validation.mistakes(reviewed) if may_read(each.apex)),
+            *find_hiding_ahead(snapshot, history, change.settings, options),
+            *validation.mistakes(reviewed),
         ),
-        replaced=find_replaced(snapshot, history, may, options),
+        replaced=find_replaced(snapshot, history, shown, options),
     )
 
 

@@ -1,20 +1,19 @@
 """Finds what a change removed or replaced, from its history row, for the reply to its author."""
 
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from itertools import chain, islice
 from typing import Final
 
-from msgspec import Struct, structs
+from msgspec import Struct
 
-from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.note_keys import need_of, parse_key, split_variant
 from dns_node.cluster.operations.note_values import disabled_in, text_of
 from dns_node.cluster.operations.wording import rrset_text, shortened
 from dns_node.config.cluster_settings import shown_value
 from dns_node.config.setting_changes import describe_setting_change
 from dns_node.config.shared_settings import ALL
-from dns_node.dns.zone.differences import HIDDEN
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.changes.consequences import find_items_gone
 from dns_node.service.changes.extent import Extent, compute_extent
 from dns_node.service.changes.overlay_wording import in_view
@@ -29,8 +28,6 @@ LINE_CHARACTERS_MAX: Final = 300
 COMPARED_NAMES_MAX: Final = 50_000
 """A zone with more names is not compared with the contents that it replaced."""
 
-_May = Callable[[Need], bool]
-
 
 class Replaced(Struct, frozen=True):
     """The data that a change removed or replaced. *others* has a sentence for each SOA record,
@@ -41,27 +38,25 @@ class Replaced(Struct, frozen=True):
 
 
 def find_replaced(
-    snapshot: LmdbSnapshot, row: HistoryRow, may: _May, options: Options
+    snapshot: LmdbSnapshot, row: HistoryRow, shown: ReadFilter, options: Options
 ) -> Replaced | None:
-    """Return what the change in *row* removed or replaced, as far as the actor *may* read it; None
+    """Return what the change in *row* removed or replaced, as far as it passes *shown*; None
     if it only added data. Records are left out if *options* ask for the change's `Extent`.
     A dry run also reports what it would add to settings."""
     if not (row.keys or row.settings or any(map(_loses_records, row.zones))):
         return None
-    zones = [_readable_part(zone, may) for zone in row.zones]
+    zones = list(filter(None, map(shown.filter_zone, row.zones)))
     compared = [] if options.is_dry_run or options.is_measured else zones
     large = {zone.apex: None for zone in compared if _is_too_large(snapshot, zone)}
     compared = [zone for zone in compared if zone.apex not in large]
     records = None
     if any(map(_loses_records, compared)):
-        records = compute_extent(
-            snapshot, compared, may_read=lambda apex: may(Need("read", plain(apex)))
-        )
+        records = compute_extent(snapshot, compared, shown)
     lines = chain(
         (f"{name_text(apex)} has a new version, which is too large to compare" for apex in large),
         chain.from_iterable(map(_describe_soa, zones)),
-        (line for each in row.settings for line in _describe_setting(each, may, options)),
-        (line for each in row.keys for line in _describe_key(each, may)),
+        (line for each in row.settings for line in _describe_setting(each, shown, options)),
+        (line for each in row.keys for line in _describe_key(each, shown)),
     )
     others = [
         shortened(" ".join(line.splitlines()), LINE_CHARACTERS_MAX)
@@ -92,34 +87,16 @@ def _is_too_large(snapshot: LmdbSnapshot, zone: ZoneDiff) -> bool:
     return header is not None and header.names > COMPARED_NAMES_MAX
 
 
-def _readable_part(zone: ZoneDiff, may: _May) -> ZoneDiff:
-    apex = plain(zone.apex)
-    if may(Need("read", apex)):
-        return zone
-
-    def is_readable(entry: RRsetDiff) -> bool:
-        rrtype = None if entry.rrtype == HIDDEN else entry.rrtype
-        return may(Need("read", apex, plain(entry.owner), rrtype))
-
-    overlays = tuple(
-        structs.replace(each, edited=tuple(filter(is_readable, each.edited)))
-        for each in zone.overlays
-    )
-    return structs.replace(zone, diff=tuple(filter(is_readable, zone.diff)), overlays=overlays)
-
-
 def _describe_soa(zone: ZoneDiff) -> Iterator[str]:
     for entry in zone.diff:
         if entry.rrtype == SOA and entry.before and not entry.is_signer_generated:
             yield f"the SOA record was {name_text(zone.apex)} {rrset_text(entry.before)}"
 
 
-def _describe_key(diff: KeyDiff, may: _May) -> Iterator[str]:
-    if diff.before is None:
+def _describe_key(diff: KeyDiff, shown: ReadFilter) -> Iterator[str]:
+    if diff.before is None or not shown.may_read_key(diff.key):
         return
-    need = structs.replace(need_of(diff.key), verb="read")
-    if not may(need):
-        return
+    need = need_of(diff.key)
     if need.is_key:
         yield f"the key {diff.key} was {_quoted(diff.before)}"
     elif need.name is not None and parse_key(diff.key):
@@ -136,8 +113,8 @@ def _quoted(text: str) -> str:
     return json.dumps(text[:LINE_CHARACTERS_MAX], ensure_ascii=False)
 
 
-def _describe_setting(diff: KeyDiff, may: _May, options: Options) -> Iterator[str]:
-    if diff.key not in ALL or not may(Need("read")):
+def _describe_setting(diff: KeyDiff, shown: ReadFilter, options: Options) -> Iterator[str]:
+    if diff.key not in ALL or not shown.may_read_all:
         return
     if options.is_dry_run or _loses_value(diff):
         sentences = describe_setting_change(diff.key, diff.before, diff.after)

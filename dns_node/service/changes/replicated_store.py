@@ -10,7 +10,6 @@ import os
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
-from functools import partial
 from operator import itemgetter
 from typing import Any, Final, Protocol, TypeVar
 
@@ -41,7 +40,6 @@ from dns_node.service.changes.consequences import (
     NamesHidden,
     NewMistake,
     RecordsHidden,
-    RecordsUnanswered,
     check_default_servers,
     find_inheriting_zones,
     find_items_gone,
@@ -68,6 +66,7 @@ from dns_node.service.changes.locked_changes import LockedChanges, Plan
 from dns_node.service.changes.operation_ids import resolve_id
 from dns_node.service.changes.pending_upgrade import name_members, needed_schema_of
 from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext, is_small
+from dns_node.service.changes.readable_answer import filter_answer
 from dns_node.service.changes.replaced import find_replaced
 from dns_node.service.changes.request import (
     NO_OPTIONS,
@@ -134,22 +133,6 @@ def _not_made(error: Exception) -> Refused:
         text = f"{error.why} The change was not made. {error.hint}"
         return Refused.because(Code.UNAVAILABLE, text)
     return Refused.because(Code.UNAVAILABLE, str(error))
-
-
-def _without_unreadable(answer: Answer, may_read: Callable[[WireName], bool]) -> Answer:
-    """Return *answer* without example records from zones that the actor may not read. This is
-    needed because the last step of a change to a large signed zone runs with full rights."""
-    if not isinstance(answer, Done):
-        return answer
-    consequences = tuple(
-        replace(each, example=None)
-        if isinstance(each, RecordsUnanswered) and not may_read(each.apex)
-        else each
-        for each in answer.consequences
-        if not isinstance(each, NewMistake) or may_read(each.apex)
-    )
-    replaced = answer.replaced if all(may_read(apex) for apex, _ in answer.zones) else None
-    return structs.replace(answer, consequences=consequences, replaced=replaced)
 
 
 class ReplicatedStore:
@@ -283,8 +266,8 @@ class ReplicatedStore:
         deciding = self._decide(actor, request, options)
         answer = await self._complete(actor, deciding, options, note_progress)
         if isinstance(request, Undo) and isinstance(answer, Refused):
-            return await self._explain_undo(actor, request.revision, answer)
-        return answer
+            answer = await self._explain_undo(actor, request.revision, answer)
+        return self._filter(actor, answer)
 
     async def change_as_planned(
         self,
@@ -298,7 +281,16 @@ class ReplicatedStore:
         has caught up, with *resources* locked. Exceptions from *plan* propagate, except StoreError,
         which becomes a temporary refusal."""
         deciding = self._decide_plan(actor, resources, plan, options)
-        return await self._complete(actor, deciding, options, note_progress)
+        return self._filter(actor, await self._complete(actor, deciding, options, note_progress))
+
+    def _filter(self, actor: Actor, answer: Answer) -> Answer:
+        """Return the part of *answer* that *actor* may see."""
+        if actor.rules is None or (shown := actor.read_filter(self.now_ms())).may_read_all:
+            return answer
+        try:
+            return filter_answer(answer, shown, self.shared_snapshot())
+        except StoreError:
+            return filter_answer(answer, shown, None)
 
     async def _decide_plan(
         self, actor: Actor, resources: Collection[Resource], plan: Plan, options: Options
@@ -376,8 +368,7 @@ class ReplicatedStore:
         if isinstance(answer, Refused) and any(map(needed_schema_of, answer.problems)):
             return replace(answer, problems=self._name_members(answer.problems))
         if isinstance(answer, Edits):
-            signed = await self.large_signing.change(actor, answer, options, note_progress)
-            return _without_unreadable(signed, actor.zone_reader(self.now_ms()))
+            return await self.large_signing.change(actor, answer, options, note_progress)
         if not isinstance(answer, Done) or options.is_dry_run:
             return answer
         answer = await self._report(actor, answer, options)
@@ -411,17 +402,12 @@ class ReplicatedStore:
             return answer
         with suppress(StoreError):  # The change is already applied.
             answer = await self._examine(actor, answer, options)
-        if not answer.consequences:
-            return answer
-        shown, may_read = [], actor.zone_reader(self.now_ms())
         for each in answer.consequences:
             for line in describe_hiding(each) if isinstance(each, Hiding) else ():
                 _log.warning("revision %d by %s: %s", answer.revision, actor, line)
             if isinstance(each, NewMistake) and actor.interface not in _CONSOLES:
                 _log.warning("revision %d by %s: %s", answer.revision, actor, each)
-            if not isinstance(each, NewMistake) or may_read(each.apex):
-                shown.append(each)
-        return structs.replace(answer, consequences=tuple(shown))
+        return answer
 
     async def _examine(self, actor: Actor, answer: Done, options: Options) -> Done:
         """Add to *answer* what follows from its history row, in another thread if that is slow."""
@@ -436,14 +422,14 @@ class ReplicatedStore:
             if may_hide:
                 hidden = (each.zones for each in found if isinstance(each, RecordsHidden))
                 found += find_hiding(
-                    snapshot, row, settings, actor.zone_reader(now_ms),
+                    snapshot, row, settings,
                     is_name_only=options.is_name_only,
                     reported={zone.apex for zones in hidden for zone in zones},
                 )  # fmt: skip
             is_thorough = actor.interface in _CONSOLES
             found += self._validation.mistakes(RecordChange(snapshot, row, settings, is_thorough))
             if actor.interface in _DETAILED_INTERFACES:
-                replaced = find_replaced(snapshot, row, partial(actor.may, now_ms=now_ms), options)
+                replaced = find_replaced(snapshot, row, actor.read_filter(now_ms), options)
             return structs.replace(answer, consequences=tuple(found), replaced=replaced)
 
         if len(stored) <= QUICK_ROW_OCTETS and is_quick(small := parse_history(stored)):
@@ -468,14 +454,12 @@ class ReplicatedStore:
         """Add the counts of affected zones and records to *answer*, if the history still has
         them."""
 
-        may_read = actor.zone_reader(self.now_ms())
+        shown = actor.read_filter(self.now_ms())
 
         def look() -> Extent | None:
             with self.open_machine().writer.lend() as snapshot:
                 row = snapshot.history(answer.revision)
-                return (
-                    None if row is None else compute_extent(snapshot, row.zones, may_read=may_read)
-                )
+                return None if row is None else compute_extent(snapshot, row.zones, shown)
 
         with suppress(StoreError):  # The change is already applied.
             extent = await deferToThread(look) if reactor.running else look()

@@ -5,7 +5,7 @@ cost is proportional to the size of the change.
 """
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice, takewhile
 from typing import Final
@@ -82,18 +82,16 @@ def find_hiding(
     snapshot: LmdbSnapshot,
     row: HistoryRow,
     settings: Settings,
-    may_read: Callable[[WireName], bool],
     *,
     is_name_only: bool,
     reported: Collection[WireName] = (),
 ) -> list[Hiding]:
     """Return warnings about the names and records that the change in *row* makes unreachable.
 
-    Pre-existing records are named only if the actor *may_read* their zone. *reported* are the new
-    zones for which `hidden_records` has already reported the hidden records of the parent's base
-    zone.
+    *reported* are the new zones for which `hidden_records` has already reported the hidden records
+    of the parent's base zone.
     """
-    search = _Search(snapshot, row, settings, may_read)
+    search = _Search(snapshot, row, settings)
     search.check_all(is_name_only=is_name_only)
     for zone in filter(_is_new_zone, row.zones):
         search.check_zone_above(zone.apex, has_base=zone.apex not in reported)
@@ -104,12 +102,11 @@ def find_hiding_ahead(
     snapshot: LmdbSnapshot,
     row: HistoryRow,
     settings: Settings,
-    may_read: Callable[[WireName], bool],
     options: Options,
 ) -> tuple[Hiding, ...]:
     """Like `find_hiding`, but for a dry run, whose change is not in *snapshot*. Parent records
     hidden by a new zone are not reported here, but by `hidden_records`."""
-    search = _Search(snapshot, row, settings, may_read)
+    search = _Search(snapshot, row, settings)
     search.check_all(is_name_only=options.is_name_only)
     return tuple(search.warnings())
 
@@ -218,25 +215,20 @@ class _Version:
 class _Search:
     """Searches for the names and records that the change in the history *row* makes unreachable."""
 
-    def __init__(
-        self, snapshot: LmdbSnapshot, row: HistoryRow, settings: Settings,
-        may_read: Callable[[WireName], bool],
-    ):  # fmt: skip
+    def __init__(self, snapshot: LmdbSnapshot, row: HistoryRow, settings: Settings):
         self._snapshot, self._row, self._settings = snapshot, row, settings
-        self._may_read = may_read
         self._visibility = find_visibility(snapshot, settings)
         self._routes = self._read_routes({each.key: each.after for each in row.settings})
         self._names_left = NAMES_MAX
         self._checked: set[tuple[WireName, str, WireName, int]] = set()
-        self._examples: dict[RecordsUnanswered, tuple[WireName, int]] = {}
+        self._examples: dict[RecordsUnanswered, RecordsUnanswered] = {}
         self._counts: Counter[RecordsUnanswered] = Counter()
         self._others: dict[Hiding, None] = {}
 
     def warnings(self) -> list[Hiding]:
         """Return the collected warnings about hidden names and records, up to `WARNINGS_MAX`."""
         unanswered = (
-            replace(each, records=count, example=self._examples.get(each))
-            for each, count in self._counts.items()
+            replace(self._examples[each], records=count) for each, count in self._counts.items()
         )
         return [*unanswered, *self._others][:WARNINGS_MAX]
 
@@ -266,7 +258,7 @@ class _Search:
             self._check_changes(base, zone.diff)
             if zone.zone_id_before != zone.zone_id_after:
                 for top in self._find_risky_names(apex, header):
-                    self._check(base, self._stored(header.zone_id, top))
+                    self._check(base, self._stored(header.zone_id, top), is_old=True)
         edited = {
             overlay.name: overlay.edited for overlay in zone.overlays if overlay.name != POOLS
         }
@@ -406,8 +398,9 @@ class _Search:
                 found = RecordsUnanswered(version.apex, *obstacle, version.view_name)
             if found is not None:
                 self._counts[found] += len(rrset.rdatas)
-                if not is_old or self._may_read(version.apex):
-                    self._examples.setdefault(found, (owner, rrset.rrtype))
+                if found not in self._examples:
+                    example = owner, rrset.rrtype
+                    self._examples[found] = replace(found, example=example, is_new=not is_old)
 
     def _find_route(self, version: _Version, owner: WireName) -> RecordsUnanswered | None:
         for name, routes in self._routes.items():

@@ -1,0 +1,125 @@
+"""Replies show an account that is limited by zone, name or type only what it may read."""
+
+import json
+
+import pytest
+
+from dns_node.service.access.redaction import Redactor
+from dns_node.service.access.rules import known_rules
+from dns_node.service.changes.request import Actor
+from tests.interfaces.fake_node import FakeNode, ask, session_at
+from tests.interfaces.http.conftest import Client
+
+REVERSE = "10.in-addr.arpa"
+WWW = "/v1/rrsets/www.shop.example/A"
+TENANT = "allow read, update on shop.example"
+
+
+@pytest.fixture
+def node(tmp_path, no_threads):
+    made = FakeNode(tmp_path, data_dir=str(tmp_path))
+    made.boss = Client(made, "allow all", name="boss")
+    for zone in ("shop.example", "corp.example", REVERSE):
+        body = {"name": zone, "name_servers": ["ns.example.net"]}
+        assert made.boss.ask("POST", "/v1/zones", body)[0] < 300
+    do(made, "ADD: www.shop.example 777 A 10.0.0.5", "REVERSE shop.example on")
+    do(made, "ADD: payroll.corp.example A 10.0.0.5", "REVERSE corp.example on")
+    yield made
+    made.close()
+
+
+def do(node, *lines):
+    for line in lines:
+        assert (reply := ask(session_at(node), line)).exit_status == 0, reply
+
+
+def told(node, rules, *request, status=200):
+    found, reply = Client(node, *rules.split("; ")).ask(*request)
+    assert found == status, reply
+    return json.dumps(reply)
+
+
+def add(name, rrtype, data, **more):
+    return {"do": "add", "name": name, "type": rrtype, "records": [data], **more}
+
+
+@pytest.mark.parametrize("query", ["", "?dry_run=true"])
+@pytest.mark.parametrize("rules", [TENANT, "allow read, update names *.shop.example"])
+def test_a_change_shows_nothing_of_the_zones_that_follow_it(node, rules, query):
+    reply = told(node, rules, "DELETE", WWW + query)
+    assert "777 A 10.0.0.5" in reply
+    assert "payroll" not in reply and "arpa" not in reply
+
+
+@pytest.mark.parametrize("query", ["", "?dry_run=true"])
+@pytest.mark.parametrize("reads", ["on other.example", "types TXT", "names a.shop.example"])
+def test_the_right_to_update_shows_no_old_records(node, reads, query):
+    body = {"changes": [add("www.shop.example", "A", "10.0.0.6", ttl=60)]}
+    rules = f"allow update on shop.example; allow read {reads}"
+    reply = told(node, rules, "POST", "/v1/changes", body | {"dry_run": bool(query)})
+    assert "shop.example" in reply
+    assert "10.0.0.5" not in reply and "777" not in reply
+
+
+@pytest.mark.parametrize("rules", [TENANT, "allow update on shop.example"])
+def test_refusals_quote_records_only_to_readers(node, rules):
+    do(node, "ADD: secret.sub.shop.example TXT x")
+    client = Client(node, rules)
+    condition = {"if": "records", "name": "www.shop.example", "type": "A", "records": []}
+    body = {"changes": [add("sub.shop.example", "DNAME", "example.net.")]}
+    for more, quoted in (({}, "secret"), ({"preconditions": [condition]}, "10.0.0.5")):
+        status, reply = client.ask("POST", "/v1/changes", body | more)
+        assert (status, quoted in json.dumps(reply)) == (409, rules == TENANT)
+
+
+@pytest.mark.parametrize("reads", ["shop.example", "corp.example"])
+def test_a_new_zone_names_the_records_that_it_hides_only_to_their_readers(node, reads):
+    do(node, "ADD: secret.lab.corp.example TXT x")
+    client = Client(node, "allow all on lab.corp.example", f"allow read on {reads}")
+    body = {"name": "lab.corp.example", "name_servers": ["ns.example.net"]}
+    status, reply = client.ask("POST", "/v1/zones", body)
+    assert status < 300 and ("secret" in json.dumps(reply)) == (reads == "corp.example")
+
+
+@pytest.mark.parametrize(("rules", "seen"), [
+    (TENANT, {"one", "two"}),
+    ("allow read on shop.example types TXT", {"two"}),
+    ("deny read names two.*; allow read on shop.example", {"one"}),
+    (f"allow read on {REVERSE}", {"one", "9.0.0"}),
+])  # fmt: skip
+def test_history_shows_each_reader_their_part_of_a_revision(node, rules, seen):
+    edits = [add("one.shop.example", "A", "10.0.0.9"), add("two.shop.example", "TXT", "x")]
+    body = {"changes": [*edits, add("three.corp.example", "TXT", "x")], "note": "three.corp"}
+    revision = node.boss.ask("POST", "/v1/changes", body)[1]["revision"]
+    client = Client(node, *rules.split("; "), "allow update")
+    last = client.ask("GET", "/v1/history")[1]["revisions"][0]
+    assert (last["revision"], last["partial"], last["undoable"]) == (revision, True, False)
+    assert {n for n in ("one", "two", "three", "corp", "9.0.0") if f"{n}." in str(last)} == seen
+    assert client.ask("POST", f"/v1/history/{revision}/undo")[0] == 403
+
+
+def test_the_history_of_a_name_does_not_reconstruct_unreadable_records(node):
+    do(node, "ADD: www.shop.example TXT public", "DROP shop.example force")
+    reply = told(node, "allow read types TXT", "GET", "/v1/history?name=www.shop.example")
+    assert "public" in reply and "10.0.0.5" not in reply
+
+
+@pytest.mark.parametrize(("denied", "is_shown"), [
+    ("on corp.example", False), ("names payroll.*", False), ("types A", False), ("types MX", True)
+])  # fmt: skip
+def test_why_does_not_follow_an_alias_into_unreadable_records(node, denied, is_shown):
+    lines = ["question pay.example.net. A", "  payroll.corp.example. 60 A 10.0.0.5"]
+    rrsets = [["pay.example.net.", 5], ["payroll.corp.example.", 1]]
+    node.workers.replies = {0: {"lines": lines, "rrsets": rrsets}}
+    rules = f"deny read {denied}; allow read, resolver"
+    reply = told(node, rules, "GET", "/v1/resolver/explain?name=pay.example.net")
+    assert ("payroll" in reply, "10.0.0.5" in reply) == (is_shown, is_shown)
+
+
+def test_any_message_loses_the_names_of_other_tenants_and_keeps_the_rest(node):
+    shown = Actor("http", "x", known_rules((TENANT,))).read_filter(0)
+    redact = Redactor(shown, node.store.shared_snapshot()).redact_outcome
+    own = "www.shop.example. needs ns.example.net, 192.0.2.1 (RFC 1034 section 3.6.2)."
+    assert redact(own) == own
+    assert "corp" not in redact("corp.example, (Payroll.corp.example.) or name=*.corp.example.")
+    assert "10." not in redact("payroll.corp.example. A is 60 A 10.0.0.5 by now, not absent")
