@@ -38,5 +38,6 @@ def test_new_addresses_of_the_target_follow_and_the_last_ones_stay(cluster: Clus
     cluster.wait_answer(1, "shop.example", "A", ["192.0.2.2"], TIMEOUT_S)
     cluster.wait_answer(1, "shop.example", "AAAA", ["2001:db8::1"], TIMEOUT_S)
     cluster.done(0, "REMOVE:", "lb.target.example", "ANY")
-    cluster.done(0, "REMOVE:", "shop.example", "ALIAS")
     assert cluster.values(0, "shop.example") == ["192.0.2.2"]
+    cluster.done(0, "REMOVE:", "shop.example", "ALIAS")
+    assert not cluster.values(0, "shop.example")

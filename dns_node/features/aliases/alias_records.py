@@ -5,6 +5,7 @@ from typing import Final
 
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.aliases.addresses import ADDRESS_TYPES, ZoneName
 from dns_node.store.history import ZoneDiff, parse_history
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64
@@ -30,8 +31,15 @@ class AliasIndex:
     """The names with an ALIAS record, each with the apex of its zone."""
 
     def __init__(self) -> None:
-        self.owners: dict[WireName, WireName] = {}
+        self.names: set[ZoneName] = set()
+        self._changed: set[ZoneName] = set()
         self._revision = -1
+
+    def take_changed(self) -> set[ZoneName]:
+        """Return the names whose ALIAS record may have been added, changed or removed since the
+        last call, or that have lost addresses."""
+        changed, self._changed = self._changed, set()
+        return changed
 
     def is_quick(self, snapshot: LmdbReader) -> bool:
         """Return whether the pending index update is small enough to run on the reactor thread."""
@@ -61,7 +69,9 @@ class AliasIndex:
         apexes = {header.zone_id: apex for apex, header in snapshot.zones()} if found else {}
         owners = ((int.from_bytes(key[:4]), node_row.parse_owner_key(key[4:])) for key in found)
         # Skip rows that belong to deleted zones or to stored zone files.
-        self.owners = {owner: apexes[number] for number, owner in owners if number in apexes}
+        self._changed |= self.names
+        self.names = {ZoneName(apexes[number], o) for number, o in owners if number in apexes}
+        self._changed |= self.names
         self._revision = snapshot.revision()
 
     def follow(self, snapshot: LmdbReader) -> None:
@@ -74,12 +84,16 @@ class AliasIndex:
         fresh = {zone.apex for zone in changes if _is_new(zone)}
         for zone in changes:
             for part in zone.diff:
-                if part.rrtype == ALIAS and part.after is None:
-                    self.owners.pop(part.owner, None)
-                elif part.rrtype == ALIAS:
-                    self.owners[part.owner] = zone.apex
+                name = ZoneName(zone.apex, part.owner)
+                if part.rrtype == ALIAS:
+                    (self.names.discard if part.after is None else self.names.add)(name)
+                    self._changed.add(name)
+                elif part.rrtype in ADDRESS_TYPES and part.after is None and name in self.names:
+                    self._changed.add(name)
         if fresh:
-            self.owners = {o: apex for o, apex in self.owners.items() if apex not in fresh}
+            replaced = {name for name in self.names if name.apex in fresh}
+            self.names -= replaced
+            self._changed |= replaced
         for apex in fresh:
             header = snapshot.zone(apex)
             if header is not None:
@@ -95,7 +109,9 @@ class AliasIndex:
         for rows in snapshot.stored_rows(header.zone_id, _ROWS_AT_ONCE):
             if _OCTETS in b"".join([value for _, value in rows]):
                 found = (key for key, value in rows if _has_alias(value))
-                self.owners |= {node_row.parse_owner_key(key[4:]): apex for key in found}
+                names = {ZoneName(apex, node_row.parse_owner_key(key[4:])) for key in found}
+                self.names |= names
+                self._changed |= names
 
 
 def _has_alias(row: bytes) -> bool:

@@ -1,6 +1,7 @@
 """Declares the aliases feature and its components."""
 
+from dns_node.features.aliases import hooks, undo
 from dns_node.features.aliases.refresh import AliasRefresher
 from dns_node.service.features import Feature
 
-FEATURE = Feature("aliases", (AliasRefresher,))
+FEATURE = Feature("aliases", (undo, hooks, AliasRefresher))

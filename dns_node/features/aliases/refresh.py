@@ -1,207 +1,232 @@
 """The leader's background task that keeps the addresses at ALIAS records in sync with their
 targets."""
 
-from collections.abc import Callable
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
-import dns.message
-import dns.name
-import dns.rcode
-import dns.rdatatype
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
+from twisted.internet.defer import ensureDeferred, gatherResults
 
-from dns_node.cluster.operations.records import Replace
-from dns_node.diagnostics.errors import StoreError
-from dns_node.dns.zone.owner import is_secondary
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.conditions import RRsetIs
+from dns_node.cluster.operations.derived import MarkDerived
+from dns_node.cluster.operations.derived_marks import FIELD_SINCE, find_source
+from dns_node.features.aliases.addresses import (
+    ADDRESS_TYPES,
+    REFRESH_INTERFACE,
+    ZoneName,
+    addresses_in,
+    target_of,
+)
 from dns_node.features.aliases.alias_records import AliasIndex
-from dns_node.service.alarms import alarm_check
-from dns_node.service.changes.answer import Refused
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
+from dns_node.service.changes.answer import Done, Refused
+from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
+from dns_node.service.own_lookups import look_up
 from dns_node.service.scheduler import task
-from dns_node.transports.worker_requests import AnswerQuery
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ALIAS, A
+from dns_node.wire.rrset import Node, RRset, WireName
+from dns_node.wire.rrtypes import ALIAS
 
 TASK: Final = "following ALIAS records"
+NOT_FOLLOWED: Final = AlarmKind("alias", Audience.CLUSTER, Place("alias"))
 LEAST_S: Final = 30.0
 """Minimum interval between lookups of a target, regardless of its TTL."""
-IN_ROUND_MAX: Final = 48
-CONCURRENCY: Final = 4
-"""Number of targets resolved concurrently, because some never answer."""
+TARGETS_MAX: Final = 32
+"""Maximum number of targets in a batch. They are resolved concurrently: some never answer."""
+NAMES_MAX: Final = 200
+"""Maximum number of ALIAS records in a batch."""
 PAUSE_S_MAX: Final = 600.0
 """Maximum backoff between lookups of a target that has no addresses."""
 KEPT_S: Final = 86_400.0
 """Time for which the last known addresses are kept after a target loses all its addresses."""
 ALARM_S: Final = 300.0
-TIMEOUT_S: Final = 5.0
 
 
 @dataclass(frozen=True, slots=True)
-class AliasTarget:
-    """The result of resolving a target: the rdatas of its *addresses* by type, and their TTL.
-    *problem* explains why nothing was found, and is '' otherwise."""
+class _Resolved:
+    """The result of resolving a target: the rdatas of its *addresses* by type, or None if the
+    lookup failed. *problem* explains why nothing was found, and is '' otherwise."""
 
-    addresses: dict[int, tuple[bytes, ...]]
-    ttl_s: float
+    addresses: dict[int, tuple[bytes, ...]] | None
+    ttl_s: float = 0
     problem: str = ""
+    is_private: bool = False
 
 
-async def resolve_in_no_view(target: str, api: NodeApi) -> AliasTarget:
-    """Resolve *target* as if for a client that belongs to no view. The addresses are served to all
-    clients, so neither this node's own view nor a block list may influence them."""
-    replies = {}
-    for rrtype in (A, AAAA):
-        query = dns.message.make_query(target, dns.rdatatype.RdataType.make(rrtype))
-        request = AnswerQuery(query.to_wire().hex())
-        reply = (await api.ask_workers(request, TIMEOUT_S, 0)).get(0, {}).get("reply")
-        if not reply:
-            return AliasTarget({}, LEAST_S, "no answer")
-        replies[rrtype] = dns.message.from_wire(bytes.fromhex(reply))
-    return _read_target(replies)
+@dataclass(slots=True)
+class _Schedule:
+    """When the *target* of one ALIAS record is due, and since when it has had a *problem*."""
+
+    target: WireName | None
+    due_s: float = 0.0
+    problem: str = ""
+    since_s: float = 0.0
+
+    def failing_s(self, now_s: float) -> float:
+        """Return for how long the record could not be followed."""
+        return now_s - self.since_s if self.problem else 0.0
+
+    def note(self, now_s: float, ttl_s: float, problem: str) -> None:
+        """Record the result of a refresh, and schedule the next one."""
+        failing_s = self.failing_s(now_s)
+        self.problem, self.since_s = problem, now_s - failing_s
+        self.due_s = now_s + max(LEAST_S, min(failing_s, PAUSE_S_MAX) if problem else ttl_s)
 
 
-def _read_target(replies: dict[int, dns.message.Message]) -> AliasTarget:
-    found: dict[int, tuple[bytes, ...]] = {}
-    ttls = []
-    for rrtype, reply in replies.items():
-        if reply.rcode() not in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
-            return AliasTarget({}, LEAST_S, dns.rcode.to_text(reply.rcode()))
-        rrsets = [each for each in reply.answer if each.rdtype == rrtype]
-        found[rrtype] = tuple(sorted(each.to_wire() for rrset in rrsets for each in rrset))
-        ttls += [each.ttl for each in reply.answer]
-    is_empty = not any(found.values())
-    return AliasTarget(found, min(ttls, default=LEAST_S), "it has no addresses" if is_empty else "")
+async def _resolve(api: NodeApi, target: WireName) -> _Resolved:
+    addresses, ttls_s = {}, []
+    for rrtype in ADDRESS_TYPES:
+        found = await look_up(api, target, rrtype)
+        if found.problem:
+            return _Resolved(None, problem=found.problem, is_private=found.is_private)
+        if found.rdatas:
+            addresses[rrtype] = found.rdatas
+            ttls_s.append(found.ttl_s)
+    return _Resolved(addresses, min(ttls_s, default=0), "" if addresses else "it has no addresses")
 
 
 class AliasRefresher:
-    """Keeps the addresses of ALIAS records up to date.  *seconds* is a monotonic clock."""
+    """Keeps the addresses of ALIAS records up to date. *seconds* is a monotonic clock. A new leader
+    finds all records in the store, and refreshes each of them."""
 
-    def __init__(self, seconds: Callable[[], float], api: NodeApi, is_leading: Callable[[], bool]):
-        self._seconds, self._api, self._is_leading = seconds, api, is_leading
+    def __init__(self, seconds: Callable[[], float], api: NodeApi):
+        self._seconds, self._api = seconds, api
         self._index = AliasIndex()
-        self._next_s: dict[tuple[WireName, bytes], float] = {}
-        self._failing_s: dict[WireName, tuple[float, str]] = {}
-        """Since when each target has had no addresses, and why."""
-        self._is_busy = False
+        self._schedules: dict[ZoneName, _Schedule] = {}
 
     def has_work(self) -> bool:
         """Return whether there are ALIAS records."""
-        return bool(self._index.owners)
+        return bool(self._schedules)
 
-    @task("following ALIAS records", interval_s=1.0, has_work=has_work)
-    def look(self) -> None:
-        """Resolve the targets that are due, and update the addresses that have changed."""
-        if self._is_busy:
-            return
-        if not self._is_leading():
-            self._failing_s.clear()
-            return
-        self._is_busy = True
-        ensureDeferred(self._follow()).addBoth(self._end)
+    def _forget(self) -> None:
+        self._index, self._schedules = AliasIndex(), {}
 
-    async def _follow(self) -> None:
+    @task(TASK, interval_s=1.0, has_work=has_work, is_leader_only=True, on_step_down=_forget)
+    async def refresh(self) -> bool:
+        """Refresh one batch of the records that are due; return whether there were any."""
+        await self._follow_store()
+        if not self._api.launch.node.query_loc or not (batch := self._next_batch()):
+            return False
+        targets = list(dict.fromkeys(batch.values()))
+        lookups = [ensureDeferred(_resolve(self._api, target)) for target in targets]
+        found = dict(zip(targets, await gatherResults(lookups, consumeErrors=True), strict=True))
+        zones: dict[WireName, dict[ZoneName, _Resolved]] = defaultdict(dict)
+        for name, target in batch.items():
+            zones[name.apex][name] = found[target]
+        for results in zones.values():
+            await self._store(results)
+        return True
+
+    async def _follow_store(self) -> None:
+        """Make the records due that have changed, those without addresses first."""
         store = self._api.store
         with store.snapshot() as snapshot:
-            is_quick = self._index.is_quick(snapshot)
-            if is_quick:
+            if is_quick := self._index.is_quick(snapshot):
                 self._index.follow(snapshot)
         if not is_quick:
             await store.plan(TASK, self._index.follow)
-        if not self._index.owners or not self._api.launch.node.query_loc:
-            return
-        due = self._find_due()[:IN_ROUND_MAX]
-        for at in range(0, len(due), CONCURRENCY):
-            part = due[at : at + CONCURRENCY]
-            asked = [
-                ensureDeferred(resolve_in_no_view(name_text(target), self._api))
-                for *_, target in part
-            ]
-            for (owner, apex, target), deferred in zip(part, asked, strict=True):
-                found = await deferred
-                pause_s = max(LEAST_S, found.ttl_s)
-                if owner in self._failing_s:
-                    failing_s = self._seconds() - self._failing_s[owner][0]
-                    pause_s = max(pause_s, min(failing_s, PAUSE_S_MAX))
-                self._next_s[owner, target] = self._seconds() + pause_s
-                await self._take(owner, apex, found)
+        with store.snapshot() as snapshot:
+            for name in self._index.take_changed():
+                old, node = self._schedules.pop(name, None), name.read(snapshot)
+                if name in self._index.names:
+                    is_same = old is not None and old.target == target_of(node)
+                    new = old if old and is_same else _Schedule(target_of(node))
+                    new.due_s = -1.0 if addresses_in(node) else -2.0
+                    self._schedules[name] = new
 
-    def _find_due(self) -> list[tuple[WireName, WireName, WireName]]:
-        """Return (owner, apex, target) for the records that are due, interleaved across zones so
-        that one zone with thousands of dead targets cannot starve the others."""
-        due: dict[WireName, list[tuple[float, WireName, WireName]]] = {}
-        known = {}
+    def _next_batch(self) -> dict[ZoneName, WireName]:
+        """Return the most urgent records with their targets."""
+        batch: dict[ZoneName, WireName] = {}
+        targets: set[WireName] = set()
         with self._api.store.snapshot() as snapshot:
-            for owner, apex in self._index.owners.items():
-                rrset = self._find(snapshot, apex, owner).get(ALIAS)
-                if rrset is None:
+            for name in self._find_due():
+                schedule = self._schedules[name]
+                schedule.target = target_of(name.read(snapshot))
+                if schedule.target is None:  # A secondary zone, which may yet be promoted.
+                    schedule.note(self._seconds(), LEAST_S, "")
                     continue
-                target = rrset.rdatas[0]
-                known[owner, target] = self._next_s.get((owner, target), 0.0)
-                if known[owner, target] <= self._seconds():
-                    due.setdefault(apex, []).append((known[owner, target], owner, target))
-        self._next_s = known
-        owners = {owner for owner, _ in known}
-        self._failing_s = {o: since for o, since in self._failing_s.items() if o in owners}
-        return [
-            (owner, apex, target)
-            for _, _, apex, owner, target in sorted(
-                (rank, at_s, apex, owner, target)
-                for apex, found in due.items()
-                for rank, (at_s, owner, target) in enumerate(sorted(found))
-            )
-        ]
+                batch[name] = schedule.target
+                targets.add(schedule.target)
+                if len(batch) == NAMES_MAX or len(targets) == TARGETS_MAX:
+                    break
+        return batch
 
-    def _find(self, view: Any, apex: WireName, owner: WireName) -> dict[int, RRset]:
-        header = view.zone(apex)
-        if header is None or is_secondary(header):
-            return {}  # A secondary zone is changed only by its primary servers.
-        return dict(view.node(header.zone_id, owner) or {})
+    def _find_due(self) -> list[ZoneName]:
+        """Return the records that are due, interleaved across zones so that one zone with thousands
+        of dead targets cannot starve the others."""
+        now_s, zones = self._seconds(), defaultdict(list)
+        for name, schedule in self._schedules.items():
+            if schedule.due_s <= now_s:
+                zones[name.apex].append((schedule.due_s, name))
+        ranked = (each for due in zones.values() for each in enumerate(sorted(due)))
+        return [name for _, (_, name) in sorted(ranked)]
 
-    async def _take(self, owner: WireName, apex: WireName, found: AliasTarget) -> None:
-        """Store the addresses *found* for *owner*, if they differ from the current ones."""
-        if found.problem:
-            since_s, _ = self._failing_s.setdefault(owner, (self._seconds(), ""))
-            self._failing_s[owner] = since_s, found.problem
-            # A failed lookup never removes addresses; an empty answer removes them after a day.
-            if not found.addresses or self._seconds() - since_s < KEPT_S:
-                return
-        else:
-            self._failing_s.pop(owner, None)
-        with self._api.store.snapshot() as snapshot:
-            node = self._find(snapshot, apex, owner)
-        if ALIAS not in node:
-            return
-        ttl_s = node[ALIAS].ttl_s
-        operations = tuple(
-            Replace(owner, rrtype, ttl_s, rdatas, apex=apex)
-            for rrtype, rdatas in found.addresses.items()
-            if (node[rrtype].rdatas if rrtype in node else ()) != rdatas
-        )
-        if operations:
-            target = name_text(node[ALIAS].rdatas[0])
-            edits = Edits(operations, reason=f"the addresses of {target}")
-            actor = Actor.of_node("alias", self._api.node_id)
+    async def _store(self, results: Mapping[ZoneName, _Resolved]) -> None:
+        """Store the *results* for names of one zone in one change, and schedule the names again."""
+        edits, failure = self._plan(results), ""
+        if edits.operations:
+            actor = Actor.of_node(REFRESH_INTERFACE, self._api.node_id)
             answer = await self._api.store.change(actor, edits)
-            if isinstance(answer, Refused):
-                raise StoreError(" ".join(answer.reasons))
+            if not isinstance(answer, Done):
+                if self._plan(results) != edits:
+                    return  # Another change came first. The names are still due.
+                why = " ".join(answer.reasons) if isinstance(answer, Refused) else "no reply"
+                failure = f"its addresses can't be stored ({why})"
+        for name, found in results.items():
+            self._schedules[name].note(self._seconds(), found.ttl_s, found.problem or failure)
 
-    def _end(self, result: Any) -> None:
-        self._is_busy = False
-        self._api.alarms.note_task(TASK, result.value if isinstance(result, Failure) else None)
+    def _plan(self, results: Mapping[ZoneName, _Resolved]) -> Edits:
+        operations: list[Operation] = []
+        conditions, targets = [], set()
+        with self._api.store.snapshot() as snapshot:
+            for name, found in results.items():
+                node, target = name.read(snapshot), self._schedules[name].target
+                if target is None or target != target_of(node):
+                    continue
+                if needed := list(self._edits_at(snapshot, name, node, found)):
+                    operations += needed
+                    conditions.append(RRsetIs(*name, ALIAS, node[ALIAS]))
+                    targets.add(name_text(target))
+        what = min(targets) if len(targets) == 1 else f"{len(targets)} ALIAS targets"
+        return Edits(tuple(operations), tuple(conditions), f"the addresses of {what}", NO_LOSS)
+
+    def _edits_at(
+        self, snapshot: StoreSnapshot, name: ZoneName, node: Node, found: _Resolved
+    ) -> Iterator[Operation]:
+        addresses, target = found.addresses or {}, target_of(node)
+        if found.problem and self._may_keep(name, name.source(snapshot), found):
+            addresses = {rrtype: each.rdatas for rrtype, each in addresses_in(node).items()}
+        ttl_s = node[ALIAS].ttl_s
+        yield from name.replacements(node, {t: RRset(t, ttl_s, addresses[t]) for t in addresses})
+        if not found.problem and snapshot.meta().schema >= FIELD_SINCE:
+            unmarked = [t for t in addresses if find_source(snapshot, *name, t) != target]
+            if unmarked:
+                yield MarkDerived(name.apex, tuple((name.owner, t, target) for t in unmarked))
+
+    def _may_keep(self, name: ZoneName, source: WireName | None, found: _Resolved) -> bool:
+        """Return whether the addresses from *source* stay, although the target gave none."""
+        schedule = self._schedules[name]
+        failing_s, has_failed = schedule.failing_s(self._seconds()), found.addresses is None
+        if found.is_private:
+            return source is None  # Older releases resolved such a target on the Internet.
+        if source in (None, schedule.target):
+            return has_failed or failing_s < KEPT_S
+        return has_failed and failing_s < ALARM_S
 
     @alarm_check(may_begin=has_work)
-    def problems(self) -> dict[str, str]:
-        """Return alarms, by subject, for targets that have had no addresses for over `ALARM_S`."""
+    def problems(self) -> dict[Subject, str]:
+        """Return alarms, by subject, for records that could not be followed for over `ALARM_S`."""
         now_s = self._seconds()
         return {
-            f"alias {name_text(owner)}": (
-                f"the ALIAS record at {name_text(owner)} can't be followed: {why}. The last known "
-                "addresses are still served."
+            NOT_FOLLOWED.about(name_text(name.owner)): (
+                f"the ALIAS record at {name_text(name.owner)} can't be followed: "
+                f"{schedule.problem}. Its addresses may be outdated or missing."
             )
-            for owner, (since_s, why) in self._failing_s.items()
-            if now_s - since_s > ALARM_S
+            for name, schedule in self._schedules.items()
+            if schedule.failing_s(now_s) > ALARM_S
         }

@@ -11,23 +11,23 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
-
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.printable import counted
 from dns_node.features.zone_checks.checker import ZoneChecker, has_host_names
 from dns_node.features.zone_checks.findings import Finding, FindingKind, host_text
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.alarms import alarm_check
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
-TASK: Final = "checking zones"
+TASK: Final = "the daily check"
+MISTAKES: Final = AlarmKind("zone check", Audience.CLUSTER, Place("zone_check"))
+MORE_MISTAKES: Final = AlarmKind("zone checks of other zones", Audience.CLUSTER, Place("zones"))
+INCOMPLETE: Final = AlarmKind("zone checks incomplete", Audience.CLUSTER, Place("zones"))
 DAY_S: Final = 86_400.0
 CONFIRM_S: Final = 60.0
 """Delay before a new finding is confirmed, and before a watched zone that changed is checked."""
@@ -97,7 +97,6 @@ class DailyChecks:
         """The watched zones that are to be checked again."""
         self._watched: dict[WireName, _Watched] = {}
         self._next_run_s = self._next_sweep_s = -math.inf
-        self._is_busy = False
         checker.checked.add_listener(self._on_checked)
 
     def has_work(self) -> bool:
@@ -105,24 +104,15 @@ class DailyChecks:
         return self._api.settings.zone_checks.daily or bool(self._watched)
 
     @task(TASK, interval_s=1.0, has_work=has_work)
-    def look(self) -> None:
-        """Check the next zones that are due, unless a check is running."""
-        if self._is_busy:
-            return
+    async def look(self) -> None:
+        """Check the next zones that are due. The interval limits the load on other servers."""
         if not self._api.settings.zone_checks.daily or self._api.quiet_reason():
             self._waiting.clear()
             self._due.clear()
             self._watched.clear()
             self._next_run_s = -math.inf
-            self._end(None)
         elif not self._api.waiting():
-            self._is_busy = True
-            ensureDeferred(self._work()).addBoth(self._end)
-
-    def _end(self, result: Failure | None) -> None:
-        self._is_busy = False
-        # The task's own alarm would be cleared each time that `look` returns.
-        self._api.alarms.note_task("the daily check", result.value if result else None)
+            await self._work()
 
     async def _work(self) -> None:
         now_s = self._seconds()
@@ -184,21 +174,21 @@ class DailyChecks:
             del self._watched[apex]
 
     @alarm_check(may_begin=lambda self: bool(self._watched))
-    def problems(self) -> dict[str, str]:
+    def problems(self) -> dict[Subject, str]:
         """Return alarms, by subject, for zones with mistakes and zones that can't be checked."""
         faulty = [(apex, each.confirmed) for apex, each in self._watched.items() if each.confirmed]
-        alarms: dict[str, str] = {
-            f"zone check {name_text(apex)}": _describe(apex, mistakes)
+        alarms: dict[Subject, str] = {
+            MISTAKES.about(name_text(apex)): _describe(apex, mistakes)
             for apex, mistakes in faulty[:ALARMS_MAX]
         }
         if others := faulty[ALARMS_MAX:]:
             names = ", ".join(host_text(apex) for apex, _ in others[:ALARMS_MAX])
-            alarms["zone checks of other zones"] = (
+            alarms[MORE_MISTAKES.about()] = (
                 f"the daily check found mistakes in {counted(len(others), 'more zone')}, among "
                 f"them {names}. Check each of them to see what to do."
             )
         if obstacles := [each.obstacles[0] for each in self._watched.values() if each.obstacles]:
-            alarms["zone checks incomplete"] = (
+            alarms[INCOMPLETE.about()] = (
                 f"the daily check is incomplete for {counted(len(obstacles), 'zone')}. "
                 f"{obstacles[0].text} {obstacles[0].hint}"
             )

@@ -56,7 +56,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.system import gc_pauses
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
-from dns_node.wire.rrtypes import NSEC, NSEC3, SOA
+from dns_node.wire.rrtypes import AAAA, ALIAS, NSEC, NSEC3, SOA, A
 from dns_node.wire.soa import soa_serial
 
 TURN_S: Final = 0.5
@@ -430,7 +430,12 @@ class ZoneFileReader:
                 return NO_LOSS
             nodes = self._reader.walk(zone.zone_id)
             records = sum(_count_records(node.values()) for _, node in nodes)
-        removed = _count_records(rrset for _, rrset in removes)
+        removed = _count_records(
+            rrset
+            for owner, rrset in removes
+            # An ALIAS record keeps its addresses.
+            if rrset.rrtype not in (A, AAAA) or ALIAS not in contents.nodes.get(owner, ())
+        )
         return Loss(records=((key.origin, removed, records),))
 
 

@@ -26,7 +26,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ParseError, name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, DS, SOA, A
+from dns_node.wire.rrtypes import CNAME, DNAME, DS, SOA
 from dns_node.wire.soa import with_serial
 
 REASON: Final = "PowerDNS API"
@@ -43,18 +43,6 @@ def operations_for(
         check_soa(snapshot, apex, edits)
     notes: dict[tuple[WireName, int], RecordNote] = {}
     for edit in edits:
-        is_removed = edit.change == "DELETE" or edit.rdatas == ()
-        if (
-            edit.rrtype == ALIAS
-            and is_removed
-            and not view_name
-            and _has_alias(snapshot, edit.owner)
-        ):
-            # Remove the ALIAS's addresses too, unless the request writes new ones.
-            written = {(each.owner, each.rrtype) for each in edits if each.rdatas}
-            for rrtype in (A, AAAA):
-                if (edit.owner, rrtype) not in written:
-                    yield Remove(edit.owner, rrtype, zone=apex)
         subject = edit.owner, edit.rrtype
         before = notes.get(subject) or read_record_note(snapshot, apex, *subject, view_name)
         notes[subject] = note_after(edit, before)
@@ -84,11 +72,6 @@ def check_soa(snapshot: LmdbReader, apex: WireName, edits: Sequence[RRsetEdit]) 
         if soa is None or given is None or given.rdatas != with_serial(soa, 0).rdatas:
             what = f"A variant has the SOA of its zone; change that of {name_text(apex)}"
             raise ActionError.of(Code.INVALID, what)
-
-
-def _has_alias(snapshot: LmdbReader, owner: WireName) -> bool:
-    found = snapshot.enclosing_zone(owner)
-    return found is not None and ALIAS in (snapshot.node(found[1].zone_id, owner) or {})
 
 
 def write_note(

@@ -39,7 +39,7 @@ from dns_node.wire.messages import BULK_LIMITS, Message, Record, parse
 from dns_node.wire.names import ParseError, is_subdomain, name_text
 from dns_node.wire.rdata import canonical_rdata, is_meta_type, type_text
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ANY, CNAME, DNAME, DS, MX, NS, PTR, SOA, SRV, TXT, A
+from dns_node.wire.rrtypes import AAAA, ALIAS, ANY, CNAME, DNAME, DS, MX, NS, PTR, SOA, SRV, TXT, A
 from dns_node.wire.soa import is_later, soa_serial
 
 WKS: Final = 11
@@ -248,6 +248,10 @@ class _Changes:
             del node[rrtype]
         else:
             there -= gone
+        if rrtype == ALIAS and ALIAS not in node:  # Its addresses go too, so a CNAME may follow.
+            for each in node.keys() & {A, AAAA}:
+                if (stored := self._zone.node(owner).get(each)) and node[each] <= {*stored.rdatas}:
+                    del node[each]
         yield Remove(owner, rrtype, named, zone=apex)
 
     def _read_addition(self, record: Record, node: dict[int, set[bytes]]) -> Iterator[_Step]:

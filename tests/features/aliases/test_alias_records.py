@@ -20,16 +20,16 @@ def test_the_index_has_what_the_store_has(tmp_path, monkeypatch):
     for apex in (APEX, OTHER):
         store.do(Add(apex, ALIAS, 60, (TARGET,)), candidates=zones)
     index.follow(store.reader)
-    assert index.owners == {APEX: APEX, OTHER: OTHER}
+    assert index.names == {(APEX, APEX), (OTHER, OTHER)}
     store.do(DropZone(OTHER))
     assert index.is_quick(store.reader)
     index.follow(store.reader)
-    assert index.owners == {APEX: APEX}
+    assert index.names == {(APEX, APEX)}
     for number in range(5):
         store.do(add(f"a{number}.example.com A 192.0.2.1"))
     assert not index.is_quick(store.reader)
     index.follow(store.reader)
-    assert index.owners == {APEX: APEX} and index.is_quick(store.reader)
+    assert index.names == {(APEX, APEX)} and index.is_quick(store.reader)
     monkeypatch.setattr(alias_records, "QUICK_NAMES", 5)
     store.do(DropZone(APEX))
     assert index.is_quick(store.reader)

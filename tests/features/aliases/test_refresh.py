@@ -1,89 +1,72 @@
-"""Whose ALIAS records are followed first."""
+"""The task that resolves the targets of ALIAS records."""
 
 import asyncio
 
-import pytest
-
-from dns_node.cluster.operations.records import Add, Remove
+from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.features.aliases import refresh as alias_task
-from dns_node.features.aliases.refresh import IN_ROUND_MAX, LEAST_S, AliasRefresher, AliasTarget
-from dns_node.service.changes.request import Edits
+from dns_node.features.aliases.refresh import ALARM_S, KEPT_S, LEAST_S, TARGETS_MAX
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import make_rrset, parse_rdata
 from dns_node.wire.rrtypes import ALIAS, SOA, A
-from tests.interfaces.fake_node import ME, FakeNode
-
-DEAD = IN_ROUND_MAX + 10
+from tests.features.aliases.conftest import WWW, ZONE
 
 
-class Following:
-    """A leader with many dead targets in one zone, and a good one in another; *asked* are the
-    targets in the order in which they were asked for."""
-
-    def __init__(self, folder, monkeypatch):
-        self.node, self.now_s, self.asked = FakeNode(folder), 1000.0, []
-        names = [(f"a{n}.dead.example", f"{n}.dead.test") for n in range(DEAD)]
-        self.change(*(self.alias(*each) for each in [*names, ("www.good.example", "lb.test")]))
-        self.task = AliasRefresher(lambda: self.now_s, self.node, lambda: True)
-        monkeypatch.setattr(alias_task, "resolve_in_no_view", self._resolve)
-        with self.node.store.snapshot() as snapshot:
-            self.task._index.search(snapshot)
-
-    def alias(self, owner, target):
-        return Add(parse_name(owner), ALIAS, 60, (parse_name(target),))
-
-    def change(self, *operations):
-        asyncio.run(self.node.store.change(ME, Edits(operations)))
-
-    async def _resolve(self, target, api):
-        self.asked.append(target)
-        if "dead" in target:
-            return AliasTarget({}, LEAST_S, "no answer")
-        return AliasTarget({A: (bytes(4),)}, LEAST_S)
-
-    def look(self, after_s=0.0):
-        """Look once more; return the targets that were asked for."""
-        self.now_s, self.asked = self.now_s + after_s, []
-        asyncio.run(self.task._follow())
-        return self.asked
+def add_aliases(leader, targets):
+    names = ((parse_name(f"a{n}.{ZONE}"), parse_name(each)) for n, each in enumerate(targets))
+    asyncio.run(leader.apply(*(Add(owner, ALIAS, 60, (target,)) for owner, target in names)))
 
 
-@pytest.fixture
-def following(tmp_path, monkeypatch):
-    made = Following(tmp_path, monkeypatch)
-    yield made
-    made.node.close()
+def test_many_records_converge_in_a_few_changes_and_lookups(leader):
+    add_aliases(leader, ["lb.test"] * 1000)
+    before = leader.last_revision()
+    assert len(leader.refresh()) <= 10 and leader.last_revision() - before <= 10
+    assert len(leader.marks()) == 1000 and leader.served(f"a999.{ZONE}") == [(60, 7)]
+    assert not leader.refresh()
 
 
-def test_dead_targets_of_one_zone_hold_up_no_other(following):
-    for _ in range(3):
-        assert "lb.test." in following.look(LEAST_S)[:2]
+def test_dead_targets_of_one_zone_hold_up_no_other(leader):
+    add_aliases(leader, [f"{n}.dead.test" for n in range(TARGETS_MAX + 10)])
+    leader.do("ADD: www.working.example ALIAS lb.test.")
+    asked = leader.refresh()
+    assert "lb.test." in asked[:2] and len(set(asked)) == TARGETS_MAX + 11
 
 
-def test_dead_targets_are_all_asked_for_but_less_and_less_often(following):
-    assert len({*following.look(), *following.look()}) == DEAD + 1
-    later = [len(following.look(LEAST_S)) for _ in range(20)]
-    assert sum(later[-5:]) < DEAD
+def test_a_dead_target_is_asked_less_often_and_its_alarm_ends_with_the_record(leader):
+    leader.do(f"ADD: {WWW} ALIAS dead.test.")
+    assert 2 < sum(len(leader.refresh(LEAST_S)) for _ in range(20)) < 10
+    assert f"alias {WWW}." in leader.aliases.problems()
+    leader.do(f"REMOVE: {WWW} ALIAS")
+    leader.refresh()
+    assert not leader.aliases.problems()
 
 
-def test_the_alarm_ends_with_the_record(following):
-    for _ in range(20):
-        following.look(LEAST_S)
-    subject = "alias a3.dead.example."
-    assert subject in following.task.problems()
-    following.change(Remove(parse_name("a3.dead.example"), ALIAS))
-    following.look()
-    assert subject not in following.task.problems()
+def test_addresses_outlast_a_failure_of_their_target_but_not_of_a_new_one(leader):
+    leader.do(f"ADD: {WWW} 60 ALIAS lb.test.")
+    leader.refresh()
+    leader.targets.clear()
+    leader.refresh(LEAST_S)
+    leader.refresh(KEPT_S)
+    leader.do(f"REPLACE: {WWW} 60 ALIAS dead.test.")
+    leader.refresh()
+    assert leader.served() == [(60, 7)]
+    leader.refresh(ALARM_S)
+    assert leader.served() == leader.marks() == []
 
 
-def test_a_copied_zone_is_left_to_its_primary_and_holds_up_no_other(following):
+def test_addresses_of_an_older_release_are_retimed_and_marked(leader):
+    add_aliases(leader, ["lb.test"])
+    asyncio.run(leader.apply(Add(parse_name(f"a0.{ZONE}"), A, 900, (bytes([192, 0, 2, 7]),))))
+    leader.refresh()
+    assert leader.served(f"a0.{ZONE}") == [(60, 7)] and leader.marks() == ["lb.test."]
+
+
+def test_a_secondary_zone_is_left_to_its_primary(leader):
     apex, owner = parse_name("copied.example"), parse_name("www.copied.example")
     soa = make_rrset(SOA, 60, [parse_rdata(SOA, "ns.example. admin.example. 1 2 3 4 5")])
-    alias = make_rrset(ALIAS, 60, [parse_name("copied.test")])
-    rows = (apex, soa), (owner, alias)
+    rows = (apex, soa), (owner, make_rrset(ALIAS, 60, [parse_name("copied.test")]))
     copy = Import(SourceKey("", compose_owner(Secondary()), apex), "copy", rows, (), b"")
-    asyncio.run(following.node.apply(copy))
-    assert "lb.test." in following.look() and "copied.test." not in following.asked
+    asyncio.run(leader.apply(copy))
+    add_aliases(leader, ["lb.test"])
+    assert leader.refresh() == ["lb.test."]

@@ -7,12 +7,12 @@ import pytest
 
 from dns_node.cluster.event import Event
 from dns_node.config.zone_checks_section import ZoneChecksSection
-from dns_node.features.alarms.shared_alarms import find_shared
 from dns_node.features.zone_checks.daily import CONFIRM_S, DAY_S, RECHECK_S, SWEEP_S, DailyChecks
 from dns_node.features.zone_checks.findings import FindingKind, finding
-from dns_node.service.alarm_places import Place, place_of
+from dns_node.service.alarms import Audience, Place
 from dns_node.wire.names import name_text, parse_name
 from tests.features.zone_checks.test_check import do
+from tests.service.background import run_tasks
 
 ALARM, INCOMPLETE = "zone check a.example.", "zone checks incomplete"
 SERVER = parse_name("ns.example.")
@@ -42,7 +42,7 @@ class Run:
         """Return the subjects of the alarms once the work that is due by then has been done."""
         self.now_s += seconds
         for _ in range(20):
-            self.daily.look()
+            run_tasks(self.node, self.daily)
         assert not self.node.alarms.texts()
         return set(self.daily.problems())
 
@@ -79,8 +79,9 @@ def test_a_passing_fault_raises_no_alarm(run):
 
 def test_the_alarm_is_shared_and_ends_with_the_fault_also_on_a_former_leader(run):
     run.raise_alarm()
-    assert find_shared(run.daily.problems()).keys() == {ALARM}
-    assert place_of(ALARM) == Place("zone_check", "a.example.")
+    (subject,) = run.daily.problems()
+    assert subject.kind.audience is Audience.CLUSTER
+    assert subject.place == Place("zone_check", "a.example.")
     run.is_leading = False
     assert run.after(RECHECK_S) == {ALARM}
     run.findings["a.example."] = [NO_IPV6]
