@@ -56,7 +56,7 @@ NEAR_S = 2 * STEP_S
 LATE_S = 7200
 """How late the parent zone has the new DS record."""
 PAUSES = {
-    "dns_node.features.dnssec.renewal": {"ROLLOVER_S": 0.3, "SignatureRenewer.look": 0.3},
+    "dns_node.features.dnssec.renewal": {"ROLLOVER_S": 0.3, "SignatureRenewer.step": 0.3},
 }
 """The leader sees quickly that time has passed."""
 

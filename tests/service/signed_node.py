@@ -11,6 +11,7 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.dns.zone.zone_text import zone_file_lines
 from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.renewal import SignatureRenewer
+from dns_node.features.dnssec.signal_updates import SignalPublisher
 from dns_node.features.dnssec.signing_state import describe_signing
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.replicated_store import ReplicatedStore
@@ -21,6 +22,7 @@ from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_type
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, VALIDATION, FakeNode, ask, session_at
+from tests.service.background import run_tasks
 
 HOUR_S, DAY_S = 3600, 86_400
 VERIFIERS = ("dnssec-verify", "ldns-verify-zone", "kzonecheck")
@@ -71,12 +73,18 @@ class SignedNode(FakeNode):
         self.store.keys = lambda: first_keyring()[1]
         self.parents: dict[str, ParentDs] = {}
         self._console = session_at(self)
-        self._task = SignatureRenewer(lambda: self.now_s, self, lambda: True)
+        self.restart_tasks()
 
         async def ask_parent(api, apex):
             return self.parents.get(name_text(apex).removesuffix("."), ParentDs())
 
         monkeypatch.setattr(signing_orders, "ask_about_ds", ask_parent)
+
+    def restart_tasks(self):
+        """Start the signer's tasks without any memory, as a new leader does."""
+        self.tasks = [
+            part(lambda: self.now_s, self) for part in (SignatureRenewer, SignalPublisher)
+        ]
 
     def say(self, line):
         """Return the reply to a *line* of the console."""
@@ -92,8 +100,7 @@ class SignedNode(FakeNode):
     def wait(self, seconds=0):
         """Let *seconds* pass, and the leader do all that is due."""
         self.now_s += seconds
-        for _ in range(12):
-            self._task.look()
+        run_tasks(self, *self.tasks)
 
     def publish_ds(self, zone, ttl_s=HOUR_S):
         """Have the parent follow the CDS records of *zone*."""

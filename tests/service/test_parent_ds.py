@@ -12,7 +12,6 @@ import dns.rrset
 import pytest
 
 from dns_node.service.signing.parent_ds import ParentDs, ask_parent, join_replies
-from dns_node.wire.rrtypes import AAAA, A
 from tests.end_to_end.hierarchy.namespace import Namespace
 
 DS_TEXT, DS = "1 13 99 abcd", bytes.fromhex("00010d63abcd")
@@ -37,14 +36,14 @@ def test_each_server_within_reach_has_to_answer_at_some_address(replies, expecte
 
 
 class Network:
-    """A network of its own with a resolver at [::1]:5300, and a server of the zone example at port
-    53 of 127.0.0.1 and ::1.  Both answer from *records*: a list of texts, or an rcode."""
+    """A network of its own with a server of the zone example at port
+    53 of 127.0.0.1 and ::1.  It answers from *records*: a list of texts, or an rcode."""
 
     def __init__(self, stack):
-        self.records = {"example. NS": ["ns.example."], "z.example. DS": [DS_TEXT]}
+        self.records = {"z.example. DS": [DS_TEXT]}
         self.is_authoritative = True
         self._space = stack.enter_context(Namespace())
-        for place in (("::1", 5300), ("::1", 53), ("127.0.0.1", 53)):
+        for place in (("::1", 53), ("127.0.0.1", 53)):
             listener = stack.enter_context(self._space.socket(place[0]))
             listener.bind(place)
             thread = threading.Thread(target=self._serve, args=(listener,))
@@ -64,8 +63,8 @@ class Network:
             reply.flags |= dns.flags.AA if self.is_authoritative else 0
             listener.sendto(reply.to_wire(), packet[1])
 
-    def ask(self, address_types=(A, AAAA)):
-        return self._space.inside(lambda: ask_parent("z.example.", "::1", 5300, address_types))
+    def ask(self, *addresses):
+        return self._space.inside(lambda: ask_parent("z.example.", {"ns.example.": addresses}))
 
 
 @pytest.fixture
@@ -80,34 +79,16 @@ needs_network = pytest.mark.needs("root", "netns", "ipv6")
 @needs_network
 @pytest.mark.parametrize(
     "addresses",
-    [
-        {"A": ["127.0.0.1"]},
-        {"AAAA": ["::1"]},
-        {"A": ["192.0.2.1"], "AAAA": ["::1"]},
-        {"A": ["127.0.0.1"], "AAAA": dns.rcode.SERVFAIL},
-    ],
-    ids=["IPv4", "IPv6", "no route for IPv4", "one address is not found"],
+    [["127.0.0.1"], ["::1"], ["192.0.2.1", "::1"]],
+    ids=["IPv4", "IPv6", "no route for IPv4"],
 )
 def test_the_parent_is_asked_over_ipv4_and_ipv6(network, addresses):
-    network.records |= {f"ns.example. {rrtype}": found for rrtype, found in addresses.items()}
-    assert network.ask() == HAS
-
-
-@needs_network
-def test_an_ip_version_that_is_turned_off_is_not_used(network):
-    network.records["ns.example. AAAA"] = ["::1"]
-    assert network.ask((A,)).problem
+    assert network.ask(*addresses) == HAS
 
 
 @needs_network
 def test_a_lame_server_does_not_prove_that_there_is_no_ds_record(network):
-    network.records |= {"ns.example. AAAA": ["::1"], "z.example. DS": []}
-    assert network.ask() == LACKS
+    network.records["z.example. DS"] = []
+    assert network.ask("::1") == LACKS
     network.is_authoritative = False
-    assert network.ask().problem
-
-
-@needs_network
-def test_the_zone_above_a_parent_that_fails_is_not_taken_for_the_parent(network):
-    network.records = {"example. NS": dns.rcode.SERVFAIL, ". NS": ["ns."], "ns. AAAA": ["::1"]}
-    assert network.ask().problem
+    assert network.ask("::1").problem

@@ -33,6 +33,7 @@ from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, FakeNode
+from tests.service.background import run_tasks
 
 APEX, WWW = parse_name("de.example"), parse_name("www.de.example")
 RRSET = RRset(A, 60, (bytes(4),))
@@ -88,7 +89,7 @@ def test_a_signer_with_the_wrong_key_publishes_nothing_and_raises_an_alarm(node,
     before = records(node)
     answer = add(node, parse_name("new.de.example"))
     assert isinstance(answer, Refused) and "does not match its DNSKEY record" in answer.reasons[0]
-    SignatureRenewer(lambda: 1000.0, node, lambda: True).look()
+    run_tasks(node, SignatureRenewer(lambda: 1000.0, node))
     [alarm] = node.alarms.texts()
     assert "de.example. can't be signed" in alarm and "does not match" in alarm
     assert records(node) == before

@@ -99,6 +99,7 @@ export const t = {
     no: "This zone is not signed. Signatures let resolvers detect forged answers. After you sign it, you get a DS record for your registrar.", elsewhere: "This zone was signed elsewhere, and is served as it is.",
     here: "This zone is signed. Give this DS record to your registrar, or add it to the parent zone:",
     early: (time: string) => `This zone is signed, but resolvers may have cached unsigned answers. Wait${time && ` until ${time}`} before you give this DS record to your registrar:`,
+    scheduled: (key: string, days: number, time: string) => `The ${key} is replaced every ${days === 1 ? "day" : `${days} days`}. Next rollover: ${time}.`,
     ending: "The signatures end when the parent zone and all caches have no DS record for this zone.", keep: "Keep the signatures",
     digest: "Add a ZONEMD record", noDigest: "Remove the ZONEMD record", digestWhy: "A digest of the whole zone: other servers check their copies with it.",
     asDs: "If the registrar asks for the DS record’s fields", asKey: "If the registrar asks for the key (DNSKEY)",

@@ -22,6 +22,7 @@ from dns_node.dns.dnssec.signing import (
 )
 from dns_node.features.dnssec.commands import KEY_ORDERS, change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
+from dns_node.features.dnssec.key_schedule import ScheduledRollover
 from dns_node.features.dnssec.signing_state import (
     SigningState,
     describe_signing,
@@ -36,6 +37,7 @@ from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.paging import read_name
 from dns_node.service.actions.results import Result, options_of
 from dns_node.service.changes.answer import Answer
+from dns_node.service.signing.zone_keys import LIFETIME_S_MAX, LIFETIME_S_MIN
 from dns_node.service.status import find_outdated
 from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_rdata
@@ -59,7 +61,8 @@ class Signing(Struct):
     zone will be unsigned once its DS record is gone from the parent zone and from all caches.
     *warning* recommends a change to the zone. Times are Unix times in milliseconds.
     *other_keys* has the DNSKEY data of other signers; only voters report it. *parent* is the
-    parent zone if the cluster maintains the DS record there.
+    parent zone if the cluster maintains the DS record there. *schedule* lists the keys that have a
+    lifetime; only voters report it.
     """
 
     signed: Literal["no", "here", "elsewhere"]
@@ -76,6 +79,7 @@ class Signing(Struct):
     dnskey: str | None = None
     other_keys: list[str] | UnsetType = UNSET
     parent: str | UnsetType = UNSET
+    schedule: list[ScheduledRollover] | UnsetType = UNSET
 
 
 class SigningOrder(Struct, forbid_unknown_fields=True):
@@ -92,6 +96,9 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
     a colon, and the PKCS #8 key in Base64.
 
     `add-key` publishes *dnskey*, the DNSKEY data of another signer; `remove-key` withdraws it.
+
+    `lifetime` has the keys, or the one that *only* names, replaced every *lifetime_s* seconds: at
+    least a day, or 0 for never.
     """
 
     order: Literal[
@@ -108,6 +115,7 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
         "off",
         "add-key",
         "remove-key",
+        "lifetime",
     ]
     algorithm: (
         Literal["ECDSAP256SHA256", "ED25519", "RSASHA256", "ECDSAP384SHA384", "ED448", "RSASHA512"]
@@ -117,6 +125,7 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
     only: Literal["ksk", "zsk"] | None = None
     private_keys: list[str] = []
     dnskey: str | None = None
+    lifetime_s: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,6 +160,7 @@ class SigningReport(Result):
             warning=state.warning or None,
             other_keys=list(state.other_keys) or UNSET,
             parent=state.parent or UNSET,
+            schedule=list(state.schedule) or UNSET,
         )
 
 
@@ -213,6 +223,11 @@ def key_options_of(asked: SigningOrder) -> KeyOptions:
     take them."""
     words = filter(None, (asked.algorithm, asked.keys, asked.only, *asked.private_keys))
     wish = read_key_options(asked.order, words)
+    if (asked.lifetime_s is not None) != (asked.order == "lifetime"):
+        raise bad_line("the order lifetime needs lifetime_s, and no other order takes it.")
+    if asked.lifetime_s and not LIFETIME_S_MIN <= asked.lifetime_s <= LIFETIME_S_MAX:
+        raise bad_line("the lifetime of a key must be between one day and 100 years.")
+    wish = replace(wish, lifetime_s=asked.lifetime_s or 0)
     if bool(asked.dnskey) != (asked.order in KEY_ORDERS):
         raise bad_line("add-key and remove-key need DNSKEY data, and no other order takes it.")
     try:
@@ -236,7 +251,8 @@ def read_key_options(order: str, words: Iterable[str]) -> KeyOptions:
             wish = replace(wish, algorithm=names[word.upper()])
         else:
             wish = replace(wish, given=(*wish.given, _read_private(word)))
-        if not {"on": not wish.only, "roll": not wish.given}.get(order, False):
+        is_role = word.lower() in (KSK, ZSK)
+        if not {"on": not is_role, "roll": not wish.given, "lifetime": is_role}.get(order, False):
             what = "a private key" if ":" in word else f'"{word}"'
             raise bad_line(f"{what} can't be used with {order}.", "See HELP DNSSEC.")
     return wish

@@ -12,8 +12,14 @@ from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.dnssec.hosted_parent import compute_due_ds, find_managed_cut, join_hosted
+from dns_node.features.dnssec.hosted_parent import (
+    compute_due_ds,
+    find_cut,
+    find_managed_cut,
+    join_hosted,
+)
 from dns_node.features.dnssec.key_options import KeyOptions
+from dns_node.features.dnssec.key_schedule import plan_lifetime
 from dns_node.features.dnssec.other_signers import (
     WARNINGS_MAX,
     find_foreign_keys,
@@ -38,14 +44,14 @@ from dns_node.service.changes.resources import Resource
 from dns_node.service.changes.zone_signing import find_keys, is_ours
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
+from dns_node.service.own_lookups import find_parent_servers, is_private
 from dns_node.service.signing.parent_ds import ParentDs, ask_parent
 from dns_node.service.signing.zone_keys import WANTED, ParentSet, ds_rdata
 from dns_node.service.status import find_outdated
 from dns_node.store.reader import LmdbReader
-from dns_node.system.local_addresses import reachable_here
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, NS, A
+from dns_node.wire.rrtypes import NS
 
 Plan = Callable[[LmdbReader], Edits | None]
 KEY_ORDERS: Final = ("add-key", "remove-key")
@@ -98,7 +104,9 @@ async def change_signing(
         above = await _find_parent_set(api, apex, is_forced=options.is_forced)
         plan = partial(plan_ordered_step, apex=apex, keys=keys, now_s=now_s, parent=above)
     else:
-        make_plan: Callable[..., Edits | None] = plan_rollover
+        make_plan: Callable[..., Edits | None] = (
+            plan_lifetime if order == "lifetime" else plan_rollover
+        )
         if order == "on":
             make_plan = partial(plan_signing, is_forced=options.is_forced)
         plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now_s=now_s)
@@ -198,13 +206,16 @@ async def find_parent_ds(api: NodeApi, apex: WireName) -> ParentDs:
 
 
 async def ask_about_ds(api: NodeApi, apex: WireName) -> ParentDs:
-    """Query the parent's servers for the DS records of *apex*, using this node as the resolver."""
-    places = reachable_here((each.host, each.port) for each in api.launch.node.query_loc)
-    if not places:
-        return ParentDs(problem="this node does not answer DNS")
-    recursion = api.settings.recursion
-    types = [rrtype for rrtype, is_on in ((A, recursion.ipv4), (AAAA, recursion.ipv6)) if is_on]
-    return await deferToThread(ask_parent, name_text(apex), *places[0], types, api.sources)
+    """Query the parent's servers for the DS records of *apex*. Other servers must not learn the
+    name of a private zone, so only a parent zone in the store counts for it."""
+    if is_private(api, apex):
+        cut = find_cut(api.store.shared_snapshot(), apex)
+        return ParentDs() if cut is None else join_hosted(cut, ParentDs())
+    try:
+        servers = await find_parent_servers(api, apex)
+    except LookupError as error:
+        return ParentDs(problem=f"the servers of the parent zone can't be found ({error})")
+    return await deferToThread(ask_parent, name_text(apex), servers, api.sources)
 
 
 def _is_without_our_signatures(api: NodeApi, apex: WireName) -> bool:

@@ -9,12 +9,15 @@ from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.service.alarms import Alarms
+from dns_node.service.alarms import AlarmKind, Alarms, Place, Subject
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.store import layout
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import Node, WireName
+
+EXPIRING: Final = AlarmKind("signatures", place=Place("dnssec"))
+MORE_EXPIRING: Final = AlarmKind("signatures others", place=Place("zones")).about()
 
 WARNING_S: Final = 3 * 86_400
 """How far ahead of a signature's expiration the alarm is raised."""
@@ -111,7 +114,7 @@ class SignatureWatch:
         row = next(snapshot.rows_of("names", self._owner_key), None)
         if row is not None and row[0].startswith(layout.zone_id_prefix(header.zone_id)):
             self._owner_key = row[0] + b"\0"
-            end_s = _first_expiry_s(node_row.parse_node(row[1]), now_s)
+            end_s = first_expiry_s(node_row.parse_node(row[1]), now_s)
             self._end_s = self._end_s if end_s is None else min(self._end_s, end_s)
             return
         self._zone = None
@@ -133,10 +136,14 @@ class SignatureWatch:
             )
         for name in self._raised - set(texts):
             ended = f"the signatures of {name} are no longer about to expire"
-            self._alarms.note(f"signatures {name}", "", ended)
+            self._alarms.note(_subject(name), "", ended)
         for name, text in texts.items():
-            self._alarms.note(f"signatures {name}", text)
+            self._alarms.note(_subject(name), text)
         self._raised = set(texts)
+
+
+def _subject(name: str) -> Subject:
+    return MORE_EXPIRING if name == "others" else EXPIRING.about(name)
 
 
 def _text(apex: WireName, end_s: int, now_s: int) -> str:
@@ -152,7 +159,7 @@ def _text(apex: WireName, end_s: int, now_s: int) -> str:
     )
 
 
-def _first_expiry_s(node: Node, now_s: int) -> int | None:
+def first_expiry_s(node: Node, now_s: int) -> int | None:
     """Return the earliest Unix time, possibly in the past, at which an RRset of *node* has no valid
     signature left. Returns None if *node* is unsigned."""
     ends = [

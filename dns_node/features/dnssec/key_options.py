@@ -15,6 +15,7 @@ class KeyOptions:
 
     An *algorithm* of 0 and an *is_separate* of None keep the current choice. *only* is KSK or ZSK
     to replace just that key. *other_key* is the DNSKEY rdata of another signer, to add or remove.
+    *lifetime_s* is the lifetime to set, or 0 for an unlimited one.
     """
 
     algorithm: int = 0
@@ -22,6 +23,7 @@ class KeyOptions:
     only: str = ""
     given: tuple[SigningKey, ...] = ()
     other_key: bytes = b""
+    lifetime_s: int = 0
 
     def roles(self, *, is_separate: bool) -> tuple[str, ...]:
         """Return the roles of the keys to generate. *is_separate* is the default if none was

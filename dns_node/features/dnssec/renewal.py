@@ -1,225 +1,191 @@
-"""A background task on the leader that renews the signatures of the zones that this cluster
-signs."""
+"""Background tasks on the leader that renew signatures and advance key rollovers.
+
+They are separate tasks, so that a slow parent zone or the rollover of a large zone never delays the
+renewal of signatures.
+"""
 
 from collections.abc import Callable, Mapping
-from typing import Any, Final
+from itertools import islice
+from typing import Final
 
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
+from twisted.internet.defer import DeferredList, ensureDeferred
 
-from dns_node.config.schema import Settings
+from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec.signing import check_keys
-from dns_node.features.dnssec import commands as signing_orders
-from dns_node.features.dnssec.awaited_zones import has_arrived
-from dns_node.features.dnssec.bootstrap_signals import find_places
-from dns_node.features.dnssec.commands import change_zone
-from dns_node.features.dnssec.delegation_steps import plan_delegation
-from dns_node.features.dnssec.signal_updates import SignalPublisher
-from dns_node.features.dnssec.signing_plans import plan_arrived, plan_renewal, plan_step
-from dns_node.service.changes.answer import Answer, Done, Refused
-from dns_node.service.changes.request import Actor, Edits
-from dns_node.service.changes.zone_signing import (
-    find_keys,
-    find_signed_zones,
-    knows_delegations,
-    open_keys,
+from dns_node.features.dnssec.commands import find_parent_ds
+from dns_node.features.dnssec.expiry_alarm import first_expiry_s
+from dns_node.features.dnssec.hosted_parent import find_managed_cut
+from dns_node.features.dnssec.key_steps import (
+    depends_on_parent,
+    event_times_ms,
+    overdue_alarm,
+    plan_next_step,
+    registrar_alarm,
 )
-from dns_node.service.known_views import find_visibility
+from dns_node.features.dnssec.signing_plans import find_zone, plan_arrived, plan_renewal
+from dns_node.features.dnssec.zone_batches import Visit, ZoneQueue, change_zones
+from dns_node.features.dnssec.zone_batches import require_done as require_done  # noqa: PLC0414
+from dns_node.service.alarms import AlarmKind, Audience, Place, failure_of
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.zone_signing import find_keys, open_keys
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.zone_keys import (
-    EARLY,
-    ENDING,
-    OFFERED,
-    UNKNOWN,
-    WANTED,
-    ZoneKeys,
-    needs_operator,
-)
 from dns_node.service.status import find_outdated
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
+from dns_node.wire.soa import is_later
 
-TASK: Final = "renewing signatures"
+RENEWAL_FAILS: Final = failure_of("renewing signatures of", Audience.CLUSTER, Place("dnssec"))
+ROLLOVER: Final = AlarmKind("rollover", Audience.CLUSTER, Place("dnssec"))
+MORE_ROLLOVERS: Final = AlarmKind("rollover others", Audience.CLUSTER, Place("zones")).about()
+NAMED_MAX: Final = 100
+"""Maximum number of zones with an individual alarm of each kind."""
+
 ROLLOVER_S: Final = 60.0
-TIMEOUT_S: Final = 86_400
-"""Time that a rollover may wait for the operator or the parent before an alarm is raised. Many
-parents poll CDS records only once a day."""
+"""Interval between checks of a zone that has failed, or whose next step waits for others."""
 ROUND_S: Final = 6 * 3600.0
-"""Interval between renewal scans of a zone. Signatures are renewed with at least a week left."""
-
-_Zone = tuple[WireName, str, bool]
-"""A zone's apex, its encrypted keys, and whether it is waiting to be signed for the first time."""
+"""Interval between checks of other zones. Signatures are renewed with at least a week left."""
+SAMPLED_MAX: Final = 100
+"""Number of names whose signatures decide how urgent a zone is."""
+LOOKUPS_MAX: Final = 4
+"""Maximum number of zones whose parents are asked at once; each takes one of the reactor's
+threads."""
 
 
 class SignatureRenewer:
     """Renews signatures and advances key rollovers.  *seconds* is a monotonic clock."""
 
-    def __init__(self, seconds: Callable[[], float], api: NodeApi, is_leading: Callable[[], bool]):
-        self._seconds, self._api, self._is_leading = seconds, api, is_leading
-        self._next_s: dict[_Zone, float] = {}
-        """The time of the next check of each zone. A zone whose keys changed, or that has just
-        appeared, is checked soon."""
-        self._offer_ms: dict[_Zone, int] = {}
-        """The cluster time at which each newly signed zone may first publish CDS records. The
-        operator was told this time, so the zone is checked promptly then."""
-        self._is_busy = False
-        self._signals = SignalPublisher(seconds, api, is_leading)
+    def __init__(self, seconds: Callable[[], float], api: NodeApi):
+        self._seconds, self._api = seconds, api
+        self._renewals = ZoneQueue(api, seconds, self._deadline_s)
+        self._steps = ZoneQueue(api, seconds, self._needs_lookup)
+        self._waiting: dict[WireName, str] = {}
+        """The texts of the rollover alarms."""
+        self._failing: set[WireName] = set()
+        """The zones that have the alarm `RENEWAL_FAILS`."""
 
-    @task("looking for signatures to renew", interval_s=5.0)
-    def look(self) -> None:
-        """Update the bootstrapping signals, and start renewing the next zone that is due."""
-        self._signals.look()
-        if self._is_busy:
-            return
-        zones: list[_Zone] = []
-        if self._is_leading():
-            with self._api.store.snapshot() as snapshot:
-                zones = [
-                    (apex, sealed, has_arrived(snapshot, apex))
-                    for apex, sealed in find_signed_zones(snapshot)
-                ]
-        now_s = self._seconds()
-        for apex in {zone[0] for zone in self._next_s} - {zone[0] for zone in zones}:
-            self._update_alarms(apex)  # This node no longer renews the zone, so clear its alarms.
-        self._next_s = {zone: self._next_s.get(zone, 0.0) for zone in zones}
-        for early, offer_ms in list(self._offer_ms.items()):
-            if early not in self._next_s:
-                del self._offer_ms[early]
-            elif offer_ms <= self._api.store.now_ms():
-                del self._offer_ms[early]
-                self._next_s[early] = 0.0
-        zone = min(self._next_s, key=self._next_s.__getitem__, default=None)
-        if zone is None or self._next_s[zone] > now_s:
-            return
-        self._is_busy = True
-        ensureDeferred(self._renew(zone)).addBoth(self._end, zone[0])
+    def _forget(self, queue: ZoneQueue) -> None:
+        queue.clear()
+        self._update_alarms()
 
-    async def _renew(self, zone: _Zone) -> str:
-        """Renew the signatures of *zone*, and take the next step of its rollover or delegation.
-        Return an alarm text if that step is overdue, otherwise ''."""
-        apex = zone[0]
-        # Reschedule first, so that a failing zone does not starve the others.
-        self._next_s[zone] = self._seconds() + ROLLOVER_S
-        store, actor = self._api.store, Actor.of_node("signer", self._api.node_id)
-        keys = store.keys()
-        with store.snapshot() as snapshot:
+    @task(
+        "looking for signatures to renew",
+        interval_s=5.0,
+        is_leader_only=True,
+        on_step_down=lambda self: self._forget(self._renewals),
+    )
+    async def renew(self) -> bool:
+        """Renew the signatures of the zones in which they expire first."""
+        store, zones = self._api.store, await self._renewals.next_zones()
+        keys, now_s = store.keys(), store.now_ms() // 1000
+        reached: dict[WireName, WireName | None] = {}
+
+        def plan(snapshot: LmdbReader, apex: WireName) -> Edits | None:
             # Detect a bad key now, rather than when the next change is refused.
             check_keys(apex, open_keys(snapshot, apex, keys).signing)
-            zone_keys = find_keys(snapshot, apex, keys)
-            is_asked = zone_keys is not None and _depends_on_parent(
-                snapshot, self._api.settings, apex, zone_keys, keys
-            )
+            edits, reached[apex] = plan_renewal(snapshot, apex, keys, now_s, zones[apex].after)
+            return edits
+
+        outcomes = await change_zones(self._api, self._seconds, list(zones), plan) if zones else {}
+        for apex, error in outcomes.items():
+            if error is None and (after := reached[apex]):
+                self._renewals.resume_later(apex, after)
+            else:
+                self._renewals.finish(apex, error, ROLLOVER_S if error else ROUND_S)
+        self._update_alarms()
+        return bool(zones)
+
+    def _deadline_s(self, snapshot: LmdbReader, apex: WireName) -> float:
+        """Return the Unix time by which the zone needs new signatures. After a restore, it needs
+        one for its new serial at once."""
+        header, now_s = find_zone(snapshot, apex), self._api.store.now_ms() // 1000
+        sample = islice(snapshot.walk(header.zone_id), SAMPLED_MAX)
+        ends_s = [end_s for _, node in sample if (end_s := first_expiry_s(node, now_s))]
+        retired = snapshot.retired_serial(apex)
+        if retired is not None and is_later(retired, header.serial):
+            ends_s.append(now_s)
+        return min(ends_s, default=float("inf"))
+
+    @task(
+        "advancing key rollovers",
+        interval_s=5.0,
+        is_leader_only=True,
+        on_step_down=lambda self: self._forget(self._steps),
+    )
+    async def step(self) -> bool:
+        """Sign awaited zones that have arrived, and take the steps of rollovers and delegations."""
+        api, store = self._api, self._api.store
+        if self._renewals.has_rank_below(store.now_ms() / 1000):
+            return False  # Zones that don't validate come first.
+        zones, parents = await self._steps.next_zones(), dict[WireName, ParentDs]()
+        may_step = bool(zones) and self._may_step()
+        apexes = [apex for apex, visit in zones.items() if not (visit.rank and may_step)]
+        if zones and not apexes:
+            apexes = list(parents := await self._ask_parents(zones))
+        keys = store.keys()
+
+        def plan(snapshot: LmdbReader, apex: WireName) -> Edits | None:
+            if snapshot.secret(secret_name(apex)) != zones[apex].version[0]:
+                return None  # The parent's reply may be older than the keys; the zone is due again.
+            now_s = store.now_ms() // 1000
+            edits = plan_arrived(snapshot, apex, keys, now_s)
+            if edits is None and may_step:
+                return plan_next_step(snapshot, apex, keys, now_s, parents.get(apex))
+            return edits
+
+        began_ms = store.now_ms()
+        outcomes = await change_zones(api, self._seconds, apexes, plan) if apexes else {}
+        for apex, error in outcomes.items():
+            delay_s = self._review(apex, parents.get(apex), began_ms)
+            self._steps.finish(apex, error, ROLLOVER_S if error else delay_s)
+        self._update_alarms()
+        return bool(zones)
+
+    def _may_step(self) -> bool:
         # A partitioned member still answers, with the keys and signatures of the previous step. And
         # while the cluster is in quiet mode, other servers answer, so resolvers would not learn the
         # new keys in time.
-        may_step = not find_outdated(self._api.members()) and not self._api.quiet_reason()
-        found = None
-        if is_asked and may_step:
-            found = await signing_orders.find_parent_ds(self._api, apex)
-        parent = None if found is None or found.problem else found
-        agreed, now_s = None if parent is None else parent.agreed, store.now_ms() // 1000
+        return not find_outdated(self._api.members()) and not self._api.quiet_reason()
 
-        def plan(snapshot: LmdbReader) -> Edits | None:
-            edits = plan_arrived(snapshot, apex, keys, now_s)
-            if edits is None and may_step:
-                edits = plan_delegation(snapshot, apex, keys, now_s, parent)
-                edits = edits or plan_step(snapshot, apex, keys, now_s, agreed)
-            return edits
+    def _needs_lookup(self, snapshot: LmdbReader, apex: WireName) -> bool:
+        return depends_on_parent(snapshot, apex, self._api.settings, self._api.store.keys())
 
-        while require_done(await change_zone(store, actor, apex, plan)).has_changed:
-            pass
-        await self._renew_signatures(apex, actor)
-        self._schedule(zone, zone_keys, now_s * 1000)
-        return "" if zone_keys is None else _alarm_text(apex, zone_keys, now_s * 1000, found)
+    async def _ask_parents(self, zones: Mapping[WireName, Visit]) -> dict[WireName, ParentDs]:
+        """Return the DS records of the first `LOOKUPS_MAX` of *zones*."""
+        apexes = list(zones)[:LOOKUPS_MAX]
+        lookups = [ensureDeferred(find_parent_ds(self._api, apex)) for apex in apexes]
+        results = await DeferredList(lookups, consumeErrors=True)
+        return {
+            apex: found if isinstance(found, ParentDs) else ParentDs(problem=repr(found.value))
+            for apex, (_, found) in zip(apexes, results, strict=True)
+        }
 
-    def _schedule(self, zone: _Zone, zone_keys: ZoneKeys | None, now_ms: int) -> None:
-        """Schedule the next check of *zone*. *zone_keys* is None unless this cluster signs it."""
-        is_soon = zone_keys is not None and (zone_keys.is_rolling or zone_keys.delegation == ENDING)
-        if zone_keys is not None and zone_keys.delegation == EARLY:
-            if now_ms < zone_keys.delegation_ms:
-                self._offer_ms[zone] = zone_keys.delegation_ms
-            else:
-                is_soon = True  # It waits for a member.
-        self._next_s[zone] = self._seconds() + (ROLLOVER_S if is_soon else ROUND_S)
+    def _review(self, apex: WireName, parent: ParentDs | None, now_ms: int) -> float:
+        """Note whether the zone needs the operator, and return the time until its next check."""
+        snapshot, keys = self._api.store.shared_snapshot(), self._api.store.keys()
+        if (zone_keys := find_keys(snapshot, apex, keys)) is None:
+            self._waiting.pop(apex, None)
+            return ROUND_S
+        notice = registrar_alarm(apex, zone_keys, now_ms)
+        if notice and find_managed_cut(snapshot, apex, self._api.settings, keys):
+            notice = ""
+        self._waiting[apex] = overdue_alarm(apex, zone_keys, now_ms, parent) or notice
+        waits_s = ((time_ms - now_ms) / 1000 for time_ms in event_times_ms(zone_keys, now_ms))
+        longest_s = ROLLOVER_S if notice else ROUND_S
+        return min([longest_s, *(wait_s if wait_s > 0 else ROLLOVER_S for wait_s in waits_s)])
 
-    async def _renew_signatures(self, apex: WireName, actor: Actor) -> None:
-        """Renew the signatures that are due, in batches, so that other changes to the zone wait
-        only briefly."""
-        store = self._api.store
-        after: WireName | None = None
-        reached = after
-
-        def plan(snapshot: LmdbReader) -> Edits | None:
-            nonlocal reached
-            edits, reached = plan_renewal(
-                snapshot, apex, store.keys(), store.now_ms() // 1000, after
-            )
-            return edits
-
-        while True:
-            require_done(await change_zone(store, actor, apex, plan))
-            if (after := reached) is None:
-                return
-
-    def _end(self, result: Any, apex: WireName) -> None:
-        self._is_busy = False
-        if isinstance(result, Failure):
-            self._api.alarms.note_task(f"{TASK} of {name_text(apex)}", result.value)
-        else:
-            self._update_alarms(apex, result)
-
-    def _update_alarms(self, apex: WireName, waiting: str = "") -> None:
-        """Clear the alarms for the zone at *apex*, and raise a rollover alarm if *waiting* has a
-        text."""
-        name = name_text(apex)
-        self._api.alarms.note_task(f"{TASK} of {name}", None)
-        self._api.alarms.note(f"rollover {name}", waiting)
-
-
-def require_done(answer: Answer) -> Done:
-    """Return *answer* if its change was definitely applied; otherwise raise StoreError."""
-    if isinstance(answer, Done):
-        return answer
-    raise StoreError(" ".join(answer.reasons) if isinstance(answer, Refused) else answer.why)
-
-
-def _depends_on_parent(
-    snapshot: LmdbReader,
-    settings: Settings,
-    apex: WireName,
-    zone_keys: ZoneKeys,
-    keys: Mapping[str, bytes],
-) -> bool:
-    """Return whether the next step for the zone at *apex* depends on the parent's DS records."""
-    if zone_keys.delegation == ENDING or zone_keys.find(WANTED):
-        return True
-    may_signal = zone_keys.delegation in (UNKNOWN, OFFERED) and knows_delegations(snapshot)
-    return may_signal and any(
-        find_places(snapshot, find_visibility(snapshot, settings), apex, keys)
-    )
-
-
-def _alarm_text(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: ParentDs | None) -> str:
-    """Return the alarm text for a step that has waited too long for the operator or the *parent*,
-    or '' if there is none."""
-    problem = "" if parent is None else parent.problem
-    is_ending, name = zone_keys.delegation == ENDING, name_text(apex)
-    is_stuck = needs_operator(zone_keys, now_ms) or (is_ending and problem)
-    if now_ms - zone_keys.since_ms <= TIMEOUT_S * 1000:
-        return ""
-    if zone_keys.is_deprecated and not is_ending:
-        what = f"{name} is still signed with SHA-1"
-        return AlarmText(f"ROLLOVER WAITS: {what}; DNSSEC {name} shows the next step.", f"{what}.")
-    if not is_stuck:
-        return ""
-    what = f"removing the signatures of {name}" if is_ending else f"the new key of {name}"
-    cause = f" The DS records can't be checked: {problem}." if problem else ""
-    return AlarmText(
-        f"ROLLOVER WAITS: {what} needs your action; DNSSEC {name} shows the next step.{cause}",
-        f"{what} has been waiting for you to take the next step.{cause}",
-    )
+    def _update_alarms(self) -> None:
+        alarms, known = self._api.alarms, self._steps.visits
+        failures = dict(islice((self._renewals.failures | self._steps.failures).items(), NAMED_MAX))
+        for apex in self._failing.union(failures):
+            alarms.note_failure(RENEWAL_FAILS.about(name_text(apex)), failures.get(apex))
+        self._failing = set(failures)
+        self._waiting = {a: text for a, text in self._waiting.items() if text and a in known}
+        named = islice(self._waiting.items(), NAMED_MAX)
+        alarms.replace(ROLLOVER, {ROLLOVER.about(name_text(apex)): text for apex, text in named})
+        more = len(self._waiting) - NAMED_MAX
+        what = f"{more} more zones have a key rollover that needs your action, now or soon."
+        alarms.note(MORE_ROLLOVERS, AlarmText(f"ROLLOVER WAITS: {what}", what) if more > 0 else "")

@@ -3,10 +3,7 @@
 from collections.abc import Callable
 from functools import partial
 from itertools import islice
-from typing import Any, Final
-
-from twisted.internet.defer import ensureDeferred
-from twisted.python.failure import Failure
+from typing import Final
 
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.features.dnssec.bootstrap_signals import (
@@ -16,10 +13,11 @@ from dns_node.features.dnssec.bootstrap_signals import (
     plan_signals,
 )
 from dns_node.features.dnssec.commands import change_zone
-from dns_node.service.changes.answer import Refused
+from dns_node.features.dnssec.zone_batches import require_done
 from dns_node.service.changes.request import Actor
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
+from dns_node.service.scheduler import task
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -30,36 +28,26 @@ duration."""
 
 
 class SignalPublisher:
-    """Publishes bootstrapping signals. Call `look` every few seconds; *seconds* is a monotonic
-    clock."""
+    """Publishes bootstrapping signals. *seconds* is a monotonic clock."""
 
-    def __init__(self, seconds: Callable[[], float], api: NodeApi, is_leading: Callable[[], bool]):
-        self._seconds, self._api, self._is_leading = seconds, api, is_leading
+    def __init__(self, seconds: Callable[[], float], api: NodeApi):
+        self._seconds, self._api = seconds, api
         self._settled: object = None
         """The store revision and the set of private zones for which all signals were last up to
         date."""
         self._next_s = 0.0
-        self._is_busy = False
 
-    def look(self) -> None:
-        """On the leader, start updating the outdated bootstrapping signals if the store or the set
-        of private zones has changed."""
-        if self._is_busy:
-            return
-        if not self._is_leading():
-            self._api.alarms.note_task(TASK, None)
-            return
-        with self._api.store.snapshot() as snapshot:
-            state = snapshot.revision(), find_visibility(snapshot, self._api.settings).private
-        if state != self._settled and self._seconds() >= self._next_s:
-            self._is_busy = True
-            ensureDeferred(self._follow(state)).addBoth(self._end)
-
-    async def _follow(self, state: object) -> None:
+    @task(TASK, interval_s=5.0, is_leader_only=True)
+    async def publish(self) -> None:
+        """Update all outdated signals if the store or the set of private zones has changed."""
         store, began_s = self._api.store, self._seconds()
+        with store.snapshot() as snapshot:
+            state = snapshot.revision(), find_visibility(snapshot, self._api.settings).private
+        if state == self._settled or began_s < self._next_s:
+            return
         search = partial(find_outdated_signals, settings=self._api.settings, keys=store.keys())
         outdated = await store.plan(TASK, search)
-        self._next_s = self._seconds() + PAUSE_FACTOR * (self._seconds() - began_s)
+        pause_s = PAUSE_FACTOR * (self._seconds() - began_s)
         problems = []
         for apex, signals in outdated.items():
             try:
@@ -68,6 +56,7 @@ class SignalPublisher:
                 problems.append(f"{name_text(apex)}: {error}")
         if problems:
             raise StoreError(problems[0])
+        self._next_s = self._seconds() + pause_s
         if not outdated:
             self._settled = state
 
@@ -77,10 +66,4 @@ class SignalPublisher:
         while some := dict(islice(left, SIGNALS_MAX)):
             now_s = store.now_ms() // 1000
             plan = partial(plan_signals, apex=apex, signals=some, keys=store.keys(), now_s=now_s)
-            answer = await change_zone(store, actor, apex, plan)
-            if isinstance(answer, Refused):
-                raise StoreError(" ".join(answer.reasons))
-
-    def _end(self, result: Any) -> None:
-        self._is_busy = False
-        self._api.alarms.note_task(TASK, result.value if isinstance(result, Failure) else None)
+            require_done(await change_zone(store, actor, apex, plan))

@@ -176,7 +176,10 @@ def _choose_keys(
     if snapshot.secret(secret_name(apex)) is not None:
         had = open_keys(snapshot, apex, keys)
         if wish.fits(had) and not any(key.is_deprecated for key in had.signing):
-            return with_delegation(msgspec.structs.replace(had, other_keys=()), UNKNOWN)
+            unlimited = tuple(msgspec.structs.replace(key, lifetime_s=0) for key in had.keys)
+            return with_delegation(
+                msgspec.structs.replace(had, keys=unlimited, other_keys=()), UNKNOWN
+            )
     return active_keys(make_keys(wish.algorithm or P256, wish.roles(is_separate=False), published))
 
 

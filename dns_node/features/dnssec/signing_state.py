@@ -14,6 +14,7 @@ from dns_node.features.dnssec.hosted_parent import (
     find_managed_cut,
     find_obstacle,
 )
+from dns_node.features.dnssec.key_schedule import ScheduledRollover, schedule_of
 from dns_node.features.dnssec.signing_plans import find_zone
 from dns_node.service.changes.zone_signing import find_keys, is_ours, open_keys
 from dns_node.service.signing.delegation import describe_ending
@@ -73,6 +74,7 @@ class SigningState:
     """The parent zone, if the cluster maintains the DS record there."""
     may_delegate: bool = False
     """Whether the operator has to change a DS record that the cluster could maintain."""
+    schedule: tuple[ScheduledRollover, ...] = ()
 
 
 def describe_signing(
@@ -121,6 +123,7 @@ def describe_signing(
         shown,
         warning=" ".join(filter(None, (shown.warning, advice))),
         step=step,
+        schedule=schedule_of(zone_keys),
         other_keys=tuple(rdata_text(DNSKEY, key) for key in zone_keys.other_keys),
         since_ms=zone_keys.since_ms,
         is_waiting=needs_operator(zone_keys, now_ms),

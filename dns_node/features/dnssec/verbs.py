@@ -1,7 +1,8 @@
 """The DNSSEC console command: signs a zone, or shows its signing status."""
 
+import re
 from collections.abc import Sequence
-from typing import Annotated, Final
+from typing import Annotated, Final, Literal
 
 import msgspec
 from msgspec import structs
@@ -12,7 +13,7 @@ from dns_node.features.dnssec.signing_state import SigningState
 from dns_node.service.actions.arguments import Zone
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, Remainder, form
-from dns_node.service.actions.options import NAMES
+from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.replies import VerbReply, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.verb import Invocation, Topic, Verb, as_parse_error
@@ -37,6 +38,8 @@ DNSSEC: Final = Verb(
     "the parent zone once, unless only the ZSK is replaced. The algorithm stays unless you name "
     "another, or it uses SHA-1. step force also says that the parent zone has the new DS record, "
     "if this node can't find out.\n\n"
+    "With a lifetime, such as 90d, 26w or 1y, the cluster begins each rollover itself. An alarm "
+    "tells you when the DS record has to be replaced. The default is unlimited.\n\n"
     "nsec3 hashes the names of the zone, against zone walking; nsec makes smaller answers. opt-out "
     "is nsec3 without records for delegations that have no DS.\n\n"
     "After off, CDS records ask the parent zone to remove its DS record, and the signatures stay "
@@ -51,12 +54,25 @@ _EFFECTS: Final = {
     "on": "sign", "roll": "begin a key rollover of", "step": "take the next rollover step of",
     "manual": "wait for your order before each rollover step of",
     "automatic": "take rollover steps automatically for",
+    "lifetime": "change the key lifetimes of",
     "nsec": "use NSEC in", "nsec3": "use NSEC3 in", "opt-out": "use NSEC3 with opt-out in",
     "zonemd": "add a ZONEMD record to", "no-zonemd": "remove the ZONEMD record of",
     "add-key": "publish the key in", "remove-key": "withdraw the key from", "off": "stop signing",
 }  # fmt: skip
 """Describes each order in the reply to a dry run."""
+_UNITS_S: Final = {"s": 1, "h": 3600, "d": 86_400, "w": 7 * 86_400, "y": 365 * 86_400}
+"""The units of a lifetime. There is no ``m``, which could mean minutes or months."""
 
+
+def _read_lifetime_s(text: str) -> int:
+    if text.lower() in ("unlimited", "off"):
+        return 0
+    if not re.fullmatch("[1-9][0-9]{0,10}[shdwy]", text.lower()):
+        raise bad_line(f'"{text[:40]}" is not a lifetime.', "Examples: 90d, 26w, 1y, unlimited.")
+    return int(text[:-1]) * _UNITS_S[text[-1].lower()]
+
+
+KeyLifetime = Annotated[int, Kind("TIME", _read_lifetime_s, lambda _: ("90d", "1y", "unlimited"))]
 KeyChoice = Annotated[str, Kind("CHOICE", complete=lambda _: _CHOICES)]
 RollChoice = Annotated[str, Kind("CHOICE", complete=lambda _: (*_CHOICES, KSK, ZSK))]
 Dnskey = Annotated[str, Remainder(lambda words: " ".join(each.text for each in words))]
@@ -106,6 +122,21 @@ def unsign(zone: Zone) -> Invocation:
 )
 def roll(zone: Zone, choice: Sequence[RollChoice] = ()) -> Invocation:
     return _order(zone, "roll", choice)
+
+
+@form(
+    DNSSEC,
+    "ZONE lifetime TIME [ROLE]",
+    "replace keys on a schedule; unlimited ends that",
+    example="DNSSEC example.com lifetime 1y",
+    writes=_OPTIONS,
+)
+def set_lifetime(
+    zone: Zone, time: KeyLifetime, role: Literal["ksk", "zsk"] | None = None
+) -> Invocation:
+    body = actions.SigningOrder("lifetime", only=role, lifetime_s=time)
+    path = {"zone": name_text(zone)}
+    return Invocation(actions.order_signing, path, body=body, render=_render_order)
 
 
 @form(
@@ -255,6 +286,7 @@ def _describe(report: actions.SigningReport, call: Call) -> VerbReply:
         f"{name} is signed here. {_introduce_ds(state)}",
         state.ds,
         *filter(None, (state.step, progress, state.warning)),
+        *map(str, state.schedule),
         *([offer] if state.may_delegate else []),
         *(f"Key of another signer: DNSKEY {key}" for key in state.other_keys),
         *(["Its names are hidden (NSEC3)"] if state.is_hashed else []),

@@ -387,6 +387,7 @@ class ImportRun:
                 self.changed.add(name)
                 self.signed += 1
                 self.key_warnings += takeover.warnings()
+                self.key_warnings += takeover.set_lifetimes(self.node)
         except OtherKeysError as error:
             self.key_warnings += error.problems
         except InputError as error:

@@ -9,7 +9,15 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.dns.dnssec.signing import BadSignatureError, Signer, as_published, check_keys
+from dns_node.dns.dnssec.signing import (
+    CSK,
+    KSK,
+    ZSK,
+    BadSignatureError,
+    Signer,
+    as_published,
+    check_keys,
+)
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.nodes import PlainNodes
 from dns_node.dns.zone.nsec3_chain import PARAMETERS_RRSET, Nsec3Zone
@@ -26,7 +34,13 @@ from dns_node.integrations.importing.model.key_store import (
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.zone_plan import ReadZone
 from dns_node.service.signing.signature_life import lifetime_for
-from dns_node.service.signing.zone_keys import KEY_TTL_S, advise_rollover, take_over
+from dns_node.service.signing.zone_keys import (
+    KEY_TTL_S,
+    LIFETIME_S_MAX,
+    LIFETIME_S_MIN,
+    advise_rollover,
+    take_over,
+)
 from dns_node.wire.names import ancestors, name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import DNSKEY, NS, NSEC3PARAM, SOA, ZONEMD
@@ -45,6 +59,18 @@ class Takeover:
     def _key_records(self) -> dict[int, RRset]:
         records = {DNSKEY: RRset(DNSKEY, KEY_TTL_S, tuple(sorted(self.keys.published)))}
         return records if self.keys.denial == "nsec" else records | {NSEC3PARAM: PARAMETERS_RRSET}
+
+    @property
+    def lifetime_orders(self) -> list[str]:
+        """The DNSSEC orders that continue the old server's schedule of rollovers."""
+        if any(key.is_deprecated for key in self.keys.active):
+            return []
+        words = {CSK: ""} if len(self.keys.active) == 1 else {KSK: " ksk", ZSK: " zsk"}
+        return [
+            f"lifetime {min(max(lifetime_s, LIFETIME_S_MIN), LIFETIME_S_MAX)}s{words[role]}"
+            for role, lifetime_s in self.keys.lifetimes
+            if lifetime_s and role in words
+        ]
 
     def sign(self, contents: ZoneContents, now_s: int) -> ZoneContents:
         """Return the unsigned *contents* with the old server's DNSKEY records, and with signatures
@@ -79,6 +105,19 @@ class Takeover:
         """Yield what the operator has to do after the takeover."""
         if any(key.is_deprecated for key in self.keys.active):
             yield Problem(f"zone {name_text(self.apex)}", advise_rollover(self.apex))
+
+    def set_lifetimes(self, node: RunningNode) -> list[Problem]:
+        """Give the keys that were just taken over their lifetimes, and return warnings. A refusal,
+        as during an upgrade of the cluster, does not fail the import."""
+        try:
+            for order in () if node.is_dry_run else self.lifetime_orders:
+                node.order_signing(self.apex, order)
+        except InputError as error:
+            what = f"the lifetimes of its keys were not imported: {error}"
+            return [zone_problem("", self.apex, what, "Set them with DNSSEC ZONE lifetime.")]
+        what = "its keys keep their lifetimes, which count from now."
+        hint = "Stop the old server before the first rollover; DNSSEC ZONE shows the date."
+        return [zone_problem("", self.apex, what, hint)] if self.lifetime_orders else []
 
     def _check_published(self, node: RunningNode) -> None:
         published = {dnskey[2:] for dnskey in node.dnskeys(self.apex)}
@@ -173,7 +212,7 @@ def _completed(keys: StoredKeys, contents: ZoneContents) -> StoredKeys:
         check_keys(contents.origin, take_over(contents.origin, active, published, 0, 0).signing)
     except BadSignatureError as error:
         raise InputError([Problem("", str(error))]) from None
-    return StoredKeys(active, published, keys.denial or denial_of(contents))
+    return StoredKeys(active, published, keys.denial or denial_of(contents), 0, keys.lifetimes)
 
 
 def find_undelegated(

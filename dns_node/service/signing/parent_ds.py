@@ -1,7 +1,7 @@
 """Queries a zone's DS records at the parent's name servers. Blocking: call it in a thread."""
 
 import errno
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
@@ -16,7 +16,7 @@ import dns.rcode
 import dns.rdatatype
 
 from dns_node.transports.source_addresses import Sources, bind_address
-from dns_node.wire.rrtypes import AAAA, DS, NS, A
+from dns_node.wire.rrtypes import DS
 
 TIMEOUT_S: Final = 3.0
 SERVERS_MAX: Final = 13
@@ -47,22 +47,13 @@ class ParentDs:
 
 
 def ask_parent(
-    zone: str, host: str, port: int, address_types: Collection[int] = (A, AAAA),
-    sources: Sources | None = None,
-) -> ParentDs:  # fmt: skip
-    """Return the DS records for *zone* at its parent's name servers.
-
-    The resolver at *host* and *port* is used to find those servers and their addresses of
-    *address_types*. The DS queries are sent from one of the source addresses in *sources*.
-    """
-    name = dns.name.from_text(zone)
-    try:
-        servers = _find_servers(name, host, port)
-    except (dns.exception.DNSException, OSError) as error:
-        return ParentDs(problem=f"the servers of the parent zone can't be found ({error})")
-    ask = partial(_ask_server, name, host, port, address_types, sources or Sources())
+    zone: str, servers: Mapping[str, Sequence[str]], sources: Sources | None = None
+) -> ParentDs:
+    """Return the DS records for *zone* at its parent's name *servers*, which are given with their
+    addresses. The queries are sent from one of the source addresses in *sources*."""
+    ask = partial(_ask_server, dns.name.from_text(zone), sources or Sources())
     with ThreadPoolExecutor(SERVERS_MAX) as threads:
-        return join_replies(dict(zip(servers, threads.map(ask, servers), strict=True)))
+        return join_replies(dict(zip(servers, threads.map(ask, servers.values()), strict=True)))
 
 
 def join_replies(replies: Mapping[str, Sequence[ParentDs]]) -> ParentDs:
@@ -85,32 +76,12 @@ def join_replies(replies: Mapping[str, Sequence[ParentDs]]) -> ParentDs:
     return ParentDs(frozenset().union(*sets), frozenset.intersection(*sets), ttl_s)
 
 
-def _find_servers(name: dns.name.Name, host: str, port: int) -> list[str]:
-    """Return the names of the servers of the closest zone above *name*."""
-    while name != dns.name.root:
-        name = name.parent()
-        answer = _exchange(name, NS, host, port).answer
-        found = [each for each in answer if each.rdtype == NS and each.name == name]
-        if found:
-            return sorted(str(server) for server in found[0])[:SERVERS_MAX]
-    return []
-
-
-def _ask_server(
-    name: dns.name.Name, host: str, port: int, address_types: Collection[int], sources: Sources,
-    server: str,
-) -> list[ParentDs]:  # fmt: skip
-    """Return the replies from those addresses of *server* to which this machine has a route."""
-    addresses: list[str] = []
-    for rrtype in address_types:
-        try:
-            answer = _exchange(dns.name.from_text(server), rrtype, host, port).answer
-        except (dns.exception.DNSException, OSError):
-            continue  # Its name may be in a zone that needs the other IP version.
-        found = (str(each) for rrset in answer if rrset.rdtype == rrtype for each in rrset)
-        addresses += sorted(found)[:ADDRESSES_MAX]
+def _ask_server(name: dns.name.Name, sources: Sources, addresses: Sequence[str]) -> list[ParentDs]:
+    """Return the replies from those *addresses* of a server to which this machine has a route."""
+    ipv4 = [each for each in addresses if ":" not in each]
+    ipv6 = [each for each in addresses if ":" in each]
     replies = []
-    for address in addresses:
+    for address in ipv4[:ADDRESSES_MAX] + ipv6[:ADDRESSES_MAX]:
         try:
             ask = partial(_ask_address, name, address)
             replies.append(sources.attempt(address, ask, (dns.exception.DNSException, OSError)))
@@ -122,24 +93,13 @@ def _ask_server(
 
 def _ask_address(name: dns.name.Name, address: str, source: str) -> ParentDs:
     local, _ = bind_address(source, address)
-    reply = _exchange(name, DS, address, 53, is_recursive=False, source=local)
+    query = dns.message.make_query(name, dns.rdatatype.DS, flags=0)
+    reply, _ = dns.query.udp_with_fallback(query, address, TIMEOUT_S, 53, local)
+    if reply.rcode() not in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
+        raise dns.exception.DNSException(dns.rcode.to_text(reply.rcode()))
     if not reply.flags & dns.flags.AA:
         # A referral has no DS record either, but proves nothing.
         return ParentDs(problem=f"{address}: it is not authoritative")
     found = [each for each in reply.answer if each.rdtype == DS and each.name == name]
     records = frozenset(bytes(record.to_wire()) for each in found for record in each)
     return ParentDs(records, records, max((each.ttl for each in found), default=0))
-
-
-def _exchange(
-    name: dns.name.Name, rrtype: int, host: str, port: int, *, is_recursive: bool = True,
-    source: str | None = None,
-) -> dns.message.Message:  # fmt: skip
-    """Send a query and return the reply. Raises OSError or DNSException, the latter also for any
-    rcode other than NOERROR and NXDOMAIN."""
-    flags = dns.flags.RD if is_recursive else 0
-    query = dns.message.make_query(name, dns.rdatatype.RdataType.make(rrtype), flags=flags)
-    reply, _ = dns.query.udp_with_fallback(query, host, TIMEOUT_S, port, source)
-    if reply.rcode() not in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
-        raise dns.exception.DNSException(dns.rcode.to_text(reply.rcode()))
-    return reply

@@ -40,6 +40,8 @@ MARGIN_S: Final = 300
 CACHED_S_MAX: Final = 7 * 86_400
 """Longest time that resolvers cache a record, whatever its TTL (RFC 8767 section 4). This cap keeps
 a record with a huge TTL from delaying a rollover for years."""
+LIFETIME_S_MIN: Final = 86_400
+LIFETIME_S_MAX: Final = 100 * 365 * 86_400
 
 SIGNING, PUBLISHED, WANTED, ACTIVE, LEAVING = "signing", "published", "wanted", "active", "leaving"
 UNKNOWN, EARLY, OFFERED, SECURE, ENDING = "unknown", "early", "offered", "secure", "ending"
@@ -55,10 +57,13 @@ ParentSet = tuple[frozenset[bytes], int]
 
 
 class ZoneSigningKey(msgspec.Struct, frozen=True):
-    """A key pair and its rollover state."""
+    """A key pair and its rollover state. Unless *lifetime_s* is 0, the key is due for a rollover
+    that long after *since_ms* (Unix time). A lifetime requires schema 9."""
 
     pair: SigningKey
     state: str
+    lifetime_s: int = 0
+    since_ms: int = 0
 
 
 class ZoneKeys(msgspec.Struct, frozen=True):
@@ -130,6 +135,12 @@ class ZoneKeys(msgspec.Struct, frozen=True):
         return self.keys[-1].pair.role != CSK
 
     @property
+    def newest(self) -> list[ZoneSigningKey]:
+        """The keys that remain after the current rollover: the CSK, or the KSK and the ZSK."""
+        by_role = {key.pair.role: key for key in self.keys}
+        return [by_role[role] for role in ((KSK, ZSK) if self.is_separate else (CSK,))]
+
+    @property
     def is_rolling(self) -> bool:
         """Whether keys are being replaced."""
         return bool(self.guests) or any(key.state != ACTIVE for key in self.keys)
@@ -144,6 +155,7 @@ def compose_keys(keys: ZoneKeys) -> bytes:
     """Serialize *keys* as JSON. The caller encrypts the result before it is stored."""
     rows = [
         (key.state, _text(key.pair.dnskey), _text(key.pair.private), key.pair.role)
+        + ((key.lifetime_s, key.since_ms) if key.lifetime_s else ())
         for key in keys.keys
     ]
     guests = [_text(guest) for guest in keys.guests]
@@ -167,8 +179,8 @@ def parse_keys(plain: bytes) -> ZoneKeys:
     rows, until_ms, ds_ttl_s, is_hashed, guests, *later = json.loads(plain)
     read = base64.b64decode
     keys = tuple(
-        ZoneSigningKey(SigningKey(read(dnskey), read(private), *role), state)
-        for state, dnskey, private, *role in rows
+        ZoneSigningKey(SigningKey(read(dnskey), read(private), *more[:1]), state, *more[1:])
+        for state, dnskey, private, *more in rows
     )
     others = tuple(map(read, guests))
     found = ZoneKeys(keys, until_ms, ds_ttl_s, is_hashed, others, *later)
@@ -285,9 +297,15 @@ def begin_rollover(
     keys: ZoneKeys, fresh: Iterable[SigningKey], longest_ttl_s: int, now_ms: int
 ) -> ZoneKeys:
     """Return *keys* with the *fresh* keys added, starting a rollover of the keys in the same
-    roles."""
+    roles. They inherit the lifetimes; a CSK inherits that of the KSK."""
     assert not keys.is_rolling
-    added = (*keys.keys, *(ZoneSigningKey(pair, SIGNING) for pair in fresh))
+    ksk_s, zsk_s = keys.newest[0].lifetime_s, keys.newest[-1].lifetime_s
+    lifetimes = ((pair, zsk_s if pair.role == ZSK else ksk_s) for pair in fresh)
+    successors = (
+        ZoneSigningKey(pair, SIGNING, lifetime_s, now_ms if lifetime_s else 0)
+        for pair, lifetime_s in lifetimes
+    )
+    added = (*keys.keys, *successors)
     until_ms = after_caches_ms(now_ms, longest_ttl_s)
     return msgspec.structs.replace(keys, keys=added, until_ms=until_ms, ds_ttl_s=0, since_ms=now_ms)
 
@@ -339,13 +357,15 @@ def _switched(keys: ZoneKeys, now_ms: int) -> ZoneKeys:
         state = ACTIVE
         if key.state == ACTIVE and (is_whole or key.pair.role in roles):
             state = LEAVING
-        moved_keys.append(ZoneSigningKey(key.pair, state))
+        moved_keys.append(msgspec.structs.replace(key, state=state))
     until_ms = after_caches_ms(now_ms, KEY_TTL_S)
     return msgspec.structs.replace(keys, keys=tuple(moved_keys), until_ms=until_ms, since_ms=now_ms)
 
 
 def _moved(keys: ZoneKeys, states: Mapping[str, str], until_ms: int, now_ms: int) -> ZoneKeys:
-    moved = (ZoneSigningKey(key.pair, states.get(key.state, key.state)) for key in keys.keys)
+    moved = (
+        msgspec.structs.replace(key, state=states.get(key.state, key.state)) for key in keys.keys
+    )
     return msgspec.structs.replace(keys, keys=tuple(moved), until_ms=until_ms, since_ms=now_ms)
 
 

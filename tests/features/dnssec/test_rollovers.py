@@ -24,6 +24,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, NSEC, SOA, A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode
+from tests.service.background import run_tasks
 
 APEX, WWW = parse_name("example.com"), parse_name("www.example.com")
 DAY_MS = 86_400_000
@@ -86,7 +87,7 @@ def rrset(node, owner, rrtype):
 
 def look(node):
     """Have the duty look at all zones."""
-    SignatureRenewer(lambda: 1000.0, node, lambda: True).look()
+    run_tasks(node, SignatureRenewer(lambda: 1000.0, node))
 
 
 def test_in_manual_mode_each_step_waits_for_a_word(node, clock):

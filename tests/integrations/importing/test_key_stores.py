@@ -8,7 +8,7 @@ import pytest
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import read_key
-from dns_node.integrations.importing.knot.kasp import KaspDatabase, KaspKeys
+from dns_node.integrations.importing.knot.kasp import KaspDatabase, KaspKeys, parse_lifetimes
 from dns_node.integrations.importing.signed_zones import UnusableKeys, plan_takeover
 from dns_node.integrations.importing.source import Folder, open_configuration
 from dns_node.integrations.importing.zone_plan import read_zone
@@ -33,12 +33,13 @@ def write_key(root: Path, number: int, flags: int, times: str = "", state: str =
     return Path(f"{stem}.private")
 
 
-def plan(root: Path):
+def plan(root: Path, policy: str = ""):
     """Return the takeover and the warnings for a zone with a KSK, and the keys in *root*."""
     write_key(root, 1, 257)
     (root / "db").write_text("$TTL 60\n@ SOA ns.b. h.b. 1 60 60 60 60\n@ NS ns.b.\n")
     (root / "named.conf").write_text(
-        'zone "A.example" { type primary; file "db"; dnssec-policy default; };'
+        'zone "A.example" { type primary; file "db"; dnssec-policy p; };'
+        f"dnssec-policy p {{ {policy} }};"
     )
     source = open_configuration(str(root / "named.conf"), str(root), None)
     [zone] = source.configuration.zones
@@ -90,3 +91,19 @@ def test_a_damaged_kasp_database_is_refused(tmp_path):
     store = KaspKeys(KaspDatabase(str(tmp_path)), "keys", "nsec")
     with pytest.raises(InputError):
         store.read(parse_name("a.example."), Folder(), NOW_S)
+
+
+@pytest.mark.parametrize(
+    ("lifetime", "days"),
+    [("P1Y", 365), ("p2m3d", 65), ("P2W", 14), ("PT2880M", 2), ("90d", 90), ("60", 1)],
+)
+def test_the_keys_keep_the_lifetimes_of_their_policy(tmp_path, lifetime, days):
+    write_key(tmp_path, 2, 256)
+    ksk, zsk = "ksk lifetime unlimited", f"zsk key-directory lifetime {lifetime}"
+    policy = f"keys {{ {ksk} algorithm 15; {zsk} algorithm 15; }};"
+    assert plan(tmp_path, policy)[0].lifetime_orders == [f"lifetime {days * 86_400}s zsk"]
+    assert not plan(tmp_path, f"{policy} manual-mode yes;")[0].lifetime_orders
+
+
+def test_a_combined_key_of_knot_has_the_lifetime_of_the_ksk():
+    assert dict(parse_lifetimes("", "2d", "0")) == {"csk": 172_800, "ksk": 172_800, "zsk": 0}

@@ -82,7 +82,7 @@ def test_no_key_is_replaced_since_nobody_would_learn_the_new_one(node):
     node.replica.progress.now_ms = lambda: NOW_MS + 86_400_000
 
     def keys_after_a_look():
-        SignatureRenewer(lambda: 1000.0, node, lambda: True).look()
+        run_tasks(node, SignatureRenewer(lambda: 1000.0, node))
         with node.store.snapshot() as snapshot:
             return len(snapshot.node(snapshot.zone(apex).zone_id, apex)[DNSKEY].rdatas)
 

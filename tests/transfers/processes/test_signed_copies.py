@@ -38,6 +38,7 @@ from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode, ask, session_at
 from tests.resolver.signed_zone import SignedZone
 from tests.resolver.signing import key
+from tests.service.background import run_tasks
 from tests.transfers.processes.test_incoming import APEX, NS, OwnStore, a, reply, soa
 
 WANTED = ConfiguredSecondaryZone(APEX, Secondary(), None)
@@ -195,7 +196,7 @@ def test_a_copy_may_be_awaited_and_its_key_replaced(tmp_path):
     site.order("on")
     site.copy()
     assert not site.is_signed()
-    SignatureRenewer(lambda: 1000.0, site.node, lambda: True).look()
+    run_tasks(site.node, SignatureRenewer(lambda: 1000.0, site.node))
     assert site.is_signed() and primary_serial(site.header()) == 5
     site.order("roll")
     site.change({"ns": 2})

@@ -105,11 +105,14 @@ export function ZoneSigning({ zone }: { zone: string }) {
   return (
     <section class="scroll signing">
       <Contents of={loaded}>
-        {({ signed, ds, dnskey, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning, parent }) => (
+        {({ signed, ds, dnskey, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning, parent, schedule }) => (
           <>
             <p>{ending ? t.signing.ending : parent ? delegationTexts.keptIn(parent, ds_from_ms ? time(ds_from_ms + 59_999) : "") : ds_early ? t.signing.early(ds_from_ms ? time(ds_from_ms + 59_999) : "") : t.signing[signed]}</p>
             {ds && (parent ? <pre>{ds}</pre> : <ForRegistrar ds={ds} dnskey={dnskey} />)}
             {step && <p>{step}</p>}
+            {schedule?.map(({ key, lifetime_s, next_ms }) => (
+              <p key={key}>{t.signing.scheduled(key.toUpperCase(), Math.round(lifetime_s / 86_400), time(next_ms))}</p>
+            ))}
             {warning && <p>{warning}</p>}
             {may("apex", zone) && signed !== "elsewhere" && (
               <div class="tools">

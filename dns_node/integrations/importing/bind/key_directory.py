@@ -12,11 +12,13 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import FLAGS
 from dns_node.dns.zone.contents import ZoneContents, read_text
+from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.integrations.importing.bind.named_syntax import Statement
 from dns_node.integrations.importing.bind.zone_data import apply_journal, parse_raw_zone
 from dns_node.integrations.importing.model.key_files import read_fields, read_times
 from dns_node.integrations.importing.model.key_store import (
     Denial,
+    Lifetimes,
     NoKeysError,
     ServerFiles,
     StoredKeys,
@@ -32,6 +34,11 @@ from dns_node.wire.soa import soa_serial
 _IN_USE: Final = ("rumoured", "omnipresent")
 """The states in a ``.state`` file in which BIND publishes a record."""
 _DNSKEY: Final = re.compile(r"\sDNSKEY\s(.*)", re.DOTALL | re.IGNORECASE)
+_DURATION: Final = re.compile(
+    "P(?:#Y)?(?:#M)?(?:#W)?(?:#D)?(?:T(?:#H)?(?:#M)?(?:#S)?)?".replace("#", "([0-9]{1,10})")
+)
+_DURATION_UNITS_S: Final = (365 * 86_400, 31 * 86_400, 7 * 86_400, 86_400, 3600, 60, 1)
+"""The seconds in each unit of `_DURATION`. BIND counts a month as 31 days."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +49,7 @@ class KeyDirectory:
     directories: tuple[str, ...]
     zone_file: str
     denial: Denial | None
+    lifetimes: Lifetimes = ()
 
     def read(self, apex: WireName, files: ServerFiles, now_s: int) -> StoredKeys:
         """Return the keys of the zone at *apex* as of *now_s*; raises InputError."""
@@ -75,10 +83,10 @@ class KeyDirectory:
             where = ", ".join(self.directories)
             raise kind([Problem(where, "no active key of the zone was found.")])
         if signed is None:
-            return StoredKeys(tuple(active), frozenset(published), self.denial)
+            return StoredKeys(tuple(active), frozenset(published), self.denial, 0, self.lifetimes)
         serial = soa_serial(signed.nodes[apex][SOA].rdatas[0])
         denial = self.denial or denial_of(signed)
-        return StoredKeys(tuple(active), frozenset(published), denial, serial)
+        return StoredKeys(tuple(active), frozenset(published), denial, serial, self.lifetimes)
 
     def _read_signed_copy(self, apex: WireName, files: ServerFiles) -> ZoneContents | None:
         """Return the copy of the zone that inline signing keeps, which has its own serial."""
@@ -102,16 +110,35 @@ def find_key_directory(
         return None
     directories = [values.get("key-directory", "")]
     denial: Denial | None = "nsec" if has_policy else None
+    lifetimes: Lifetimes = ()
     for statement in statements:
         if statement.name == "key-store" and has_policy:
             directories += (one.value for one in statement.items if one.name == "directory")
         elif statement.name == "dnssec-policy" and statement.value == policy:
+            is_manual = any(one.name == "manual-mode" and not one.is_off for one in statement.items)
             for one in statement.items:
-                if one.name == "nsec3param":
+                if one.name == "keys" and not is_manual:
+                    lifetimes = tuple((key.name, _lifetime_s(key)) for key in one.items)
+                elif one.name == "nsec3param":
                     has_opt_out = re.search("optout (yes|true|1)", " ".join(one.words).lower())
                     denial = "opt-out" if has_opt_out else "nsec3"
     paths = (os.path.normpath(os.path.join(directory, each)) for each in directories)
-    return KeyDirectory(tuple(paths), file, denial)
+    return KeyDirectory(tuple(paths), file, denial, lifetimes)
+
+
+def _lifetime_s(key: Statement) -> int:
+    """Return the lifetime of a *key* of a policy, which is written like a TTL or as an ISO 8601
+    duration; 0 if it is unlimited. Raises InputError if it is malformed."""
+    text = key.word_after("lifetime").upper()
+    if text in ("", "UNLIMITED"):
+        return 0
+    if found := _DURATION.fullmatch(text):
+        counts = map(int, found.groups("0"))
+        return sum(count * unit_s for count, unit_s in zip(counts, _DURATION_UNITS_S, strict=True))
+    try:
+        return parse_ttl(text, (1 << 32) - 1)
+    except ParseError:
+        raise InputError([Problem(key.where, f'"{text[:40]}" is not a key lifetime.')]) from None
 
 
 def _read(files: ServerFiles, path: str) -> str:

@@ -285,9 +285,8 @@ SECTIONS: Final[dict[str, StatementTable]] = {
         **_reported("server-names", "these servers are not asked.", "recursion.routes"),
     },
     "dnssec-policy": {
-        **_imported("inline-signing nsec3param"),
+        **_imported("inline-signing keys nsec3param"),
         **_irrelevant("parent-registration-delay purge-keys signatures-jitter"),
-        **_reported("keys", "existing keys are taken over, but not their lifetimes."),
         **_reported("max-zone-ttl", "records with longer TTLs are accepted."),
         **_reported("offline-ksk", "zones are signed only with private keys.", unless=NO),
         **_reported(

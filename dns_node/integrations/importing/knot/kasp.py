@@ -1,16 +1,18 @@
 """Reads the DNSSEC keys of a zone from the KASP database and the PEM keystore of Knot DNS."""
 
 import os
+import re
 import struct
 from dataclasses import dataclass, field
 from threading import Lock
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.dns.dnssec.signing import FLAGS, KSK, ZSK
+from dns_node.dns.dnssec.signing import CSK, FLAGS, KSK, ZSK
 from dns_node.dns.zone.contents import read_text
 from dns_node.integrations.importing.model.key_store import (
     Denial,
+    Lifetimes,
     NoKeysError,
     ServerFiles,
     StoredKeys,
@@ -28,6 +30,10 @@ _TIMES: Final = (
 )  # fmt: skip
 _IS_KSK: Final = 1
 _IS_PUBLIC_ONLY: Final = 4
+_UNITS_S: Final = {
+    "": 1, "s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 7 * 86_400, "M": 30 * 86_400,
+    "y": 365 * 86_400,
+}  # fmt: skip
 
 
 @dataclass(slots=True, eq=False)
@@ -67,6 +73,7 @@ class KaspKeys:
     database: KaspDatabase
     keystore: str | None
     denial: Denial
+    lifetimes: Lifetimes = ()
 
     def read(self, apex: WireName, files: ServerFiles, now_s: int) -> StoredKeys:
         """Return the keys of the zone at *apex* as of *now_s*; raises InputError."""
@@ -90,4 +97,16 @@ class KaspKeys:
         if not active:
             what = "the KASP database can't be read, or has no active key of the zone."
             raise (InputError if published else NoKeysError)([Problem(directory, what)])
-        return StoredKeys(tuple(active), frozenset(published), self.denial)
+        return StoredKeys(tuple(active), frozenset(published), self.denial, 0, self.lifetimes)
+
+
+def parse_lifetimes(where: str, ksk: str, zsk: str) -> Lifetimes:
+    """Parse the ``ksk-lifetime`` and ``zsk-lifetime`` of a policy; the former also applies to a
+    CSK. Raises InputError with the location *where*."""
+
+    def seconds(text: str) -> int:
+        if not (found := re.fullmatch("([0-9]{1,10})([smhdwMy]?)", text)):
+            raise InputError([Problem(where, f'"{text[:40]}" is not a key lifetime.')])
+        return int(found[1]) * _UNITS_S[found[2]]
+
+    return (CSK, seconds(ksk)), (KSK, seconds(ksk)), (ZSK, seconds(zsk))

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.integrations.importing.knot.kasp import KaspDatabase, KaspKeys
+from dns_node.integrations.importing.knot.kasp import KaspDatabase, KaspKeys, parse_lifetimes
 from dns_node.integrations.importing.knot.knot_access import (
     VERBS,
     Definitions,
@@ -188,7 +188,10 @@ class _Reader:
         if is_on(policy, "nsec3"):
             denial = "opt-out" if is_on(policy, "nsec3-opt-out") else "nsec3"
         has_files = keystore.value("backend", "pem").lower() == "pem"
-        return KaspKeys(self.kasp, keystore.value("config", "keys") if has_files else None, denial)
+        directory = keystore.value("config", "keys") if has_files else None
+        times = policy.value("ksk-lifetime", "0"), policy.value("zsk-lifetime", "30d")
+        lifetimes = () if is_on(policy, "manual") else parse_lifetimes(policy.where, *times)
+        return KaspKeys(self.kasp, directory, denial, lifetimes)
 
     def _named(self, section: str, name: str) -> Block:
         """Return the block of *section* with the id *name*, or an empty one."""

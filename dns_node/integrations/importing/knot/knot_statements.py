@@ -51,7 +51,7 @@ _ZONE: Final = classify(
         "notify-delay update-delay",
     ),
     (
-        Reported("its key and signature lifetimes don't apply.", "See docs/dnssec.md."),
+        Reported("its signature lifetimes and rollover delays don't apply.", "See docs/dnssec.md."),
         "dnssec-policy",
     ),
     (Reported("updates are not forwarded to this server.", "", ("",)), "ddns-master"),

@@ -14,6 +14,10 @@ from dns_node.wire.rrtypes import NSEC3, NSEC3PARAM
 Denial = Literal["nsec", "nsec3", "opt-out"]
 
 
+Lifetimes = tuple[tuple[str, int], ...]
+"""Pairs of a key role and its lifetime in seconds, which is 0 if it is unlimited."""
+
+
 class ServerFiles(Protocol):
     """The old server's files, by the paths that the server uses."""
 
@@ -39,6 +43,7 @@ class StoredKeys:
     published: frozenset[bytes]
     denial: Denial | None = None
     serial: int = 0
+    lifetimes: Lifetimes = ()
 
 
 class NoKeysError(InputError):

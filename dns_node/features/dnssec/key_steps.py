@@ -1,0 +1,121 @@
+"""The steps that the leader takes for a zone's keys: what they depend on, when they are due, and
+when the operator is told to act."""
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from dns_node.config.schema import Settings
+from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.dns.dnssec.signing import ZSK
+from dns_node.features.dnssec.bootstrap_signals import find_places
+from dns_node.features.dnssec.delegation_steps import plan_delegation
+from dns_node.features.dnssec.key_schedule import plan_scheduled, schedule_of
+from dns_node.features.dnssec.signing_plans import plan_step
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.zone_signing import find_keys, knows_delegations
+from dns_node.service.known_views import find_visibility
+from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.signing.zone_keys import (
+    EARLY,
+    ENDING,
+    OFFERED,
+    PUBLISHED,
+    SIGNING,
+    UNKNOWN,
+    WANTED,
+    ZoneKeys,
+    needs_operator,
+    time_text,
+    waits_for_parent,
+)
+from dns_node.store.reader import LmdbReader
+from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
+
+TIMEOUT_S: Final = 86_400
+"""Time that a rollover may wait for the operator or the parent before an alarm is raised. Many
+parents poll CDS records only once a day."""
+
+
+def plan_next_step(
+    snapshot: LmdbReader,
+    apex: WireName,
+    keys: Mapping[str, bytes],
+    now_s: int,
+    found: ParentDs | None,
+) -> Edits | None:
+    """Return the edits for the step that is due, if any. *found* is the result of asking the parent
+    zone, or None if it was not asked."""
+    parent = None if found is None or found.problem else found
+    return (
+        plan_delegation(snapshot, apex, keys, now_s, parent)
+        or plan_step(snapshot, apex, keys, now_s, parent.agreed if parent else None)
+        or plan_scheduled(snapshot, apex, keys, now_s)
+    )
+
+
+def depends_on_parent(
+    snapshot: LmdbReader, apex: WireName, settings: Settings, keys: Mapping[str, bytes]
+) -> bool:
+    """Return whether the next step for the zone at *apex* depends on the parent's DS records."""
+    if (zone_keys := find_keys(snapshot, apex, keys)) is None:
+        return False
+    if zone_keys.delegation == ENDING or zone_keys.find(WANTED):
+        return True
+    may_signal = zone_keys.delegation in (UNKNOWN, OFFERED) and knows_delegations(snapshot)
+    return may_signal and any(
+        find_places(snapshot, find_visibility(snapshot, settings), apex, keys)
+    )
+
+
+def event_times_ms(zone_keys: ZoneKeys, now_ms: int) -> Iterator[int]:
+    """Yield the times at which steps or alarms become due. A time in the past means that a step
+    waits for something else, such as the parent zone or a member."""
+    if zone_keys.delegation == ENDING or zone_keys.find(WANTED):
+        yield 0
+    if zone_keys.delegation == EARLY:
+        yield zone_keys.delegation_ms
+    if zone_keys.is_rolling:
+        yield zone_keys.until_ms
+        return
+    for each in schedule_of(zone_keys):
+        yield each.notice_ms if now_ms < each.notice_ms else each.next_ms
+
+
+def overdue_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: ParentDs | None) -> str:
+    """Return the alarm text for a step that has waited too long for the operator or the *parent*,
+    or '' if there is none."""
+    problem = "" if parent is None else parent.problem
+    is_ending, name = zone_keys.delegation == ENDING, name_text(apex)
+    is_stuck = needs_operator(zone_keys, now_ms) or (is_ending and problem)
+    if now_ms - zone_keys.since_ms <= TIMEOUT_S * 1000:
+        return ""
+    if zone_keys.is_deprecated and not is_ending:
+        what = f"{name} is still signed with SHA-1"
+        return AlarmText(f"ROLLOVER WAITS: {what}; DNSSEC {name} shows the next step.", f"{what}.")
+    if not is_stuck:
+        return ""
+    what = f"removing the signatures of {name}" if is_ending else f"the new key of {name}"
+    cause = f" The DS records can't be checked: {problem}." if problem else ""
+    return AlarmText(
+        f"ROLLOVER WAITS: {what} needs your action; DNSSEC {name} shows the next step.{cause}",
+        f"{what} has been waiting for you to take the next step.{cause}",
+    )
+
+
+def registrar_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int) -> str:
+    """Return the alarm text if a scheduled rollover needs a new DS record now or soon, or ''.
+    Nobody ordered this rollover, so the alarm does not wait for `TIMEOUT_S`."""
+    scheduled = next((each for each in schedule_of(zone_keys) if each.needs_ds), None)
+    if scheduled is None:
+        return ""
+    name, later = name_text(apex), "You will have to replace its DS record at the registrar."
+    if waits_for_parent(zone_keys):
+        label, what = "WAITS", f"{name} has a new key. Replace its DS record at the registrar now."
+    elif any(key.role != ZSK for key in zone_keys.select(SIGNING, PUBLISHED)):
+        label, what = "DUE", f"{name} is getting a new key. {later}"
+    elif now_ms >= scheduled.notice_ms:
+        label, what = "DUE", f"{name} gets a new key at {time_text(scheduled.next_ms)}. {later}"
+    else:
+        return ""
+    return AlarmText(f"ROLLOVER {label}: {what} DNSSEC {name} shows the next step.", what)
