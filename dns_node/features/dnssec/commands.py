@@ -37,6 +37,7 @@ from dns_node.features.dnssec.signing_plans import (
     plan_signing,
     plan_unsigning,
 )
+from dns_node.service.access.redaction import Redactor
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
@@ -124,7 +125,8 @@ async def change_signing(
     if order == "on" and isinstance(answer, Done):
         with suppress(StoreError):
             warnings = await store.plan(actor.name, partial(_warn_of_children, apex=apex))
-            answer = structs.replace(answer, notes=(*answer.notes, *warnings))
+            redact = Redactor(actor.read_filter(store.now_ms()), store.shared_snapshot()).redact
+            answer = structs.replace(answer, notes=(*answer.notes, *map(redact, warnings)))
     return answer
 
 

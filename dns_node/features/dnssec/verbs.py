@@ -267,6 +267,19 @@ def _is_ending(call: Call) -> bool:
     return zone_keys is not None and zone_keys.delegation == ENDING
 
 
+def _warn_of_missing_zone(report: actions.SigningReport, call: Call) -> list[str]:
+    """Return a warning if the awaited zone may be a host or a mistyped name."""
+    if report.has_zone:
+        return []
+    name = call.path["zone"]
+    with call.api.store.snapshot() as snapshot:
+        above = snapshot.enclosing_zone(call.name("zone"))
+    if above and not call.actor.zone_reader(call.api.store.now_ms())(above[0]):
+        above = None
+    what = f"is a name in the zone {name_text(above[0])}" if above else "is not a zone here."
+    return [f"warning: {name} {what} If you expect no such zone, write: DNSSEC {name} off"]
+
+
 def _describe(report: actions.SigningReport, call: Call) -> VerbReply:
     name, state, progress = call.path["zone"], report.state, report.progress
     if state.is_awaited:
@@ -276,7 +289,7 @@ def _describe(report: actions.SigningReport, call: Call) -> VerbReply:
         if not state.ds:
             return VerbReply((f"{name} {how}",))
         when = f"DNSSEC {name} then says when the parent zone may have this DS record:"
-        return VerbReply((f"{name} {how} {when}", state.ds))
+        return VerbReply((f"{name} {how} {when}", state.ds, *_warn_of_missing_zone(report, call)))
     if state.is_elsewhere:
         return VerbReply((f"{name} was signed elsewhere, and is served as it is",))
     if not state.ds:

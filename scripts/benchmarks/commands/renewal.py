@@ -13,7 +13,7 @@ import dns.query
 import dns.rdatatype
 
 from scripts.benchmarks import machine
-from scripts.benchmarks.commands.zones import TIMEOUT_S, ZONE
+from scripts.benchmarks.commands.zones import TIMEOUT_S, ZONE, processor_s
 from scripts.benchmarks.real_cluster import NODES, BenchCluster, done, free_ports, until
 from scripts.benchmarks.report import print_rows
 
@@ -78,6 +78,7 @@ def measure(directory: Path, count: int) -> list[tuple[str, str]]:
             else:
                 time.sleep(0.2)
         result = "not finished" if zones else f"{time.perf_counter() - began_s:.1f} s"
+        result += f" ({processor_s(cluster, NODE):.1f} s of the processor)"
         return [*rows, (f"{count:,} zones: all found valid", result)]
     finally:
         cluster.stop()

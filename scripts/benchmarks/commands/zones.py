@@ -48,7 +48,7 @@ def _node_process(cluster: BenchCluster, node: str) -> Path:
     )
 
 
-def _processor_s(cluster: BenchCluster, node: str) -> float:
+def processor_s(cluster: BenchCluster, node: str) -> float:
     """Return the processor's time that the node process has used, with the processes that it has
     started and that have ended."""
     fields = (_node_process(cluster, node) / "stat").read_text().rpartition(")")[2].split()
@@ -58,7 +58,7 @@ def _processor_s(cluster: BenchCluster, node: str) -> float:
 def _timed(cluster: BenchCluster, node: str, line: str) -> str:
     """Return how long *line* takes at *node*, until all nodes have what it changed, and how much
     processor time its node process uses."""
-    used_s = _processor_s(cluster, node)
+    used_s = processor_s(cluster, node)
     talk = cluster.control(node)
     talk.timeout(TIMEOUT_S)
     began_s = time.perf_counter()
@@ -66,7 +66,7 @@ def _timed(cluster: BenchCluster, node: str, line: str) -> str:
     wait_revision(cluster, int(cluster.status(node)["revision"]))
     elapsed_s = time.perf_counter() - began_s
     talk.close()
-    return f"{elapsed_s:.1f} s ({_processor_s(cluster, node) - used_s:.1f} s of the processor)"
+    return f"{elapsed_s:.1f} s ({processor_s(cluster, node) - used_s:.1f} s of the processor)"
 
 
 def _facts(cluster: BenchCluster, node: str) -> str:

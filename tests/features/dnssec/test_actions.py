@@ -89,9 +89,9 @@ def test_off_asks_nobody_about_a_private_zone(client, node, console, has_ds):
     view = {"name": "office", "networks": ["10.0.0.0/8"], "zones": [zone]}
     for line in (
         "ADD: www.example.com A 192.0.2.1",
-        f"ADD: {zone} NS ns.example.net.",
+        f"ADD: www.{zone} A 192.0.2.2",
+        f"DELEGATE {zone}",
         *[f"ADD: {zone} DS 1 13 2 {'ab' * 32}"] * has_ds,
-        f"ZONE add {zone}",
         f"SETTINGS views {json.dumps([view])}",
         f"DNSSEC {zone} on",
     ):

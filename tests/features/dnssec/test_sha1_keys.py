@@ -65,17 +65,15 @@ def test_keys_are_refused_while_a_member_may_be_unable_to_sign_with_them(tmp_pat
     node.close()
 
 
-def test_an_alarm_asks_for_the_rollover_until_it_begins(node, monkeypatch):
-    alarms = {}
-    monkeypatch.setattr(node.alarms, "note", alarms.__setitem__)
+def test_an_alarm_asks_for_the_rollover_until_it_begins(node):
     take_over(node)
     node.wait(HOUR_S)
-    assert not any(alarms.values())
+    assert not node.alarms.texts()
     node.wait(DAY_S)
-    assert any(alarms.values())
+    assert node.alarms.texts()
     node.do(f"DNSSEC {ZONE} roll")
     node.wait()
-    assert not any(alarms.values())
+    assert not node.alarms.texts()
 
 
 @pytest.mark.parametrize("zone", [ZONE, "absent.example"])
