@@ -4,14 +4,24 @@ import time
 from collections.abc import Iterator, Sequence
 
 from dns_node.cluster.operations.comments import zone_of
+from dns_node.cluster.operations.derived_marks import shown_comment
 from dns_node.cluster.operations.note_keys import PREFIX, split_variant
-from dns_node.cluster.operations.note_values import RecordNote, parse_note, text_of
+from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.dns.zone.differences import HIDDEN
+from dns_node.dns.zone.owner import File, is_upload
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.service.changes.overlay_wording import describe_hiding, describe_pool_change, in_view
-from dns_node.store.history import HistoryRow, KeyDiff, OverlayDiff, RRsetDiff, ZoneDiff
+from dns_node.store.history import (
+    FileEvent,
+    HistoryRow,
+    KeyDiff,
+    OverlayDiff,
+    RRsetDiff,
+    ZoneDiff,
+    parse_event,
+)
 from dns_node.wire.names import name_text
 from dns_node.wire.spelling import differing_records
 
@@ -44,7 +54,15 @@ def history_lines(row: HistoryRow) -> Iterator[str]:
         what = "has changed" if is_left_out else f"{before} -> {after}"
         yield f"    setting {setting.key}: {what}"
     for other in row.others:
-        yield f"    {other}"
+        yield f"    {_describe_event(other)}"
+
+
+def _describe_event(line: str) -> str:
+    """Return the stored *line*, without the internal path of an upload."""
+    event = parse_event(line)
+    if isinstance(event, FileEvent) and is_upload(File(event.source.path), event.source.origin):
+        return f"contents of {name_text(event.source.origin)}: {event.mode}"
+    return line
 
 
 def _comment_lines(diff: KeyDiff) -> Iterator[str]:
@@ -57,8 +75,8 @@ def _comment_lines(diff: KeyDiff) -> Iterator[str]:
         lines = (line for line in _disabled_lines(records, value) if line not in kept)
         yield from (f"    {sign} ; disabled {_shorten(line)}{end}" for line in lines)
     for sign, value, other in sides:
-        if text_of(value) != text_of(other):
-            comment = text_of(value).splitlines()
+        if shown_comment(diff.key, value) != shown_comment(diff.key, other):
+            comment = shown_comment(diff.key, value).splitlines()
             yield from (f"    {sign} ; comment {records}: {line}{end}" for line in comment)
 
 

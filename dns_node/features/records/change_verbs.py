@@ -36,7 +36,7 @@ from dns_node.service.actions.options import (
     ZONE,
     bad_line,
 )
-from dns_node.service.actions.replies import VerbReply, reply_to
+from dns_node.service.actions.replies import Detail, VerbReply, reply_to
 from dns_node.service.actions.results import (
     Change,
     options_of,
@@ -205,6 +205,10 @@ def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -
     reply = reply_to(answer, call.body.subject, options)
     if not isinstance(answer, Done) or options.is_dry_run:
         return reply
+    is_addition = answer.has_changed and answer.replaced is None and options.operation is None
+    if is_addition and isinstance(call.body.edit, Replace):
+        note = Detail("note: found no record of this type to replace; check the name")
+        reply = VerbReply((*reply.lines[:-1], note, reply.lines[-1]))
     return VerbReply((*_remind_of_parent(verb_name, call), *reply.lines), reply.exit_status)
 
 

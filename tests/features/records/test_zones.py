@@ -101,7 +101,8 @@ def test_an_account_sees_only_what_it_may_read(client, zones):
     assert names(other.ask("GET", "/v1/zones")[1]) == ["b.example."]
     assert other.ask("GET", "/v1/zones/a.example")[0] == 403
     assert other.ask("GET", "/v1/rrsets/www.a.example/A")[0] == 403
-    assert other.ask("GET", "/v1/history")[1]["revisions"] == []
+    revisions = other.ask("GET", "/v1/history")[1]["revisions"]
+    assert [each["zones"] for each in revisions] == [["b.example."]]
 
 
 def test_a_zone_is_deleted_and_brought_back(client, zones):
