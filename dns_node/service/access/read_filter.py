@@ -151,12 +151,21 @@ def edited_rrsets(zone: ZoneDiff) -> list[RRsetDiff]:
 
 
 def _has_only_derived(zone: ZoneDiff, keys: set[str]) -> bool:
-    """Return whether only PTR records changed in *zone*, each in its TTL or with its note."""
+    """Return whether only PTR records changed in *zone*, each in its TTL or with its note. They
+    may also have been hidden from views or shown again, with the view's note."""
+    is_only_hidden = all(
+        entry.rrtype == HIDDEN and record_key(zone.apex, entry.owner, PTR, view.name) in keys
+        for view in zone.overlays
+        for entry in view.edited
+    )
+    if not is_only_hidden:
+        return False
     return zone.zone_id_before == zone.zone_id_after and all(
         entry.rrtype == PTR
         and (
             record_key(zone.apex, entry.owner, PTR) in keys
             or (entry.before and entry.before.rdatas) == (entry.after and entry.after.rdatas)
         )
-        for entry in edited_rrsets(zone)
+        for entry in zone.diff
+        if not entry.is_signer_generated
     )
