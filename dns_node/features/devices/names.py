@@ -13,12 +13,14 @@ from dns_node.config.devices_section import Devices, Sender, parse_address, pars
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.errors import StoreError
+from dns_node.dns.zone.owner import Panel, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.service.access.rules import Need
+from dns_node.features.devices.tenants import Tenants
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.node import NodeApi
 from dns_node.transports.worker_requests import FindHostName
 from dns_node.wire.names import is_wildcard, name_text
+from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
 
 TIMEOUT_S: Final = 0.5
@@ -33,7 +35,8 @@ ZONES_MAX: Final = 200
 NAMES_MAX: Final = 5000
 """Maximum number of names in our own zones that are searched for addresses."""
 
-_READ: Final = Need("read")
+_Owners = dict[str, list[tuple[WireName, WireName]]]
+"""The zone and the owner name of the records that have each address, shortest name first."""
 
 
 class DeviceNames:
@@ -46,13 +49,14 @@ class DeviceNames:
         self._api, self._seconds = api, seconds
         self._looked_up: dict[str, tuple[str, float]] = {}
         """For each address, its name (or '') and the time at which to look it up again."""
-        self._in_zones: dict[str, str] = {}
+        self._in_zones: _Owners = {}
+        self._tenants = Tenants(frozenset())
         self._revision = -1
 
     async def find(self, call: Call, senders: Iterable[Sender]) -> dict[Sender, str]:
         """Return the name of each of the *senders* that has one. Waits at most `TIMEOUT_S` for
         reverse lookups. Names are untrusted text."""
-        if not call.may(_READ):
+        if not call.read_filter().may_read_all:
             return {}
         devices = Devices(self._api.settings.devices)
         found, unnamed = {}, {}
@@ -72,7 +76,7 @@ class DeviceNames:
         none, of all clients that have *text* in their names. A name from a reverse lookup is known
         once `find` has returned it."""
         wanted = text.strip().removesuffix(".").lower()
-        if not wanted or not call.may(_READ):
+        if not wanted or not call.read_filter().may_read_all:
             return frozenset()
         devices = Devices(self._api.settings.devices)
         if mac := parse_mac(wanted):
@@ -86,7 +90,12 @@ class DeviceNames:
         return exact or frozenset(item for item, name in names.items() if wanted in name.lower())
 
     def _name_of(self, address: str) -> str:
-        return self._looked_up.get(address, ("",))[0] or self._in_zones.get(address, "")
+        trusted = (
+            name_text(owner).removesuffix(".")
+            for apex, owner in self._in_zones.get(address, ())
+            if self._tenants.is_trusted(apex, owner, address)
+        )
+        return self._looked_up.get(address, ("",))[0] or next(trusted, "")
 
     async def _renew(self, addresses: Iterable[str]) -> None:
         now_s, known = self._seconds(), self._looked_up
@@ -108,6 +117,9 @@ class DeviceNames:
             if snapshot.revision() != self._revision:
                 self._in_zones = _index_addresses(snapshot, _policy_zones(self._api.settings))
                 self._revision = snapshot.revision()
+                rule_lists = frozenset(account.rules for _, account in snapshot.accounts())
+                if rule_lists != self._tenants.rule_lists:
+                    self._tenants = Tenants(rule_lists)
 
 
 def _policy_zones(settings: Settings) -> set[str]:
@@ -120,20 +132,21 @@ def _policy_zones(settings: Settings) -> set[str]:
     return {name.lower().removesuffix(".") for name in names}
 
 
-def _index_addresses(snapshot: ZoneSnapshot, left_out: set[str]) -> dict[str, str]:
-    """Return the shortest name of each address in the A and AAAA records of the smallest zones,
-    other than those *left_out*."""
+def _index_addresses(snapshot: ZoneSnapshot, left_out: set[str]) -> _Owners:
+    """Return the names of each address in the A and AAAA records of the smallest zones, other than
+    those *left_out* and those of a hosting panel's customers."""
     zones = sorted(islice(snapshot.zones(), ZONES_MAX), key=lambda zone: zone[1].names)
     rows = (
-        (owner, node)
+        (owner, node, apex)
         for apex, header in zones
         if header.names <= NAMES_MAX and name_text(apex).removesuffix(".") not in left_out
+        if not isinstance(owner_of(header), Panel)
         for owner, node in snapshot.walk(header.zone_id)
     )
-    found: dict[str, str] = {}
-    for owner, node in sorted(islice(rows, NAMES_MAX), key=lambda row: (len(row[0]), row[0])):
+    found: _Owners = {}
+    for owner, node, apex in sorted(islice(rows, NAMES_MAX), key=lambda row: (len(row[0]), row[0])):
         rdatas = [rdata for rrtype in (A, AAAA) if rrtype in node for rdata in node[rrtype].rdatas]
         for rdata in rdatas:
             if len(rdata) in (4, 16) and not is_wildcard(owner):
-                found.setdefault(str(ip_address(rdata)), name_text(owner).removesuffix("."))
+                found.setdefault(str(ip_address(rdata)), []).append((apex, owner))
     return found

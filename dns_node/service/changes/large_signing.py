@@ -185,7 +185,7 @@ class LargeSigning:
         ahead += started
         if any(each.edited is not None for each in edits.large):
             # The original edits were already authorized, and preconditions cover those permissions.
-            actor = replace(actor, rules=None, account=None)
+            actor = replace(actor, rules=None, account=None, reader=actor)
         for each in started:
             await self._write_rows(each, note)
 

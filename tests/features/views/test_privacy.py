@@ -38,6 +38,7 @@ from dns_node.transports.framing import frame, take_message
 from dns_node.wire.names import name_text
 from tests.features.pools.test_view_members import run_task
 from tests.model.native import native
+from tests.service.background import run_tasks
 from tests.service.signed_node import DAY_S, SignedNode
 from tests.transfers.processes.test_outgoing import OneStore
 
@@ -160,7 +161,7 @@ class Site:
         """Let the leader look after pools, ALIAS records, the catalog and signals."""
         run_task(self.node)
         AliasRefresher(lambda: 0.0, self.node, lambda: True).look()
-        CatalogUpdater(self.node, lambda: True).look()
+        run_tasks(self.node, CatalogUpdater(self.node))
         self.node.wait()
         self.node.wait(DAY_S)
 
