@@ -87,10 +87,13 @@ def _report_move(
             f"{holder.label} has rights in {source} that it lacks in the new zone {target}. If it "
             "needs them there, add the zone to its rules.",
         )
-    elif move.is_inherited and any(
-        "transfer" in each.verbs and target in each.zones for each in rules
-    ):
-        draft.tell(holder.need, f"add {target} to secondary servers that don't use a catalog zone")
+    elif move.is_inherited:
+        grants = (each for each in rules if target in each.zones and not each.is_denial)
+        verbs = {verb for each in grants for verb in each.verbs}
+        if "transfer" in verbs:
+            draft.tell(holder.need, f"add {target} to secondary servers that don't use a catalog")
+        if "update" in verbs:
+            draft.tell(holder.need, f"DNS UPDATE clients must now use the zone {target} for its names")
 
 
 def find_widened_rules(draft: ReferenceDraft, changed: ChangedNames) -> Iterator[Problem]:

@@ -1,8 +1,11 @@
 """The rules of lists follow a renamed device or view."""
 
+import asyncio
 import json
+from io import BytesIO
 
 import pytest
+from msgspec.structs import replace
 
 from dns_node.resolver.policy.ad_filters import read_filter
 from dns_node.resolver.policy.filters import Choice
@@ -14,7 +17,8 @@ LIST = "||a.example^$client=tablet|Tablet2,important\n||b.example^$ctag=the_kids
 
 
 def upload(boss, text):
-    reply = boss.raw("PUT", "/v1/block-lists/home.rpz", text.encode(), content_type="text/dns")
+    request = replace(boss.request("PUT", "/v1/block-lists/home.rpz"), file=BytesIO(text.encode()))
+    reply = asyncio.run(boss.router.answer(request))
     assert reply.status == 200
 
 
