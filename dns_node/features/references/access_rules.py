@@ -93,7 +93,9 @@ def _report_move(
         if "transfer" in verbs:
             draft.tell(holder.need, f"add {target} to secondary servers that don't use a catalog")
         if "update" in verbs:
-            draft.tell(holder.need, f"DNS UPDATE clients must now use the zone {target} for its names")
+            draft.tell(
+                holder.need, f"DNS UPDATE clients must now use the zone {target} for its names"
+            )
 
 
 def find_widened_rules(draft: ReferenceDraft, changed: ChangedNames) -> Iterator[Problem]:
