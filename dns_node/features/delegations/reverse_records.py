@@ -3,15 +3,13 @@
 from collections.abc import Callable
 from dataclasses import replace
 
-from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.needs import AuthorizationContext, Need
-from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.reverse_records import (
     REVERSE_RECORDS,
-    compose_followed_zones,
     read_followed_zones,
 )
 from dns_node.features.dnssec.hosted_parent import Cut
+from dns_node.features.reverse.switches import put_switch, switches_are
 from dns_node.service.changes.request import Edits
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text
@@ -28,7 +26,7 @@ def inherit_reverse_records(
     if cut.above not in zones or cut.apex in zones:
         return edits
     name, above, networks = name_text(cut.apex), name_text(cut.above), zones[cut.above]
-    put = PutSetting(REVERSE_RECORDS.name, compose_followed_zones({**zones, cut.apex: networks}))
+    put = put_switch(snapshot, cut.apex, networks)
     if not all(map(may, put.needs(AuthorizationContext(snapshot, is_forced=False)))):
         command = " ".join(("REVERSE", name, "on", *map(str, networks)))
         warning = (
@@ -39,6 +37,6 @@ def inherit_reverse_records(
     return replace(
         edits,
         operations=(*edits.operations, put),
-        preconditions=(*edits.preconditions, SettingIs(put.name, stored)),
+        preconditions=(*edits.preconditions, *switches_are(snapshot, (cut.above, cut.apex))),
         notes=(*edits.notes, f"reverse records are now on for {name}, as for {above}"),
     )

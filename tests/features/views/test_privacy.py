@@ -160,7 +160,7 @@ class Site:
     def settle(self):
         """Let the leader look after pools, ALIAS records, the catalog and signals."""
         run_task(self.node)
-        AliasRefresher(lambda: 0.0, self.node, lambda: True).look()
+        run_tasks(self.node, AliasRefresher(lambda: 0.0, self.node))
         run_tasks(self.node, CatalogUpdater(self.node))
         self.node.wait()
         self.node.wait(DAY_S)
