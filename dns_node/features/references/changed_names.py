@@ -12,11 +12,13 @@ from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.secrets import PutAccount
 from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.zone_files import ForgetSource, sources_of_members
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import DEVICES, Devices
 from dns_node.config.shared_settings import read_shared
 from dns_node.config.stored_views import renamed_views, view_names
+from dns_node.dns.zone.owner import is_secondary
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors
@@ -77,7 +79,7 @@ def find_changed_names(snapshot: StoreSnapshot, operations: Sequence[Operation])
     loaded = {each.apex for each in find_named(operations)}
     present = loaded | {each.apex for each in operations if isinstance(each, RestoreZone)}
     dropped = {o.apex for o in operations if isinstance(o, DropZone) and snapshot.zone(o.apex)}
-    dropped -= present
+    dropped = dropped.union(_without_files(snapshot, operations)) - present
     notes = {each.key for each in operations if isinstance(each, PutKey)}
     edited = set(_edited_domains(operations)) if present or dropped else set()
     moves = []
@@ -99,6 +101,15 @@ def find_changed_names(snapshot: StoreSnapshot, operations: Sequence[Operation])
         NameKind.DEVICE: _gone_devices(snapshot, settings[DEVICES]) if DEVICES in settings else {},
     }
     return ChangedNames(moves, gone)
+
+
+def _without_files(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> Iterator[WireName]:
+    """Yield the zones that are deleted because *operations* forget their last zone file."""
+    forgotten = {o.source for o in operations if isinstance(o, ForgetSource) and not o.is_kept}
+    for apex, sources in sources_of_members(snapshot).items() if forgotten else ():
+        header = snapshot.zone(apex) if forgotten.issuperset(sources) else None
+        if header and not is_secondary(header):
+            yield apex
 
 
 def _edited_domains(

@@ -12,7 +12,7 @@ from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.config.block_lists import is_zone
 from dns_node.config.views_section import all_block_lists
-from dns_node.dns.zone.owner import is_foreign, owner_of
+from dns_node.dns.zone.owner import BlockList, Cluster, File, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.references.changed_names import ChangedNames, NameKind
@@ -89,7 +89,7 @@ def _follow_rule(
 def _is_editable(draft: ReferenceDraft, apex: WireName, header: ZoneHeader) -> bool:
     snapshot, keys = draft.change.snapshot, draft.change.keys
     is_unsigned = not is_signed(snapshot.node(header.zone_id, apex))
-    return not is_foreign(owner_of(header)) and (
+    return isinstance(owner_of(header), BlockList | Cluster | File) and (
         is_unsigned or is_ours(snapshot, apex, header, keys)
     )
 

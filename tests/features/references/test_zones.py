@@ -1,12 +1,18 @@
 """Rules and settings follow a split or a merge of zones, and nobody gains access by one."""
 
+import asyncio
 import json
 
 import pytest
 
+from dns_node.cluster.operations.zone_files import ForgetSource
+from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.access.rules import Need
-from dns_node.service.changes.request import principal_actor
+from dns_node.service.changes.answer import Refused
+from dns_node.service.changes.request import Edits, principal_actor
+from dns_node.wire.names import parse_name
 from tests.features.delegations.conftest import CHILD, PARENT, VIEWS, ParentNode
+from tests.interfaces.fake_node import ME
 from tests.interfaces.http.conftest import Client
 
 pytestmark = pytest.mark.usefixtures("no_threads")
@@ -120,6 +126,15 @@ def test_a_merge_ends_no_denial_and_publishes_nothing_private(node):
     assert node.refuses(undo)
     reply = str(node.do(f"DROP {CHILD}"))
     assert "tester" in reply and "views" in reply
+
+
+def test_forgetting_the_last_file_of_a_zone_is_a_merge_too(node):
+    node.do(DELEGATE)
+    node.load(CHILD, node.nodes(CHILD))
+    Client(node, f"deny update on {CHILD}", "allow update")
+    forget = ForgetSource(SourceKey("0", "/file", parse_name(CHILD)))
+    answer = asyncio.run(node.store.change(ME, Edits((forget,))))
+    assert isinstance(answer, Refused) and "tester" in answer.reasons[0]
 
 
 def test_deleting_an_account_names_the_settings_that_use_its_key(node):
