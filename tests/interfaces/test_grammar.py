@@ -149,3 +149,10 @@ def test_a_table_fits_the_terminal_and_loses_nothing(rows):
 def test_replies_have_colour_only_on_a_terminal(node):
     assert "\x1b[" in ask(session_at(node, terminal=Terminal(80, True)), "KV set a b").lines[-1]
     assert "\x1b" not in ask(session_at(node), "KV set a c").lines[-1]
+
+
+def test_sentences_are_wrapped_and_records_are_not():
+    words = "one two three four five " * 5
+    assert max(map(len, lay_out([words], Terminal(80, False)))) <= 80
+    data = [f'example.com. 60 IN TXT "{words}"', f'SETTINGS identity "{words}"', "a" * 200]
+    assert list(lay_out(data, Terminal(80, False))) == data

@@ -29,6 +29,9 @@ _STYLES: Final = {
     "note:": _BOLD,
 }
 _MESSAGE: Final = re.compile(rf"({'|'.join(_STYLES)})(?= |$)")
+_SENTENCE: Final = re.compile(r"(?:[a-z]+[,;:]? ){4}")
+_DATA: Final = re.compile(r"\s*(?:[-+$;] |[A-Z]+:? |\S+\s+\d+\s+[A-Z])|.*(?:[{\t]| --[a-z])")
+"""Matches records, commands and JSON, which may contain sentences."""
 
 
 class Heading(str):
@@ -67,6 +70,8 @@ def _fit_line(line: str, columns: int) -> list[str]:
         return wrap(text, columns, later=_GAP)
     if len(text) > columns and text.startswith("# "):
         return wrap(text, columns, later="# ")
+    if len(text) > columns and _SENTENCE.search(text) and not _DATA.match(text):
+        return wrap(text, columns, later=text.removesuffix(text.lstrip())[:8] + _GAP)
     return [text]
 
 
