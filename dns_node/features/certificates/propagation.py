@@ -2,7 +2,7 @@
 
 import ipaddress
 import socket
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from enum import Enum, auto
@@ -20,9 +20,11 @@ from dns_node.config.schema import Settings
 from dns_node.config.secondary_servers import PORT, parse_secondary
 from dns_node.features.certificates.state import Challenge
 from dns_node.service.known_views import find_visibility
+from dns_node.service.node import NodeApi
+from dns_node.service.own_lookups import find_addresses
 from dns_node.store.rows import StoreSnapshot
 from dns_node.transports.source_addresses import Sources, bind_address
-from dns_node.wire.names import name_text
+from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, NS, TXT, A
 
@@ -62,11 +64,21 @@ def list_checks(
     return checks
 
 
-def run_checks(checks: Iterable[Check], sources: Sources) -> dict[Check, Finding]:
-    """Ask the servers of *checks*, and return what they answer. Blocks."""
+async def resolve_servers(api: NodeApi, checks: Iterable[Check]) -> dict[str, list[str]]:
+    """Return the addresses of the servers that *checks* give by name."""
+    names = {each.server.host for each in checks if each.server.host.endswith(".")}
+    return {name: await find_addresses(api, parse_name(name)) for name in sorted(names)}
+
+
+def run_checks(
+    checks: Iterable[Check], resolved: Mapping[str, Sequence[str]], sources: Sources
+) -> dict[Check, Finding]:
+    """Ask the servers of *checks*, and return what they answer. The system's resolver is asked for
+    a server that has no addresses in *resolved*. Blocks."""
+    run = partial(_run_check, resolved, sources)
     checks = list(checks)
     with ThreadPoolExecutor(THREADS_MAX) as threads:
-        return dict(zip(checks, threads.map(partial(_run_check, sources), checks), strict=True))
+        return dict(zip(checks, threads.map(run, checks), strict=True))
 
 
 def _name_servers(snapshot: StoreSnapshot, apex: WireName) -> Iterator[str]:
@@ -83,11 +95,11 @@ def _name_servers(snapshot: StoreSnapshot, apex: WireName) -> Iterator[str]:
             yield name_text(name)
 
 
-def _run_check(sources: Sources, check: Check) -> Finding:
-    addresses: set[str] = set()
-    with suppress(OSError, UnicodeError):
-        rows = socket.getaddrinfo(check.server.host, None, type=socket.SOCK_DGRAM)
-        addresses = {str(row[4][0]) for row in rows}
+def _run_check(resolved: Mapping[str, Sequence[str]], sources: Sources, check: Check) -> Finding:
+    if not (addresses := set(resolved.get(check.server.host, ()))):
+        with suppress(OSError, UnicodeError):
+            rows = socket.getaddrinfo(check.server.host, None, type=socket.SOCK_DGRAM)
+            addresses = {str(row[4][0]) for row in rows}
     findings = set()
     for address in addresses:
         with suppress(*_ERRORS):

@@ -24,7 +24,12 @@ from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.features.certificates import schedule
 from dns_node.features.certificates.accounts import connect, in_thread, log_in
 from dns_node.features.certificates.challenges import ChallengePlaces, additions, removals
-from dns_node.features.certificates.propagation import Finding, list_checks, run_checks
+from dns_node.features.certificates.propagation import (
+    Finding,
+    list_checks,
+    resolve_servers,
+    run_checks,
+)
 from dns_node.features.certificates.state import (
     Challenge,
     Issued,
@@ -172,10 +177,11 @@ class Renewal:
         with self._store.snapshot() as snapshot:
             revision = snapshot.revision()
             checks = list_checks(snapshot, self._api.settings, challenges)
+        resolved = await resolve_servers(self._api, checks)
         began_s, answering, behind = self._now_s(), set(), list[str]()
         for pause_s in self._pauses(PROPAGATION_S):
             visibility = await self._store.wait_visible(revision, "all")
-            findings = await in_thread(run_checks, checks, self._api.sources)
+            findings = await in_thread(run_checks, checks, resolved, self._api.sources)
             answering |= {each for each in checks if findings[each] is Finding.BEHIND}
             checks = {each for each in checks if findings[each] is not Finding.SERVED}
             if self._now_s() - began_s >= SILENCE_S:

@@ -22,10 +22,12 @@ from dns_node.features.transfers.processes.copy_list import plain_keys
 from dns_node.features.transfers.processes.current_views import FixedViews
 from dns_node.features.transfers.processes.exchange_control import (
     AccessPart,
+    AddressesFound,
     CatchUp,
     ConfigureNotify,
     ExchangeCommand,
     ExchangeReport,
+    FindAddresses,
     KerberosReport,
     Notified,
     RequestCounts,
@@ -40,6 +42,7 @@ from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_ch
 from dns_node.service.changes.request import Actor, actor_of, principal_actor
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
+from dns_node.service.own_lookups import find_addresses
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.service.workers import Workers
@@ -49,6 +52,7 @@ from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.transports.worker_control import FollowExchange
 from dns_node.wire.codes import NOERROR, SERVFAIL
 from dns_node.wire.messages import BULK_LIMITS, parse
+from dns_node.wire.names import parse_name
 from dns_node.wire.tsig import TsigKey
 
 SUBJECT: Final = "transfers"
@@ -190,6 +194,8 @@ class TransferServer:
                 self._take_update(part)
             case CatchUp(number):
                 ensureDeferred(self._catch_up(number))
+            case FindAddresses(server):
+                ensureDeferred(self._find_addresses(server))
             case KerberosReport(state):
                 self._kerberos.take(state)
             case Notified(zones):
@@ -199,6 +205,10 @@ class TransferServer:
                 self._counts = counts
             case SecondaryReport() as report:
                 self._notices.take(report)
+
+    async def _find_addresses(self, server: str) -> None:
+        addresses = await find_addresses(self._api, parse_name(server))
+        self._send(AddressesFound(server, tuple(addresses)))
 
     async def _catch_up(self, number: int) -> None:
         try:

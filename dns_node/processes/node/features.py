@@ -18,6 +18,7 @@ from dns_node.features.members.feature import FEATURE as MEMBERS
 from dns_node.features.monitoring.feature import FEATURE as MONITORING
 from dns_node.features.pools.feature import FEATURE as POOLS
 from dns_node.features.records.feature import FEATURE as RECORDS
+from dns_node.features.references.feature import FEATURE as REFERENCES
 from dns_node.features.resolver.feature import FEATURE as RESOLVER
 from dns_node.features.reverse.feature import FEATURE as REVERSE
 from dns_node.features.serving.feature import FEATURE as SERVING
@@ -58,6 +59,7 @@ FEATURES: Final = (
     SETTINGS,
     TRANSFERS,
     VIEWS,
+    REFERENCES,  # After VIEWS, whose rewrites may create zones.
     ZONE_CHECKS,
     ZONE_FILES,
     BACKENDS,

@@ -49,7 +49,14 @@ class UpdateResult(msgspec.Struct, frozen=True):
     info: int
 
 
-ExchangeCommand = UpdateResult | AccessPart | ConfigureNotify
+class AddressesFound(msgspec.Struct, frozen=True):
+    """The node's reply to `FindAddresses`."""
+
+    server: str
+    addresses: tuple[str, ...]
+
+
+ExchangeCommand = AddressesFound | UpdateResult | AccessPart | ConfigureNotify
 
 
 class UpdatePart(msgspec.Struct, frozen=True):
@@ -101,4 +108,18 @@ class SecondaryReport(msgspec.Struct, frozen=True):
     is_last: bool = msgspec.field(name="last")
 
 
-ExchangeReport = UpdatePart | CatchUp | KerberosReport | Notified | RequestCounts | SecondaryReport
+class FindAddresses(msgspec.Struct, frozen=True):
+    """Asks the node to look up the addresses of the name *server*."""
+
+    server: str = msgspec.field(name="find_addresses")
+
+
+ExchangeReport = (
+    FindAddresses
+    | UpdatePart
+    | CatchUp
+    | KerberosReport
+    | Notified
+    | RequestCounts
+    | SecondaryReport
+)

@@ -7,6 +7,8 @@ import time
 from collections.abc import Callable
 from typing import Final
 
+from dns_node.cluster.event import Event
+from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -25,8 +27,13 @@ class NameServerAddresses:
         self._on_found = on_found
         self._known: dict[WireName, tuple[float, tuple[str, ...]]] = {}
         self._sought: dict[WireName, asyncio.Task[None]] = {}
+        self.unresolved: Event[[str]] = Event()
+        """Emitted with a name that the system resolver can't or must not resolve. The node then
+        looks it up itself (`service.own_lookups`), and the result is passed to `take`."""
 
-    def find(self, snapshot: ZoneSnapshot, name: WireName) -> tuple[str, ...]:
+    def find(
+        self, snapshot: ZoneSnapshot, visibility: ZoneVisibility, name: WireName
+    ) -> tuple[str, ...]:
         """Return the known addresses of *name*, starting a background lookup if necessary."""
         zone = snapshot.enclosing_zone(name)
         node = None if zone is None else snapshot.node(zone[1].zone_id, name)
@@ -39,7 +46,10 @@ class NameServerAddresses:
             )
         until_s, addresses = self._known.get(name, (0.0, ()))
         if until_s < time.monotonic() and name not in self._sought:
-            self._sought[name] = asyncio.ensure_future(self._seek(name))
+            if visibility.is_private_name(snapshot, name):
+                self._leave_to_node(name)
+            else:
+                self._sought[name] = asyncio.ensure_future(self._seek(name))
         return addresses
 
     async def _seek(self, name: WireName) -> None:
@@ -51,9 +61,20 @@ class NameServerAddresses:
             found = tuple(sorted({str(row[4][0]) for row in rows}))
         except (OSError, UnicodeError):
             pass
+        del self._sought[name]
+        if found:
+            self.take(name, found)
+        else:
+            self._leave_to_node(name)
+
+    def _leave_to_node(self, name: WireName) -> None:
+        self.take(name, ())
+        self.unresolved.emit(name_text(name))
+
+    def take(self, name: WireName, found: tuple[str, ...]) -> None:
+        """Remember the addresses *found* for *name*."""
         if len(self._known) >= NAMES_MAX:
             self._known.clear()
         self._known[name] = time.monotonic() + (FOUND_S if found else UNKNOWN_S), found
-        del self._sought[name]
         if found:
             self._on_found(name)

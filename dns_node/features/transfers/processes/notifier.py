@@ -64,7 +64,7 @@ class Notifier:
         self._orders = NotifyOrders()
         self._notices = NotifyScheduler()
         self._revision = -1
-        self._addresses = NameServerAddresses(self._on_address)
+        self.name_servers = NameServerAddresses(self._on_address)
         self._waiting: defaultdict[WireName, set[WireName]] = defaultdict(set)
         """Zones waiting for a name server's addresses, keyed by that server's name."""
         self._again: set[WireName] = set()
@@ -180,7 +180,7 @@ class Notifier:
         for name in node[NS].rdatas:
             if name == soa[: end_of_name(soa)]:
                 continue  # The SOA's MNAME is this cluster (RFC 1996 section 2).
-            addresses = self._addresses.find(snapshot, name)
+            addresses = self.name_servers.find(snapshot, self._views, name)
             if not addresses:
                 self._waiting[name].add(apex)
             for address in addresses:

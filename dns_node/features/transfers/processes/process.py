@@ -33,9 +33,11 @@ from dns_node.features.transfers.processes.copy_list import parse_keys
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import (
     AccessPart,
+    AddressesFound,
     CatchUp,
     ConfigureNotify,
     ExchangeCommand,
+    FindAddresses,
     KerberosReport,
     Notified,
     RequestCounts,
@@ -70,6 +72,7 @@ from dns_node.system.unix_socket import bind_privately
 from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.transports.framing import frame
 from dns_node.wire.codes import SERVFAIL
+from dns_node.wire.names import parse_name
 from dns_node.wire.tsig import signed_form
 
 NICENESS: Final = 5
@@ -105,6 +108,7 @@ class Exchange:
         self._notifier = Notifier(
             store, node, views, lambda: self._responder.access.keys, self._report_states
         )
+        self._notifier.name_servers.unresolved.add_listener(self._ask_for_addresses)
         self._reported: list[SecondaryState] | None = None
 
     async def run(self, listening: socket.socket) -> None:
@@ -182,6 +186,8 @@ class Exchange:
                         future.set_result(ExchangeOutcome(rcode, reason, info))
                 case AccessPart() as part:
                     self._receive_keys(part)
+                case AddressesFound(server, addresses):
+                    self._notifier.name_servers.take(parse_name(server), addresses)
                 case ConfigureNotify(orders):
                     self._notifier.obey(orders)
 
@@ -193,6 +199,9 @@ class Exchange:
         if part.is_last:
             self._responder.access = self._coming
             self._negotiator.use_keytab(part.keytab)
+
+    def _ask_for_addresses(self, server: str) -> None:
+        send_message(self._channel, FindAddresses(server))
 
     def _report_notifies(self, zones: dict[str, str]) -> None:
         send_message(self._channel, Notified(zones))
