@@ -163,14 +163,12 @@ class Alarms:
         self.cleared: Event[[Alarm, str]] = Event()
         """Emitted with a cleared alarm and its recovery message."""
 
-    def note(self, subject: str, text: str, ended: str = "") -> None:
+    def note(self, subject: Subject, text: str, ended: str = "") -> None:
         """Raise or update the alarm *subject* with *text*, or clear it if *text* is empty. *ended*
         is an optional recovery message.
 
         Callers may repeat this at every check; only raising and clearing are logged.
         """
-        if not isinstance(subject, Subject):
-            subject = AlarmKind(subject).about()
         before = self._alarms.pop(subject, None)
         if text:
             since_ms = before.since_ms if before else time.time_ns() // 1_000_000
@@ -193,10 +191,6 @@ class Alarms:
                 self.note(subject, "")
         for subject, text in texts.items():
             self.note(subject, text)
-
-    def note_task(self, task: str, error: BaseException | None) -> None:
-        """Like `note_failure`, for work that the scheduler does not run yet."""
-        self.note_failure(AlarmKind("duty").about(task), error)
 
     def note_failure(self, subject: Subject, error: BaseException | None) -> None:
         """Raise the alarm *subject*, of a kind made by `failure_of`, because of *error*; or clear
@@ -258,7 +252,7 @@ class AlarmCheck:
 def alarm_check(
     *, may_begin: Callable[[Any], object] | None = None
 ) -> Callable[[Function], Function]:
-    """Declare a method that returns alarm texts by subject; an empty text means no alarm.
+    """Declare a method that returns alarm texts by `Subject`; an empty text means no alarm.
 
     The method is called once a second while the cluster is changing or an alarm is active. On an
     idle node, it is called that often only while *may_begin(self)* is true; pass *may_begin* if the
@@ -281,12 +275,7 @@ class AlarmChecks:
     def run(self) -> dict[Subject, str]:
         """Return the texts of all alarms that the checks find, by subject."""
         results: list[Mapping[Subject, str]] = [check() for _, check in self._checks]
-        return {
-            subject if isinstance(subject, Subject) else AlarmKind(subject).about(): text
-            for each in results
-            for subject, text in each.items()
-            if text
-        }
+        return {subject: text for each in results for subject, text in each.items() if text}
 
     def may_begin(self) -> bool:
         """Return whether any check could find a new alarm while the cluster is idle."""
