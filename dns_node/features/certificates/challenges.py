@@ -18,6 +18,7 @@ from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.certificates.state import Challenge
 from dns_node.service.access.rules import Need, known_rules
 from dns_node.service.known_views import view_overlays
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, parent, parse_name
 from dns_node.wire.rrset import RRset, WireName
@@ -47,7 +48,7 @@ class _ElsewhereError(_UnusableError):
 class ChallengePlaces:
     """The places for the challenges of the names in *section*, according to *snapshot*."""
 
-    def __init__(self, snapshot: StoreSnapshot, visibility: ZoneVisibility, section: AcmeSection):
+    def __init__(self, snapshot: LmdbSnapshot, visibility: ZoneVisibility, section: AcmeSection):
         self._snapshot, self._visibility, self._section = snapshot, visibility, section
 
     def find(self, name: str) -> list[Place]:
