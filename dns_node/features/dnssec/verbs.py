@@ -274,7 +274,7 @@ def _warn_of_missing_zone(report: actions.SigningReport, call: Call) -> list[str
     name = call.path["zone"]
     with call.api.store.snapshot() as snapshot:
         above = snapshot.enclosing_zone(call.name("zone"))
-    if above and not call.actor.zone_reader(call.api.store.now_ms())(above[0]):
+    if above and not call.read_filter().may_read_zone(above[0]):
         above = None
     what = f"is a name in the zone {name_text(above[0])}" if above else "is not a zone here."
     return [f"warning: {name} {what} If you expect no such zone, write: DNSSEC {name} off"]

@@ -100,11 +100,6 @@ class Actor:
         """Return the filter for everything in a reply to this actor."""
         return ReadFilter(self.reader or self, now_ms)
 
-    def zone_reader(self, now_ms: int) -> Callable[[WireName], bool]:
-        """Return a predicate that tests whether the actor may read the whole zone at a given
-        apex."""
-        return self.read_filter(now_ms).may_read_zone
-
     @classmethod
     def of_node(cls, interface: str, node: str) -> "Actor":
         """Return the actor for changes that *node* makes by itself."""
