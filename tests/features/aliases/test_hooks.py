@@ -151,6 +151,20 @@ def test_an_automatic_zone_goes_with_its_only_record(leader):
         assert snapshot.zone(parse_name("other.example")) is None
 
 
+def test_a_view_with_other_records_at_the_name_loses_the_addresses_too(shop):
+    views = [{"name": "office", "networks": ["10.0.0.0/8"]}]
+    shop.do(f"SETTINGS views {json.dumps(views)}", f"ADD: view=office {WWW} TXT inside")
+    assert "192.0.2.7" in " ".join(shop.do(f"SHOW {WWW} view=office"))
+    shop.do(f"REMOVE: {WWW} ALIAS")
+    assert "192.0.2.7" not in " ".join(shop.do(f"SHOW {WWW} view=office"))
+
+
+def test_a_rollback_restores_the_record_with_its_addresses(shop):
+    revision = shop.last_revision()
+    shop.do(f"REMOVE: {WWW} ALIAS", f"ADD: {WWW} A 192.0.2.1", f"UNDO {ZONE} {revision}")
+    assert shop.served() == [(300, 7)] and shop.marks() == ["lb.test."]
+
+
 def test_other_changes_of_the_zone_need_no_derivation(shop):
     edits = Add(parse_name(ZONE), A, 60, (bytes(4),)), Add(parse_name(WWW), TXT, 60, (b"\1x",))
     with shop.store.snapshot() as snapshot:
