@@ -12,7 +12,7 @@ from dns_node.diagnostics.errors import DnsNodeError, Problem, StoreError
 from dns_node.features.delegations.plans import plan_ds_update, require_cut, search_managed
 from dns_node.features.delegations.state import find_fault
 from dns_node.features.dnssec.hosted_parent import Cut
-from dns_node.features.dnssec.renewal import require_done
+from dns_node.features.dnssec.zone_batches import require_done
 from dns_node.service.alarms import AlarmKind, Audience, Place
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.mass_removal import NO_LOSS

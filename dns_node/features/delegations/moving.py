@@ -129,7 +129,11 @@ def plan_move(
         overlay, owner, rrtype = place
         if is_address_of(place, old_glue):
             notes.pop(place, None)
-        elif place in taken or not _fits(child, place, rrset, move.left):
+        elif (
+            place in taken
+            or not _fits(child, place, rrset, move.left)
+            or _is_held_by_alias(cut, child, place)
+        ):
             move.left.append(place)
             notes.pop(place, None)
         elif overlay != BASE:
@@ -185,6 +189,18 @@ def _fits(child: Child, place: Place, rrset: RRset, left: Collection[Place]) -> 
     return CNAME not in types or ALLOWED_WITH_CNAME.issuperset(types - {CNAME})
 
 
+def _is_held_by_alias(cut: Cut, child: Child, place: Place) -> bool:
+    """Return whether the addresses at *place* must stay in the parent: they belong to an ALIAS
+    record that stays, or an ALIAS record of *child* would discard them."""
+    overlay, owner, rrtype = place
+    if overlay != BASE or rrtype not in (A, AAAA):
+        return False
+    alias = (child.snapshot.node(cut.header.zone_id, owner) or {}).get(ALIAS)
+    if alias is None:
+        return ALIAS in child.node(owner)
+    return not _fits(child, (BASE, owner, ALIAS), alias, ())
+
+
 def _search_notes(snapshot: LmdbSnapshot, cut: Cut) -> Iterator[tuple[Place, str]]:
     """Yield the parent's comments and disabled records at and below *cut*."""
     for view_name in (BASE, *view_notes(snapshot, cut.above)):
@@ -192,7 +208,9 @@ def _search_notes(snapshot: LmdbSnapshot, cut: Cut) -> Iterator[tuple[Place, str
             _, owner, rrtype = parse_key(key) or (None, None, None)
             if owner is None or rrtype is None or _is_delegation(cut, owner, rrtype):
                 continue
-            if is_subdomain(owner, cut.apex) and not (rrtype == PTR and is_only_mark(value)):
+            # In a view, the mark says that the record is hidden automatically, so it moves along.
+            is_automatic = view_name == BASE and rrtype == PTR and is_only_mark(value)
+            if is_subdomain(owner, cut.apex) and not is_automatic:
                 yield (view_name, owner, rrtype), value
 
 

@@ -25,7 +25,6 @@ from dns_node.features.dnssec.key_steps import (
 )
 from dns_node.features.dnssec.signing_plans import find_zone, plan_arrived, plan_renewal
 from dns_node.features.dnssec.zone_batches import Visit, ZoneQueue, change_zones
-from dns_node.features.dnssec.zone_batches import require_done as require_done  # noqa: PLC0414
 from dns_node.service.alarms import AlarmKind, Audience, Place, failure_of
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.zone_signing import find_keys, open_keys

@@ -103,7 +103,7 @@ class DailyChecks:
         """Return whether the daily check is on, or has only just been turned off."""
         return self._api.settings.zone_checks.daily or bool(self._watched)
 
-    @task(TASK, interval_s=1.0, has_work=has_work)
+    @task(TASK, interval_s=1.0, has_work=has_work, audience=Audience.CLUSTER)
     async def look(self) -> None:
         """Check the next zones that are due. The interval limits the load on other servers."""
         if not self._api.settings.zone_checks.daily or self._api.quiet_reason():
