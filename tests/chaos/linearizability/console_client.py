@@ -67,7 +67,7 @@ class ConsoleClient(Client):
             script = [f"UNDO {change.undoes}"]
         status, lines = self._run(script if len(script) == 1 else ["BEGIN", *script, "COMMIT"])
         if status == 0:
-            (revision,) = re.findall(r"revision (\d+)", lines[-1])
+            revision, *_ = re.findall(r"revision (\d+)", lines[-1])
             result = Result.UNCHANGED if lines[-1].startswith("OK nothing") else Result.DONE
             return Reply(result, f"revision {revision}", revision=int(revision))
         if len(script) > 1:

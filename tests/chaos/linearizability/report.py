@@ -44,13 +44,13 @@ class Report:
     failures: Sequence[str]
     without_reads: Verdict | None = None
 
-    def problems(self) -> list[str]:
-        """Return everything that fails the run."""
+    def problems(self, *, is_short: bool = False) -> list[str]:
+        """Return everything that fails the run. A short run may miss the rare kinds of changes."""
         return [
             *self._describe_violations(),
             *(f"undecided: the check of {name} timed out" for name in self.verdict.undecided),
             *self.failures,
-            *(f"too little succeeded: {text}" for text in self._find_gaps()),
+            *(f"too little succeeded: {text}" for text in self._find_gaps(is_short)),
         ]
 
     def lines(self) -> list[str]:
@@ -97,7 +97,7 @@ class Report:
             if each.reply.result in (Result.NOT_MADE, Result.UNKNOWN)
         ).most_common(REASONS_SHOWN)
 
-    def _find_gaps(self) -> Iterator[str]:
+    def _find_gaps(self, is_short: bool) -> Iterator[str]:
         counts = self._counts()
         for interface in INTERFACES:
             if (made := sum(counts[interface, each] for each in MADE)) < SUCCESSES_MIN:
@@ -105,7 +105,8 @@ class Report:
             reads = counts[interface, Result.READ]
             if interface is not Interface.UPDATE and reads < SUCCESSES_MIN:
                 yield f"{reads} reads through {interface}"
-        yield from (f"no change with {name}" for name, n in self._features().items() if not n)
+        if not is_short:
+            yield from (f"no change with {name}" for name, n in self._features().items() if not n)
         results = Counter(
             each.reply.result for each in self.history if each.interface in INTERFACES
         )
