@@ -1,0 +1,1 @@
+"""The model test: random operations on a simulated cluster, compared with a plain oracle."""

@@ -1,0 +1,56 @@
+"""The actions that the model test does not call, by route or name, under the reason for that."""
+
+LEFT_OUT = {
+    "They manage credentials and sessions, and touch no zone and no rule.": (
+        "GET /v1/session", "POST /v1/session", "DELETE /v1/session", "POST /v1/session/link",
+        "GET /v1/session/openid", "POST /v1/session/openid", "PUT /v1/session/openid",
+        "POST /v1/session/totp", "PUT /v1/session/totp", "DELETE /v1/session/totp",
+        "PUT /v1/session/password", "POST /v1/accounts/{name}/login-link", "login", "renew_token",
+    ),
+    "They change nothing, and need a right for the whole cluster, which no limited account has.": (
+        "GET /v1/accounts", "show_account", "GET /v1/kerberos", "GET /v1/debug/profile",
+        "GET /v1/status", "GET /metrics", "GET /v1/members", "show_member", "GET /v1/settings",
+        "GET /v1/setting-topics", "GET /v1/setting-authors", "GET /v1/alarms", "GET /v1/stats",
+        "GET /v1/statistics", "GET /v1/queries", "GET /v1/queries/csv", "GET /v1/backends",
+        "GET /v1/secondaries", "GET /v1/certificate", "show_view", "history", "zones",
+    ),
+    "They are other forms of actions that take part.": (
+        "list_wanted", "show", "list_shown", "export", "edit_setting", "PUT /v1/accounts/{name}",
+    ),
+    "They change nothing, and return fixed content, defaults, or the caller's own input.": (
+        "GET /", "GET /page.js", "GET /openid", "GET /v1/openapi.json", "GET /health/live",
+        "GET /health/ready", "GET /health/write", "GET /v1/name-servers", "POST /v1/read/zone",
+        "POST /v1/read/replacement", "POST /v1/read/display", "GET /v1/jobs", "GET /v1/jobs/{id}",
+    ),
+    "They control the resolver, which is simulated here.": (
+        "PUT /v1/block-lists/{zone}", "GET /v1/blocking", "GET /v1/blocking/catalog",
+        "POST /v1/blocking/pause", "POST /v1/blocking/resume", "POST /v1/blocking/block",
+        "POST /v1/blocking/allow", "POST /v1/blocking/remove", "POST /v1/blocking/lists",
+        "POST /v1/blocking/schedule", "POST /v1/blocking/safe-search", "GET /v1/resolver/cache",
+        "dump_cache", "load_cache", "GET /v1/resolver/upstreams", "GET /v1/resolver/policy",
+        "POST /v1/resolver/policy/update", "POST /v1/resolver/trials", "POST /v1/resolver/flush",
+        "GET /v1/resolver/negative-trust-anchors", "PUT /v1/resolver/negative-trust-anchors/{name}",
+        "DELETE /v1/resolver/negative-trust-anchors/{name}", "show_routes", "change_route",
+    ),
+    "Devices decide which view a client is in, not what a view publishes.": (
+        "GET /v1/devices", "show_device", "add_device", "PUT /v1/devices/{device}",
+        "DELETE /v1/devices/{device}",
+    ),
+    "Nothing is derived from the key-value store.": (
+        "change_key", "GET /v1/keys/{key}", "PUT /v1/keys/{key}", "DELETE /v1/keys/{key}",
+    ),
+    "They need real members; tests/simulation and tests/end_to_end have those.": (
+        "DELETE /v1/members/{id}", "PUT /v1/leader", "POST /v1/join-tokens", "roll_cookies",
+        "DELETE /v1/join-tokens", "note_key_export", "POST /v1/cluster-key/rotate",
+    ),
+    "They manage backup files; the steps call the code of `dns-node backup` and `restore`.": (
+        "POST /v1/backups", "GET /v1/backups", "GET /v1/backups/{name}",
+        "DELETE /v1/backups/{name}",
+    ),
+    "They need other servers, helper processes or an open connection.": (
+        "PUT /v1/certificate", "DELETE /v1/certificate", "POST /v1/certificate/renew",
+        "POST /v1/certificate/account-key", "GET /v1/copied-zones", "POST /v1/imports",
+        "POST /v1/copied-zones/{zone}/retransfer", "POST /v1/zones/{zone}/check", "GET /v1/events",
+    ),
+    "It merges a file's edits with other edits, which the oracle does not model.": ("reload",),
+}  # fmt: skip

@@ -1,0 +1,261 @@
+"""A cluster, the record of what people have entered into it, and the invariants that link them."""
+
+import re
+
+from dns.rdatatype import CDS, DNSKEY, DS, SOA
+
+from dns_node.service.known_views import find_visibility
+from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.rdata import rdata_text, type_text
+from tests.convergence import oracle, signatures
+from tests.convergence.cluster import Cluster
+from tests.convergence.names import (
+    ADMIN,
+    ALIASES,
+    FIRM,
+    FORWARD,
+    HOSTS,
+    LAB,
+    NETWORKS,
+    OUTSIDE_TARGET,
+    POOLS,
+    PUBLIC_REVERSE,
+    ROLES,
+    memo_of,
+)
+from tests.convergence.oracle import PUBLIC, Key, keys_of, records, zone_of
+from tests.interfaces.fake_node import session_at
+
+CHECKED_APART = {"SOA", "DNSKEY", "CDS", "CDNSKEY", "DS", "NSEC", "NSEC3", "NSEC3PARAM"}
+"""The types that the checks of serials and signatures cover."""
+
+
+class ViolationError(Exception):
+    """An invariant does not hold. The arguments are its name and the details."""
+
+
+class NotDoneError(Exception):
+    """A step does not apply in this state, or the cluster has refused it."""
+
+
+def require(condition):
+    """Return *condition*; end the step if it is false."""
+    if not condition:
+        raise NotDoneError
+    return condition
+
+
+def check(condition, invariant, details):
+    """Raise ViolationError unless *condition* is true."""
+    if not condition:
+        raise ViolationError(invariant, details)
+
+
+def _text(name):
+    return name_text(name).removesuffix(".")
+
+
+class Model:
+    """The state of one run. *transcript* collects all requests and replies."""
+
+    def __init__(self, folder, monkeypatch, transcript):
+        self.entered: oracle.Entered = {}
+        self.outside = oracle.Outside({OUTSIDE_TARGET: ["198.51.100.1"]})
+        self.cluster = Cluster(folder, self.outside, monkeypatch)
+        self.transcript, self.tokens, self.serials, self.backup = transcript, {}, {}, None
+        self.history = []
+        """For each change that people made: its revision, and `entered` before and after it."""
+        self.access = {}
+        """For each account, whether each request was allowed right after its rules were set."""
+        self.is_just_restored = False
+        """Restored signed zones get their new serials from a task, so they count only at rest."""
+        self._pointed_to, self._at_rest = set(), {}
+
+    # Requests
+
+    def say(self, line):
+        """Type *line* at the console, and return the reply. End the step if it is refused."""
+        reply = self.cluster.finish(session_at(self.cluster.node).handle(line))
+        self.transcript += [f"    > {line}", *(f"    < {each}" for each in reply.lines)]
+        check(reply.exit_status in (0, 1), "no internal error", line)
+        require(reply.exit_status == 0)
+        return "\n".join(reply.lines)
+
+    def send(self, account, route, body=None):
+        """Send an HTTP request, and check the reply for leaks. End the step if it is refused."""
+        status, text = self.ask(account, route, body)
+        self.transcript += [
+            f"    > {account}: {route} {body or ''!r}",
+            f"    < {status} {text[:400]}",
+        ]
+        require(status < 300)
+
+    def ask(self, account, route, body=None):
+        """Return the status and the text of an HTTP reply, which must not leak anything."""
+        status, text = self.cluster.request(require(self.tokens.get(account)), route, body)
+        check(status not in (401, 500), "no internal error", f"{route}: {text}")
+        if account != ADMIN:
+            self._check_reply(account, f"{route} {body or ''}", text)
+        return status, text
+
+    def zone(self, name):
+        """Return the zone that holds *name*. End the step if there is none."""
+        return require(zone_of(self.entered, name))
+
+    def view(self, first_name):
+        """Return the present name of a view; '-' stands for the base zone."""
+        if first_name == "-":
+            return PUBLIC
+        views = {self.entered[key]: key.view for key in keys_of(self.entered, "view")}
+        return require(views.get(NETWORKS[first_name]))
+
+    def forget(self, is_gone):
+        """Remove the entries whose keys satisfy *is_gone*, and return them."""
+        return {key: self.entered.pop(key) for key in list(self.entered) if is_gone(key)}
+
+    # What is published
+
+    def zones_for(self, view):
+        """Return the nodes of all zones, read as answers and transfers for *view* read them."""
+        node = self.cluster.node
+        with node.store.snapshot() as snapshot:
+            seen = find_visibility(snapshot, node.settings).zones_for(snapshot, view)
+            return {
+                apex: {owner: dict(rrsets) for owner, rrsets in seen.walk(header.zone_id) if rrsets}
+                for apex, header in list(seen.zones())
+            }
+
+    def published(self, view):
+        """Return the records that the clients of *view* get, in the oracle's terms."""
+        return {
+            (_text(apex), _text(owner), type_text(rrtype)): records(
+                rrset.ttl_s, *(rdata_text(rrtype, each) for each in rrset.rdatas)
+            )
+            for apex, nodes in self.zones_for(view).items()
+            for owner, node in nodes.items()
+            for rrtype, rrset in node.items()
+            if type_text(rrtype) not in CHECKED_APART
+        }
+
+    # Invariants
+
+    def rest(self):
+        """Wait until the cluster is at rest, and check all that it publishes."""
+        if keys_of(self.entered, "pool"):
+            self.cluster.clock.pump([1] * 15)  # A member is up after three checks.
+        check(self.cluster.settle(), "the cluster comes to rest", "the revision keeps rising")
+        for node in self.cluster.nodes:
+            for subject, text in node.alarms.by_subject().items():
+                check(not subject.startswith("duty "), "no task fails", text)
+        self.is_just_restored = False
+        self.check_serials()
+        self.check_lookups()
+        for view, wanted in oracle.expected(self.entered, self.outside).items():
+            found = self.published(view)
+            for place in sorted((wanted.keys() | found.keys()) - oracle.idle_pools(self.entered)):
+                value, choices = found.get(place), wanted.get(place, {None})
+                details = f"{view or 'the public'} gets {value} at {place}, not one of {choices}"
+                check(value in choices, f"{place[2]} records are as entered or derived", details)
+            zones = self.zones_for(view)
+            self._check_signatures(view, zones)
+            self._check_delegations(zones)
+            if view == PUBLIC:
+                self._check_changes_raise_serials(zones)
+
+    def _check_signatures(self, view, zones):
+        for apex, nodes in zones.items():
+            is_signed, wanted = DNSKEY in nodes[apex], self.entered.get(Key("signing", _text(apex)))
+            if wanted is not False:  # Signatures outlast DNSSEC off while resolvers may need them.
+                check(is_signed == bool(wanted), "zones are signed as ordered", _text(apex))
+            if is_signed:
+                faults = list(signatures.find_faults(apex, nodes, self.cluster.now_s()))
+                check(not faults, "signed zones validate", f"{view or 'public'}: {faults}")
+
+    def _check_delegations(self, zones):
+        for key in keys_of(self.entered, "managed"):
+            above, apex = parse_name(key.zone), parse_name(key.name)
+            if (
+                above in zones
+                and apex in zones
+                and key._replace(kind="records", rrtype="NS") in self.entered
+            ):
+                ds, cds = zones[above][apex].get(DS), zones[apex][apex].get(CDS)
+                if ds or (cds and self.entered.get(Key("signing", key.name))):
+                    is_trusted = ds and signatures.is_trusted_by(ds.rdatas, apex, zones[apex])
+                    check(is_trusted, "DS records follow the keys", f"{key.name} has {ds}")
+
+    def _check_changes_raise_serials(self, zones):
+        for apex in zones.keys() & self._at_rest.keys():
+            old, new = self._at_rest[apex], zones[apex]
+            is_announced = old == new or old[apex][SOA].rdatas != new[apex][SOA].rdatas
+            check(is_announced, "a changed zone has a new serial", _text(apex))
+        self._at_rest = zones
+
+    def check_serials(self):
+        """Check that no serial is below one that was published earlier (RFC 1982)."""
+        with self.cluster.node.store.snapshot() as snapshot:
+            for apex, header in snapshot.zones():
+                node = snapshot.node(header.zone_id, apex)
+                if self.is_just_restored and DNSKEY in node:
+                    continue
+                new = int.from_bytes(node[SOA].rdatas[0][-20:-16])
+                old, self.serials[apex] = self.serials.get(apex, new), new
+                details = f"{_text(apex)} went from {old} to {new}"
+                check((new - old) % 2**32 < 2**31, "no serial goes back", details)
+
+    def check_lookups(self):
+        """Check that no name of a private zone has left the cluster since the last call."""
+        names, self.cluster.sent_outside = self.cluster.sent_outside, set()
+        for name in sorted(names):
+            is_private = oracle.private_to(self.entered, zone_of(self.entered, name))
+            check(not is_private, "private names stay inside", name)
+
+    def check_access(self):
+        """Check that no account can read or change a name that its rules once kept from it.
+
+        There is one intended exception: the names of a deleted zone return to the parent zone, and
+        so to the accounts that were granted the parent. A denial must outlast even that.
+        """
+        names = [f"www.{zone}" for zone in FORWARD if zone_of(self.entered, zone)]
+        for account, allowed in self.access.items():
+            has_parent = FIRM in self.entered[Key("account", name=account)]
+            for name in names:
+                for route, body in (
+                    (f"GET /v1/rrsets/{name}/TXT", None),
+                    (f"PUT /v1/rrsets/{name}/TXT?dry_run=true", {"records": ["probe"]}),
+                ):
+                    if has_parent and zone_of(self.entered, name) == FIRM:
+                        allowed[route] = True
+                    if not allowed.get(route):
+                        may = self.ask(account, route, body)[0] != 403
+                        is_same = allowed.setdefault(route, may) == may
+                        check(is_same, "access does not widen", f"{account} may now {route}")
+
+    def note_new_names(self, before):
+        """Start afresh with a child zone whose names were in no zone *before* this step: rules for
+        its deleted parent never applied to it."""
+        if not zone_of(before, LAB) and zone_of(self.entered, LAB) == LAB:
+            for account, allowed in self.access.items():
+                key = Key("account", name=account)
+                if self.entered[key] == ROLES["contractor"][1]:
+                    self.entered[key] = self.entered[key] | {LAB}
+                    self.access[account] = {r: may for r, may in allowed.items() if LAB not in r}
+
+    def note_pointers(self):
+        """Remember the names that PTR records may show to the readers of reverse zones."""
+        for wanted in oracle.expected(self.entered, self.outside).values():
+            for (_, _, rrtype), choices in wanted.items():
+                if rrtype == "PTR":
+                    self._pointed_to.update(*(each.values for each in choices if each))
+
+    def _check_reply(self, account, request, reply):
+        domains = self.entered[Key("account", name=account)]
+        for name in sorted({*HOSTS, *ALIASES, *POOLS} - {*FORWARD}):
+            if name.partition(".")[2] in domains:
+                continue
+            is_known = PUBLIC_REVERSE in domains and f"{name}." in self._pointed_to
+            for secret in [memo_of(name)] if is_known else [memo_of(name), name]:
+                if secret in reply and secret not in request:
+                    excerpt = re.search(f".{{0,200}}{secret}.{{0,80}}", reply)[0]
+                    details = f"{account} sees {secret} in {request}: {excerpt}"
+                    raise ViolationError("replies show only what may be read", details)

@@ -1,0 +1,115 @@
+"""Draws sequences of steps, plays them, and shortens those that break an invariant."""
+
+import random
+import tempfile
+from collections import Counter
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import pytest
+
+from tests.convergence.model import Model, NotDoneError, ViolationError
+from tests.convergence.names import FIRM, LAB, SHOP
+from tests.convergence.oracle import belongs_to_alias
+from tests.convergence.steps import STEPS, set_up
+
+OPENING = (
+    "recursion",
+    "account",
+    "account",
+    "reverse_on",
+    "reverse_on",
+    "add_address",
+    "add_address",
+    "alias",
+)
+"""Every sequence begins with these steps, so that the others have something to act on."""
+WITHOUT_UNDO = "rest", "wait_hours", "restore", "account", "remove_account", "dnssec", "move_target"
+"""The steps whose last revision is not a person's change that UNDO covers."""
+
+
+@dataclass
+class Outcome:
+    """The steps that were *played*, the number of those *done* by kind, and the *invariant* that
+    the last step broke, or ''."""
+
+    played: list[str] = field(default_factory=list)
+    done: Counter[str] = field(default_factory=Counter)
+    transcript: list[str] = field(default_factory=list)
+    invariant: str = ""
+    details: str = ""
+
+    def report(self) -> str:
+        """Return the dialog that led to the violation, and the command that replays it."""
+        replay = f"replay: .venv/bin/python -m tests.convergence --play '{'; '.join(self.played)}'"
+        return "\n".join([*self.transcript, f"VIOLATED: {self.invariant}: {self.details}", replay])
+
+
+def draw(seed: int, count: int) -> list[str]:
+    """Return *count* random steps. Each seed favours one domain, and some kinds of steps."""
+    rng = random.Random(seed)
+    domain = rng.choice((FIRM, LAB, SHOP))
+
+    def choose(words: tuple[str, ...]) -> str:
+        return rng.choices(words, [6 if word.endswith(domain) else 1 for word in words])[0]
+
+    weights = [weight * rng.choice((1, 1, 3)) for _, weight, _ in STEPS.values()]
+    names = [*OPENING, *rng.choices(list(STEPS), weights, k=count - len(OPENING))]
+    return [" ".join([name, *map(choose, STEPS[name][2])]) for name in names]
+
+
+def play(lines: list[str]) -> Outcome:
+    """Play *lines* on a new cluster, up to the first violation."""
+    outcome = Outcome()
+    with tempfile.TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as monkeypatch:
+        model = Model(Path(folder), monkeypatch, outcome.transcript)
+        try:
+            set_up(model)
+            outcome.transcript.clear()
+            for line in lines:
+                outcome.played.append(line)
+                outcome.transcript.append(line)
+                outcome.done[line.split()[0]] += _take_step(model, *line.split())
+            model.rest()
+        except ViolationError as violation:
+            outcome.invariant, outcome.details = violation.args
+        except Exception as error:
+            error.add_note(outcome.report())
+            raise
+        finally:
+            model.cluster.stop()
+    return outcome
+
+
+def _take_step(model: Model, name: str, *arguments: str) -> bool:
+    """Take one step, check the invariants that always hold, and return whether it was done."""
+    before, revision = dict(model.entered), model.cluster.revision()
+    try:
+        STEPS[name][0](model, *arguments)
+    except NotDoneError:
+        return False
+    model.forget(lambda key: belongs_to_alias(model.entered, key))
+    model.check_serials()
+    model.check_lookups()
+    if model.cluster.revision() != revision and name not in WITHOUT_UNDO:
+        model.history.append((model.cluster.revision(), before, dict(model.entered)))
+    if model.entered != before:
+        model.note_new_names(before)
+        model.note_pointers()
+    if name == "account" or any(
+        key.kind != "records" for key in before.keys() ^ model.entered.keys()
+    ):
+        model.check_access()
+    return True
+
+
+def shorten(outcome: Outcome) -> Outcome:
+    """Return the outcome of a shorter sequence that breaks the same invariant."""
+    size = len(outcome.played)
+    while size > 1:
+        size = (size + 1) // 2
+        for start in reversed(range(0, len(outcome.played), size)):
+            shorter = play(outcome.played[:start] + outcome.played[start + size :])
+            if shorter.invariant == outcome.invariant:
+                outcome = shorter
+    return outcome

@@ -1,0 +1,88 @@
+"""Whatever people do, derived data converges and no account learns or gains what it should not."""
+
+from collections import Counter
+
+import pytest
+
+from dns_node.processes.node.features import FEATURES
+from dns_node.service.actions.action import Action
+from dns_node.service.features import declarations
+from tests.convergence.left_out import LEFT_OUT
+from tests.convergence.run import draw, play, shorten
+from tests.convergence.steps import STEPS
+
+TOUR = """
+    recursion off console; recursion on admin; account first staff; account first tenant;
+    reverse_on shop.example; address www.shop.example 60 192.0.2.1 - first;
+    add_address db.shop.example 60 10.0.0.1; memo www.lab.firm.example office;
+    comment www.shop.example; alias firm.example 60 edge.provider.example console;
+    move_target edge.provider.example 198.51.100.3 -; dnssec firm.example on;
+    delegate lab.firm.example; dnssec lab.firm.example on; wait_hours 30;
+    pool pool.shop.example - admin; maintain_member pool.shop.example pause admin;
+    maintain_member pool.shop.example resume admin; pool pool.firm.example office console;
+    toggle_server 192.0.2.101; back_up; new_leader; browse first www.shop.example -;
+    preview first www.shop.example 192.0.2.2; remove_pool pool.shop.example admin; restore;
+    rename_view office; hide db.corp.example A guests; clear_view corp.example guests;
+    remove_view guests; add_view guests; toggle_private corp.example office;
+    pointer 2.2.0.192.in-addr.arpa chosen.example.net. update; undo 1 console;
+    load shop.example all 192.0.2.2 console; roll_back shop.example 2; drop shop.example; undelete;
+    create 0.10.in-addr.arpa admin; remove www.shop.example A - admin; restart 40; rest;
+    remove_alias firm.example console; keep_pointers shop.example; reverse_on corp.example;
+    reverse_off corp.example; adopt_pointers shop.example; remove_account first
+"""
+"""A sequence in which every kind of step is accepted."""
+
+RARE_SEQUENCES = {
+    "addresses stay with an ALIAS that can't move": """
+        alias db.lab.firm.example 60 edge.provider.example console; rest;
+        load lab.firm.example none 2001:db8::1 console; delegate lab.firm.example""",
+    "an ALIAS in the child does not discard the parent's addresses": """
+        add_address db.lab.firm.example 60 2001:db8::1; create lab.firm.example console;
+        alias db.lab.firm.example 60 edge.provider.example console; delegate lab.firm.example""",
+    "a hidden PTR record returns after its zone was split": """
+        reverse_on firm.example; add_address www.firm.example 60 10.0.0.1;
+        hide www.firm.example A office; delegate 0.10.in-addr.arpa; rest;
+        remove www.firm.example A office console""",
+}
+
+
+def assert_invariants(lines: list[str]) -> Counter[str]:
+    """Play *lines*, and return the steps that were done. Fail with a short replay otherwise."""
+    outcome = play([each.strip() for each in lines])
+    if outcome.invariant:
+        pytest.fail(shorten(outcome).report(), pytrace=False)
+    return outcome.done
+
+
+def test_every_action_takes_part_or_is_left_out_for_a_reason(monkeypatch) -> None:
+    names = {
+        id(each): each.route or run.__name__ for each, run, _ in declarations(FEATURES, Action)
+    }
+    called, authorize = set(), Action.authorize
+
+    def note_call(action, call):
+        called.add(names[id(action)])
+        authorize(action, call)
+
+    monkeypatch.setattr(Action, "authorize", note_call)
+    assert set(+assert_invariants(TOUR.split(";"))) == set(STEPS), "Add new steps to TOUR."
+    listed = {name for group in LEFT_OUT.values() for name in group}
+    assert set(names.values()) - called == listed, "Add a step, or a reason to LEFT_OUT."
+
+
+@pytest.mark.parametrize("name", RARE_SEQUENCES)
+def test_invariants_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
+    lines = RARE_SEQUENCES[name].split(";")
+    assert assert_invariants(lines).total() == len(lines)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", range(1, 11))
+def test_invariants_hold_after_random_steps(seed: int) -> None:
+    assert assert_invariants(draw(seed, 100)).total() > 30
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(100, 200))
+def test_invariants_hold_after_many_random_steps(seed: int) -> None:
+    assert assert_invariants(draw(seed, 200)).total() > 60
