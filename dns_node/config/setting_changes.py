@@ -33,8 +33,10 @@ def describe_setting_change(name: str, before: str | None, after: str | None) ->
             sentences += (f"{title}: renamed {one} to {other}" for one, other in renamed.items())
             old = [{**each, "name": renamed.get(each["name"], each["name"])} for each in old]
         sentences += _compare(title, name, old, new)
-    if after is None and len(sentences) <= 1:
-        yield f"{sentences[0]} (the default)" if sentences else f"{title}: back to the default"
+    if after is None and not sentences:
+        yield f"{title}: back to the default"
+    elif after is None and isinstance(new, str | int | float):  # The sentence ends with *new*.
+        yield f"{sentences[0]} (the default)"
     else:
         yield from sentences or [f"{title}: changed"]
 

@@ -7,6 +7,7 @@ from dns_node.config.network_ranges import spans_of
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, Logging
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.suggestions import did_you_mean
 
 
 def find_unserved_clients(access: Access, views: Sequence[ViewSection]) -> Iterator[Problem]:
@@ -40,7 +41,8 @@ def find_unmatched_devices(
         for item in view.devices:
             identifiers = devices.identifiers_of(item)
             if not identifiers:
-                hint = "Add it to the setting devices. Write an id in lower case."
+                near = did_you_mean(item, (each.name for each in sections))
+                hint = near or "Add it to the setting devices. Write an id in lower case."
                 yield Problem(here, f"there is no device {item}.", hint)
             elif (first := assigned[identifiers[0]]) != view.name:
                 what = f"{item} belongs to the view {first} already."
@@ -67,7 +69,8 @@ def find_unknown_ignored_clients(
             yield Problem(
                 "logging.ignored_clients",
                 f"there is no device {item}, so no queries are left out for it.",
-                "Give the device this name with DEVICE set, or list its address.",
+                did_you_mean(item, (each.name for each in sections))
+                or "Give the device this name with DEVICE add, or list its address.",
             )
 
 

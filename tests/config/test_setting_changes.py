@@ -42,3 +42,9 @@ def test_only_what_differs_is_named(name, before, after, named, not_named):
 def test_every_setting_can_be_described():
     for name, setting in ALL.items():
         assert len(describe(name, setting.default, None)) == 1
+
+
+def test_a_removed_value_is_not_called_the_default():
+    assert "default" not in describe("recursion.policy.block_lists", ["ads"], None)[0]
+    assert "default" not in describe("recursion.policy.time_zone", "Europe/Oslo", None)[0]
+    assert "default" in describe("limits.records_per_type", 100, None)[0]

@@ -2,6 +2,7 @@
 
 import pytest
 
+from dns_node.diagnostics.suggestions import nearest
 from dns_node.interfaces.console.session import Session
 from tests.interfaces.fake_node import ask
 
@@ -17,7 +18,66 @@ from tests.interfaces.fake_node import ask
         ("ROUTE add lan 192.0.2.3 5353", ":5353"),
         ("HIDE www.example.com kids", "view=NAME is missing"),
         ("HELP ADD", "[zone=ZONE] NAME"),
+        ("START TRANSACTION", "mean BEGIN"),
+        ("ROLLBACK 5", "UNDO"),
+        ("REMOVE device Tablet", "DEVICE remove"),
+        ("SHOW devices;", "DEVICE list"),
+        ("SHOW www.example.com;", "semicolon"),
+        ("REPLACE: www.example.com TTL 60", "60 A"),
+        ("ADD: www.example.com A 2001:db8::1", "AAAA"),
+        ("ADD: www.example.com SVR 1 1 1 a.example", "SRV"),
+        ("ALLOW add 192.0.2.0/24", "access.recursion"),
+        ("CACHE clear", "FLUSH all"),
+        ("BLOCKING resume", "no pause"),
+        ("SETTINGS access.recursion 192.0.2.0/24", "access.recursion add"),
     ],
 )
 def test_the_answer_names_what_was_meant(console: Session, line: str, meant: str) -> None:
     assert meant in " ".join(ask(console, line).lines)
+
+
+@pytest.mark.parametrize(
+    ("setup", "line", "meant"),
+    [
+        (
+            "BLOCK add a.example view=kids",
+            "BLOCK remove a.example",
+            "BLOCK remove a.example view=kids",
+        ),
+        ("BLOCK add a.example", "ALLOW remove a.example view=kids", "BLOCK remove a.example"),
+        (
+            "LIST add https://a.example/l allow",
+            "LIST remove https://a.example/l",
+            "LIST remove https://a.example/l allow",
+        ),
+    ],
+)
+def test_a_removal_in_the_wrong_place_gets_a_line_that_works(
+    console: Session, setup: str, line: str, meant: str
+) -> None:
+    ask(console, "VIEW add kids 192.0.2.0/24")
+    ask(console, setup)
+    assert meant in " ".join(ask(console, line).lines)
+    assert ask(console, meant).exit_status == 0
+
+
+@pytest.mark.parametrize(
+    ("setup", "line", "meant"),
+    [
+        ("BLOCK add tracker.example", "BLOCK remove traker.example", "tracker.example"),
+        ("LIST add https://a.example/ads.txt", "LIST remove ads.txt", "https://a.example/ads.txt"),
+        ("ROUTE add corp.example 127.0.0.1", "ROUTE remove crop.example", "corp.example"),
+        ("ADD: www.shop.example A 192.0.2.1", "ACCOUNT add a zone shop.exmaple", "shop.example"),
+        ("ADD: www.shop.example A 192.0.2.1", "EXPORT shpo.example", "shop.example"),
+        ("ACCOUNT add anna viewer", "ACCOUNT show ana", "anna"),
+    ],
+)
+def test_an_unknown_name_gets_the_nearest_one(
+    console: Session, setup: str, line: str, meant: str
+) -> None:
+    ask(console, setup)
+    assert meant in " ".join(ask(console, line).lines)
+
+
+def test_a_common_suffix_does_not_make_names_alike() -> None:
+    assert nearest("shop.example.com", ["mail.example.com"]) == ""

@@ -4,6 +4,7 @@ login link for the web page."""
 import re
 import secrets
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from difflib import get_close_matches
 from functools import partial
 from typing import Annotated, Final
@@ -11,7 +12,8 @@ from typing import Annotated, Final
 from msgspec import structs
 
 from dns_node.config.address import Address
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.accounts import accounts, actions
 from dns_node.features.accounts.accounts import ADMINISTRATOR, NewAccount
 from dns_node.features.accounts.actions import AccountActions
@@ -27,7 +29,7 @@ from dns_node.service.access.rules import (
     known_rules,
 )
 from dns_node.service.actions.action import action
-from dns_node.service.actions.arguments import TYPE_NAMES, zone_names
+from dns_node.service.actions.arguments import TYPE_NAMES, suggest_zone, zone_names
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Completing, Kind, Remainder, form
 from dns_node.service.actions.options import DRY_RUN, NAMES, bad_line
@@ -45,6 +47,7 @@ from dns_node.service.actions.verb import (
 from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
 from dns_node.wire.key_names import canonical_key_name
+from dns_node.wire.names import ParseError, parse_name
 
 ACCOUNT: Final = Verb(
     "ACCOUNT",
@@ -295,7 +298,11 @@ def _refuse_stray_words(rules: tuple[str, ...]) -> None:
 
 
 def _explain(error: Exception, call: Call) -> VerbReply | None:
-    missing = if_missing(f"there is no account {call.path['name']}; ACCOUNT lists them")
+    name, near = call.path["name"], ""
+    with suppress(StoreError), call.api.store.snapshot() as snapshot:
+        near = did_you_mean(name, (each for each, _ in snapshot.accounts()))
+    hint = f". {near}" if near else "; ACCOUNT lists them"
+    missing = if_missing(f"there is no account {name}{hint}")
     return missing(error, call) or as_parse_error(error, call)
 
 
@@ -328,7 +335,18 @@ def _render_saved(saved: actions.AccountSaved, call: Call, warning: str = "") ->
     if saved.keeps_token:
         yield f"the token stays; ACCOUNT set {name} token makes a new one"
     yield from map(Detail, filter(None, (*saved.effects, warning)))
+    yield from map(Detail, _warn_of_missing_zones(call, saved.credentials.rules))
     yield from reply_to(saved.done, f"ACCOUNT {name}", options_of(call)).lines
+
+
+def _warn_of_missing_zones(call: Call, rules: Iterable[str]) -> Iterator[str]:
+    """Yield a warning for each zone of *rules* that looks like a mistyped zone of the cluster."""
+    zones = {zone for rule in known_rules(tuple(rules)) for zone in rule.zones if "*" not in zone}
+    for zone in sorted(zones):
+        # The change is already committed, so a read error here must not fail the command.
+        with suppress(StoreError, ParseError), call.api.store.snapshot() as snapshot:
+            if snapshot.zone(parse_name(zone)) is None and (near := suggest_zone(snapshot, zone)):
+                yield f"warning: there is no zone {zone}. {near}"
 
 
 def _render_deleted(deleted: actions.AccountDeleted, call: Call) -> Iterator[str]:

@@ -12,6 +12,7 @@ from dns_node.features.blocking.requests import DURATION_S_MAX
 from dns_node.resolver.feeds.policy_settings import allow_lists
 from dns_node.service.actions.grammar import Completing, Kind
 from dns_node.service.actions.options import bad_line
+from dns_node.wire.names import reverse_name
 
 ALL: Final = "all"
 _TIMES: Final = re.compile(r"([0-9:]+)-([0-9:]+)")
@@ -27,6 +28,9 @@ def _read_names(text: str) -> list[str]:
         if re.match(r"\w+://[^/]*/.", name):
             hint = "For a site, write only its domain. For a list of names, write: LIST add URL"
             raise bad_line("a URL is not a domain name.", hint)
+        if reverse_name(name.partition("/")[0]) and "/" in name:
+            hint = "To choose who may use the resolver, see: HELP access.recursion"
+            raise bad_line(f'"{name[:50]}" is a network, and this verb takes domains.', hint)
         if "." not in name or "=" in name:
             raise bad_line(f'"{name[:40]}" is not a domain name.', _hint_for(name[:40].lower()))
     return names
@@ -45,7 +49,10 @@ def _hint_for(word: str) -> str:
         return f"To use the block list, write: LIST add {word}"
     if word in ("view", "in", "for") or not word.replace("-", "").isalnum():
         return ""
-    return f'Write a whole name like {word}.com, view={word} for a view, or "{word}." for a TLD.'
+    return (
+        f'Write a whole name like {word}.com, or "{word}." for a TLD. To choose the clients, add '
+        "view=NAME; DEVICE list shows the view of each device."
+    )
 
 
 def _read_duration(text: str) -> int:

@@ -20,12 +20,14 @@ from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.draft import POLICY, Draft
 from dns_node.resolver.feeds.blocking_times import pause_end_s
 from dns_node.resolver.feeds.generated_zones import parse_entries, without_wildcard
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.replies import Detail
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -35,11 +37,23 @@ NAMES_NOTED: Final = 5
 _MISSING: Final = {
     BLOCKED: ("blocked names", "BLOCK list shows them by view. If a list blocks it, use ALLOW."),
     ALLOWED: ("allowed names", "ALLOW list shows them by view."),
-    "block_lists": ("block lists", "LIST shows them by view. For an allow list, add: allow"),
+    "block_lists": ("block lists", "LIST shows them by view."),
     "allow_lists": ("allow lists", "LIST shows them by view."),
     "schedule": ("periods", "BLOCKING shows them."),
 }
 """For each key, the name of its items, and the hint for an item that is not there."""
+_OPPOSITE: Final = {
+    BLOCKED: ALLOWED,
+    ALLOWED: BLOCKED,
+    "block_lists": "allow_lists",
+    "allow_lists": "block_lists",
+}
+_REMOVAL: Final = {
+    BLOCKED: "BLOCK remove {}",
+    ALLOWED: "ALLOW remove {}",
+    "block_lists": "LIST remove {}",
+    "allow_lists": "LIST remove {} allow",
+}
 
 
 def pause(draft: Draft, view_name: str | None, wanted: requests.BlockingPause) -> None:
@@ -53,6 +67,8 @@ def pause(draft: Draft, view_name: str | None, wanted: requests.BlockingPause) -
 
 def resume(draft: Draft, view_name: str | None, _body: None) -> None:
     """End a pause."""
+    if draft.get(view_name, "paused_until") is None:
+        draft.notes.append(Detail(f"note: there is no pause for {_clients(view_name)}"))
     draft.set(view_name, "paused_until", None)
     if view_name is not None:
         if pause_end_s(draft.policy, draft.now_s):
@@ -105,7 +121,7 @@ def remove_names(draft: Draft, view_name: str | None, wanted: requests.NameRemov
         present = {_parse_entry(entry)[0] for entry in entries}
         for text in texts:
             if _parse_entry(text)[0] not in present:
-                raise _missing(view_name, key, text[:260])
+                raise _missing(draft, view_name, key, text[:260])
         gone = {_parse_entry(text)[0] for text in texts}
         kept = [entry for entry in entries if _parse_entry(entry)[0] not in gone]
         draft.set(view_name, key, kept or None)
@@ -192,7 +208,7 @@ def change_lists(draft: Draft, view_name: str | None, wanted: requests.ListChang
         keys.insert(0, "extra_block_lists")
     for entry in map(list_entry, wanted.remove):
         if not _drop_list(draft, view_name, keys, entry):
-            raise _missing(view_name, keys[0], _read(shape, entry))
+            raise _missing(draft, view_name, keys[0], _read(shape, entry))
     for entry in map(list_entry, wanted.add):
         if isinstance(wanted, requests.NewLists):
             _read(shape, entry)
@@ -263,7 +279,7 @@ def change_schedule(draft: Draft, view_name: str | None, wanted: requests.Schedu
     for pattern in wanted.remove:
         kept = [pair for pair in periods if not _matches(pair[0], pattern)]
         if len(kept) == len(periods):
-            raise _missing(view_name, "schedule", f"{pattern.start[:9]}-{pattern.end[:9]}")
+            raise _missing(draft, view_name, "schedule", f"{pattern.start[:9]}-{pattern.end[:9]}")
         periods = kept
     for added in wanted.add:
         _require(
@@ -317,10 +333,32 @@ def _require(given: object, what: str) -> None:
         raise ActionError.of(Code.INVALID, what)
 
 
-def _missing(view_name: str | None, key: str, item: str) -> ActionError:
+def _missing(draft: Draft, view_name: str | None, key: str, item: str) -> ActionError:
     noun, hint = _MISSING[key.removeprefix("extra_")]
     what = f"{list_label(item)} is not among the {noun} of {_clients(view_name)}."
+    if key != "schedule":
+        hint = _locate(draft, view_name, key.removeprefix("extra_"), item) or hint
     return ActionError.of(Code.NOT_FOUND, what, hint)
+
+
+def _locate(draft: Draft, view_name: str | None, key: str, item: str) -> str:
+    """Return a hint that says where *item* is, or which entry of *key* resembles it; or ''."""
+    for kind in (key, _OPPOSITE[key]):
+        for place in (view_name, None, *(view.name for view in draft.views)):
+            if any(is_same_list(item, each) for each in _entries(draft, place, kind)):
+                line = _REMOVAL[kind].format(hide_password(item)) + f" view={place}" * bool(place)
+                where = f"the {_MISSING[kind][0]} of {_clients(place)}"
+                return f"It is among {where}; {line} removes it there."
+    entries = _entries(draft, view_name, key)
+    urls = [each for each in entries if "://" in each and item.rstrip(".") in each]
+    return f"Did you mean {urls[0]}?" if len(urls) == 1 else did_you_mean(item, entries)
+
+
+def _entries(draft: Draft, view_name: str | None, key: str) -> list[str]:
+    """Return the names or lists of *key* before the edit, without their times and passwords."""
+    section = draft.policy if view_name is None else draft.view(view_name)
+    entries = (*(getattr(section, key) or ()), *getattr(section, f"extra_{key}", ()))
+    return [hide_password(each.partition(" ")[0]) for each in entries]
 
 
 def _clients(view_name: str | None) -> str:

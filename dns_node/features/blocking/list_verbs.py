@@ -24,6 +24,7 @@ LIST: Final = Verb(
     "subscribe to block lists and allow lists",
     "A list is a URL, an id from the catalog, or a policy zone of this cluster. It blocks its "
     "names, or with the word allow, exempts them. It is for all clients, unless you name a view."
+    " POLICY shows whether the lists could be loaded."
     "\n\nZONE list shows the zones, and SHOW their records.",
     rank=325,
     topic=Topic.BLOCKING,

@@ -5,6 +5,7 @@ from functools import partial
 from itertools import chain
 from typing import Final, Literal
 
+from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.catalog import list_label
 from dns_node.features.blocking.overview import BlockingGroup, BlockingOverview, NameEntry
@@ -21,7 +22,8 @@ _SWITCHES: Final = {"on": True, "off": False, "default": None}
 BLOCKING: Final = Verb(
     "BLOCKING",
     "pause blocking, or set schedules and safe search",
-    "A change is for all clients, unless it names a view. In a schedule, HOURS are like "
+    "A change is for all clients, unless it names a view. In a schedule, such as a bedtime, "
+    "HOURS are like "
     "21:00-07:00, and DAYS like sun-thu or sat,sun. In place of lists, all blocks every name.\n\n"
     "BLOCK and ALLOW are for single names, and LIST is for lists of names.",
     rank=326,
@@ -40,7 +42,8 @@ def groups_for(found: BlockingOverview, view: str | None) -> Iterator[tuple[str,
     """Yield the labelled groups of all clients and of *view*, or of every view if that is None.
     Raises InputError for an unknown view."""
     if view and not any(group.view == view for group in found.views):
-        raise bad_line(f"There is no view {view}.", "VIEW list shows them.")
+        near = did_you_mean(view, (group.view or "" for group in found.views))
+        raise bad_line(f"There is no view {view}.", near or "VIEW list shows them.")
     yield "all clients", found.everybody
     yield from ((f"view {each.view}", each) for each in found.views if view in (None, each.view))
 

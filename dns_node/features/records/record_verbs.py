@@ -33,6 +33,7 @@ from dns_node.service.actions.arguments import (
     Zone,
     owner_names,
     read_name,
+    suggest_zone,
 )
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -248,7 +249,9 @@ async def export(call: Call[ExportZone]) -> VerbReply:
         header, seen_header = snapshot.zone(value.apex), seen.zone(value.apex)
         if header is None or seen_header is None:
             name = name_text(value.apex)
-            return VerbReply((f"there is no zone {name}; ZONE list shows the zones",), REFUSED)
+            near = suggest_zone(snapshot, name)
+            hint = f" {near}" if near else "; ZONE list shows the zones"
+            return VerbReply((f"there is no zone {name}{hint}",), REFUSED)
         if value.view_name:
             sections = find_sections(snapshot, call.api.settings)
             open_zone(snapshot, sections, value.apex, header, value.view_name)

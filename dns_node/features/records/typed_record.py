@@ -28,7 +28,7 @@ from dns_node.service.actions.tokens import Word, raw_text
 from dns_node.wire.names import ParseError, labels, name_text, parse_name, reverse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import HTTPS, PTR, SVCB, TYPES
+from dns_node.wire.rrtypes import AAAA, HTTPS, PTR, SVCB, TYPES, A
 
 _TARGET_AT = {
     code: known.layout.before
@@ -93,7 +93,21 @@ def read_record(words: Sequence[Word], example: str) -> ParsedRecord:
     try:
         return parse_record(text)
     except ParseError as error:
-        raise _missing_type(owner, rest) or _wrong_order(words) or bad_line(f"{error}.") from None
+        raise _missing_type(owner, rest) or _wrong_order(words) or _invalid(error, rest) from None
+
+
+def _invalid(error: ParseError, rest: str) -> InputError:
+    """Return *error* as a sentence, with a hint if *rest* has addresses that don't fit its type."""
+    what = str(error) if str(error).endswith("?") else f"{error}."
+    with suppress(ParseError):
+        _, rrtype, data = parse_fields(rest)
+        values = data.replace(",", " ").split()
+        if rrtype in (A, AAAA) and values and all(map(reverse_name, values)):
+            if len(values) > 1:
+                return bad_line(what, "A record has one address; write a line for each record.")
+            if (fitting := AAAA if ":" in data else A) != rrtype:
+                return bad_line(what, f"For this address, the type is {type_text(fitting)}.")
+    return bad_line(what)
 
 
 def read_whole_record(
@@ -160,8 +174,8 @@ def _wrong_order(words: Sequence[Word]) -> InputError | None:
         key, equals, _ = word.raw.lower().partition("=")
         if equals and key in _MISPLACED:
             return bad_line(f'"{word.raw[:40]}" is unexpected here.', _MISPLACED[key])
-    if words[0].raw.lower() == ZONE:
-        return bad_line("this verb is for records.", "For a zone, use ZONE add or ZONE remove.")
+    if len(words) > 1 and words[1].raw.lower() == "ttl":
+        return bad_line("TTL is not a record type.", _MISPLACED["ttl"])
     if len(words) < 3:
         return None
     first, second, rest = words[0].raw, words[1].raw, raw_text(words[2:])[:200]

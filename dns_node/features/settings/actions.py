@@ -153,7 +153,7 @@ async def change_setting(call: Call[BareItems | None, Change]) -> Answer:
     warnings = []
     if call.query is not None:
         with suppress(StoreError), call.api.store.snapshot() as snapshot:
-            warnings = call.query.warnings(json.loads(snapshot.setting(call.path["name"]) or "[]"))
+            warnings = call.query.warnings(stored_value(snapshot, call.path["name"]))
     answer = await submit_change(call)
     if isinstance(answer, Done):
         return structs.replace(answer, notes=(*answer.notes, *warnings))

@@ -53,9 +53,9 @@ def item_name(item: object) -> str:
 
 
 def is_replacement(before: Sequence[Any], after: Sequence[Any]) -> bool:
-    """Return whether the list *after* keeps none of the items *before*, other than ``any``, to
-    which nobody means to add."""
-    old = {_normalized(item) for item in before} - {"any"}
+    """Return whether the list *after* keeps none of the items *before*, other than ``any`` and
+    the placeholder ``localhost``, to which nobody means to add."""
+    old = {_normalized(item) for item in before} - {"any", "localhost"}
     return bool(old and after) and old.isdisjoint(map(_normalized, after))
 
 

@@ -10,6 +10,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.recursion import RouteSection
 from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.settings.actions import change_list, value_in_force
 from dns_node.features.settings.list_edits import Edited, EditView, edit_view, find_view
 from dns_node.service.access.rules import Need
@@ -75,9 +76,10 @@ async def show_routes(call: Call[RouteQuery, object]) -> Routes:
     with call.api.store.snapshot() as snapshot:
         found = find_routes(call.api, snapshot, call.query.view)
     if suffix := call.query.suffix:
+        known = [each.suffix for each in found]
         found = [each for each in found if _is_same(each.suffix, suffix)]
         if not found:
-            raise _missing(call.query)
+            raise _missing(call.query, known)
     return Routes(found)
 
 
@@ -117,7 +119,7 @@ def _edited(routes: Sequence[dict[str, Any]], wanted: RouteQuery, edit: RouteEdi
         return [*routes, {"suffix": wanted.suffix, **edit.values}]
     others = [each for each in routes if not _is_same(each["suffix"], wanted.suffix)]
     if len(others) == len(routes):
-        raise _missing(wanted)
+        raise _missing(wanted, [each["suffix"] for each in routes])
     if edit.operation == "remove":
         return others
     _require_unused(others, str(edit.values.get("suffix", wanted.suffix)))
@@ -134,9 +136,10 @@ def _is_same(one: str, other: str) -> bool:
     return len({SUFFIX.read(each.lower(), "", ParseContext("/")) for each in (one, other)}) == 1
 
 
-def _missing(wanted: RouteQuery) -> ActionError:
+def _missing(wanted: RouteQuery, known: Sequence[str]) -> ActionError:
+    near = did_you_mean(wanted.suffix, known)
     what = f"There is no route for {wanted.suffix}"
     if wanted.view:
-        return ActionError.of(Code.NOT_FOUND, f"{what} in the view {wanted.view}.")
-    hint = "ROUTE list shows them; the route of a view needs view=NAME."
+        return ActionError.of(Code.NOT_FOUND, f"{what} in the view {wanted.view}.", near)
+    hint = near or "ROUTE list shows them; the route of a view needs view=NAME."
     return ActionError.of(Code.NOT_FOUND, f"{what}.", hint)

@@ -11,6 +11,7 @@ from dns_node.config.stored_views import view_names
 from dns_node.config.typed_values import client_network
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.devices.verbs import DeviceName
 from dns_node.features.settings.actions import BareItems, apply_edit, change_list, value_in_force
 from dns_node.features.settings.arguments import (
@@ -73,7 +74,8 @@ async def show_view(call: Call) -> OneView:
     name = call.path["view"]
     summaries = {each.name: each for each in (await show_views(call)).summaries}
     if name not in summaries:
-        raise ActionError.of(Code.NOT_FOUND, f"There is no view {name}.", "VIEW list shows them.")
+        hint = did_you_mean(name, summaries) or "VIEW list shows them."
+        raise ActionError.of(Code.NOT_FOUND, f"There is no view {name}.", hint)
     with call.api.store.snapshot() as snapshot:
         entries = {each["name"]: each for each in value_in_force(call.api, snapshot, VIEWS)}
     return OneView(summaries[name], entries.get(name, {"name": name}))

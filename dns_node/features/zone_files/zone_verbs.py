@@ -1,5 +1,6 @@
 """ZONE lists, describes, creates and deletes zones. ZONES and DROP are its older spellings."""
 
+import re
 from collections.abc import Iterator, Sequence
 from typing import Annotated, Final
 
@@ -146,7 +147,8 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
 
 def _render_created(made: messages.Changed, call: Call) -> Iterator[str]:
     yield from (f"  {line}" for line in (made.extent.first if made.extent else ()))
-    yield from made.notes
+    # Line numbers refer to the generated zone file, which the user never sees.
+    yield from (re.sub(r"^line \d+: ", "warning: ", note) for note in made.notes)
     serials = ", ".join(f"{zone.name} serial {zone.serial}" for zone in made.zones)
     late = ", ".join((*made.not_visible_on, *made.unreachable))
     more = f"; not yet visible on: {late}" if late else ""

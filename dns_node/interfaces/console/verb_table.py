@@ -1,18 +1,20 @@
 """The table of console verbs, built from the features' declarations. It parses lines and generates
 HELP."""
 
-import difflib
 import functools
 import re
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.suggestions import nearest
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.interfaces.console import help, session_verbs
 from dns_node.interfaces.console.matching import attempts, usage_error
+from dns_node.interfaces.console.other_habits import explain_habit
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.grammar import DEFAULT_TTL, Form
 from dns_node.service.actions.options import DRY_RUN, bad_line, options_from
@@ -31,7 +33,7 @@ _SUGGESTIONS = {
     "PRINT": "SHOW", "RECORD": "ADD or SHOW", "DIG": "WHY or SHOW", "LOOKUP": "WHY",
     "NSLOOKUP": "WHY", "RESOLVE": "WHY", "QUERY": "WHY or QUERIES", "NODE": "MEMBER",
     "CLUSTER": "MEMBER", "JOIN": "MEMBER add", "REVERT": "UNDO", "RESTORE": "UNDO",
-    "ROLLBACK": "ABORT", "CANCEL": "ABORT", "IMPORT": "LOAD", "LOG": "HISTORY or QUERIES",
+    "CANCEL": "ABORT", "IMPORT": "LOAD", "LOG": "HISTORY or QUERIES",
     "INFO": "STATUS", "HEALTH": "STATUS", "VERSION": "STATUS", "CONFIG": "SETTINGS",
     "USER": "ACCOUNT", "TOKEN": "ACCOUNT", "TSIG": "ACCOUNT", "CLIENT": "DEVICE", "GROUP": "VIEW",
     "FORWARD": "ROUTE", "FORWARDER": "ROUTE or SETTINGS recursion.upstreams", "SIGN": "DNSSEC",
@@ -40,7 +42,8 @@ _SUGGESTIONS = {
     "BLACKLIST": "BLOCK", "BLOCKLIST": "LIST", "ADLIST": "LIST", "PAUSE": "BLOCKING pause",
     "RESUME": "BLOCKING resume", "UNHIDE": "REMOVE with view=NAME", "UNLOAD": "ZONE remove",
     "STOP": "QUIT", "CERT": "CERTIFICATE", "UPDATE": "ADD, REMOVE or REPLACE",
-    "BEDTIME": "BLOCKING schedule",
+    "BEDTIME": "BLOCKING schedule", "START": "BEGIN", "TRANSACTION": "BEGIN",
+    "ROLLBACK": "ABORT (for an open transaction) or UNDO (for an applied change)",
 }  # fmt: skip
 """Maps verbs familiar from other tools to the equivalent verb here, for suggestions."""
 
@@ -114,7 +117,7 @@ class VerbTable:
     def _suggest(self, word: str) -> str:
         if known := _SUGGESTIONS.get(word) or _SUGGESTIONS.get(word.removesuffix("S")):
             return known
-        near = "".join(difflib.get_close_matches(word, self.verbs, 1, 0.7))
+        near = nearest(word, self.verbs)
         return "" if word.startswith(("UN", "DIS", "NO")) and near[:2] != word[:2] else near
 
     def verb_of(self, line: str) -> Verb | None:
@@ -143,7 +146,16 @@ class VerbTable:
             return None
         if not verb.has_data and (why := describe_invalid_utf8(" ".join((line, *arguments)))):
             raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
-        return self._match(verb, [*split_line(rest), *shell_words(arguments)], default_ttl_s)
+        words = [*split_line(rest), *shell_words(arguments)]
+        try:
+            return self._match(verb, words, default_ttl_s)
+        except InputError as error:
+            better = explain_habit(verb.name, words)
+            if better is None and not arguments and rest.rstrip().endswith(";"):
+                with suppress(InputError):
+                    self._match(verb, [*split_line(rest.rstrip()[:-1])], default_ttl_s)
+                    better = bad_line('";" is unexpected.', "Leave out the final semicolon.")
+            raise better or error from None
 
     def _match(self, verb: Verb, words: Sequence[Word], default_ttl_s: int) -> Request:
         tried = attempts(self.forms[verb.name], words)

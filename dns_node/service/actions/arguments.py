@@ -8,6 +8,7 @@ from itertools import chain, islice
 from typing import Annotated, Final
 
 from dns_node.config.views_section import VIEW_NAME
+from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.service.actions.grammar import Completing, Kind, Remainder
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.tokens import Word, raw_text
@@ -64,6 +65,12 @@ def read_number(text: str) -> int:
 def read_text(words: Sequence[Word]) -> str:
     """Return free text as it was typed, except for double quotes around all of it."""
     return words[0].text if len(words) == 1 and words[0].is_quoted else raw_text(words)
+
+
+def suggest_zone(snapshot: StoreSnapshot, name: str) -> str:
+    """Return a question that names the zone that *name* resembles, or ''. The caller must be
+    allowed to see all zones."""
+    return did_you_mean(name, (name_text(apex) for apex, _ in islice(snapshot.zones(), ROWS_MAX)))
 
 
 def zone_names(context: Completing) -> Iterator[str]:

@@ -34,6 +34,7 @@ def _with_hint(api: NodeApi, problem: Problem, last_types: dict[WireName, int]) 
     if conflict is None or (owner := parse_name(conflict[2])) not in last_types:
         return problem
     what, name, other = conflict.groups()
+    what = what.replace(" has ", " would have ", 1)
     if last_types[owner] != CNAME:
         hint = f"To replace the CNAME, first write REMOVE: {name} CNAME on the console."
     elif api.store.shared_snapshot().zone(owner) is None:

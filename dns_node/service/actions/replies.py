@@ -137,7 +137,11 @@ def _describe_override(way: OverrideHint) -> Iterator[str]:
 def remarks_on(done: Done) -> list[str]:
     """Return the notes and warnings about a completed change, as lines."""
     lines = (line for each in done.consequences for line in describe_consequence(each))
-    return [*done.notes, *lines]
+    notes = (
+        f"{note} with this value" if note.startswith("exists already: setting ") else note
+        for note in done.notes
+    )
+    return [*notes, *lines]
 
 
 def describe_extent(extent: Extent | None) -> Iterator[str]:

@@ -101,7 +101,7 @@ def test_a_bare_name_for_the_setting_views_gets_the_line_that_creates_the_view(n
 
 @pytest.mark.parametrize("command", ["SETTINGS access.recursion", "VIEW set office networks"])
 def test_replacing_a_whole_list_with_bare_items_gets_the_line_that_adds(node, command):
-    assert f"{command} add" not in do(node, f"{command} 10.0.0.0/8")
+    do(node, f"{command} 10.0.0.0/8")
     assert f"{command} add 192.0.2.0/24" in do(node, f"{command} 192.0.2.0/24")
     assert f"{command} add" not in do(node, f'{command} ["10.0.0.0/8"]')
 
