@@ -33,6 +33,10 @@ TOUR = """
 """A sequence in which every kind of step is accepted."""
 
 RARE_SEQUENCES = {
+    "a zone that was deleted during a rollover returns with its views and pools": """
+        dnssec firm.example on; dnssec firm.example roll; memo www.firm.example office;
+        hide db.firm.example A office; pool pool.firm.example office console; drop firm.example;
+        undelete; toggle_server 192.0.2.101""",
     "addresses stay with an ALIAS that can't move": """
         alias db.lab.firm.example 60 edge.provider.example console; rest;
         load lab.firm.example none 2001:db8::1 console; delegate lab.firm.example""",

@@ -13,6 +13,7 @@ import msgspec
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition, SecretIs, ZoneIs
 from dns_node.cluster.operations.needs import secret_name
+from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
@@ -58,13 +59,27 @@ def find_large(
                 operations.append(msgspec.structs.replace(operation, mode="adopt"))
         elif isinstance(operation, RestoreZone):
             zone = _find_restored(snapshot, operation, keys, now_s)
-        if zone is not None:
-            large.append(zone)
-            operation = PutSigned(zone.apex, ())
-        operations.append(operation)
+        if zone is None:
+            operations.append(operation)
+            continue
+        large.append(zone)
+        operations.append(PutSigned(zone.apex, ()))
+        if isinstance(operation, RestoreZone) and snapshot.zone(zone.apex) is None:
+            operations += _copy_overlays(snapshot, operation)
     if not large:
         return edits
     return replace(edits, operations=tuple(operations), large=(*edits.large, *large))
+
+
+def _copy_overlays(snapshot: LmdbSnapshot, operation: RestoreZone) -> list[PutInOverlay]:
+    """Return the operations that bring back the views and pools of a deleted zone. Its newly signed
+    rows are published as a new zone, which has none."""
+    dead, copies = snapshot.dead_zone(operation.zone_id), []
+    for overlay in dead.header.overlays if dead and dead.header else ():
+        rows = snapshot.walk(overlay.zone_id)
+        rrsets = tuple((owner, each.rrtype, each) for owner, node in rows for each in node.values())
+        copies.append(PutInOverlay(operation.apex, overlay.name, rrsets))
+    return copies
 
 
 def _find_file(
