@@ -17,6 +17,8 @@ MESSAGE_SIZE_OCTETS_MAX = 64 * 1024
 is sent instead."""
 LONG_MESSAGE_OCTETS_MAX = 16 << 20
 
+_encode = json.JSONEncoder(separators=(",", ":")).encode
+
 
 @dataclass(frozen=True, slots=True)
 class Pair:
@@ -42,7 +44,7 @@ def make_pair() -> Pair:
 
 def compose_control_message(message: dict[str, Any]) -> bytes:
     """Return the octets of one message; ValueError when it is too large for a channel."""
-    octets = json.dumps(message, separators=(",", ":")).encode() + b"\n"
+    octets = _encode(message).encode() + b"\n"
     if len(octets) > LONG_MESSAGE_OCTETS_MAX:
         raise ValueError(f"control message too large: {len(octets)} octets")
     return octets

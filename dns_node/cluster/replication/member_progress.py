@@ -1,5 +1,6 @@
 """Tracks how far each member has applied the log, and lets callers wait for members to catch up."""
 
+from bisect import bisect_left
 from collections import deque
 from collections.abc import Callable, Iterable
 
@@ -137,7 +138,8 @@ class ProgressTracker:
     def find_entry(self, revision: int) -> int:
         """Return the index of the log entry that produced the store's *revision*, or a later index
         if the exact one is not remembered."""
-        index = next((at for known, at in self.revisions if known >= revision), 0)
+        at = bisect_left(self.revisions, (revision, 0))
+        index = self.revisions[at][1] if at < len(self.revisions) else 0
         return index or self.own_applied
 
     def wait(

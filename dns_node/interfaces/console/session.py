@@ -186,10 +186,12 @@ class Session:
             )
         body = request.invocation.body
         if isinstance(body, Change) and uses_default_ttl(body.edit):
+            default_ttl_s = self.talk.api.settings.default_ttl_s
             refusal = await self.talk.api.store.refuse_if_behind()
             if refusal is not None and request.options.operation is None:
                 raise StoreError(" ".join(refusal.reasons))
-            request = self._parse(line, arguments) or request  # The default may have changed.
+            if self.talk.api.settings.default_ttl_s != default_ttl_s:
+                request = self._parse(line, arguments) or request
         return await self._run(request)
 
     async def _answer_in_transaction(

@@ -390,8 +390,7 @@ class ReplicatedStore:
         if not answer.zones:
             return False
         try:
-            with self.snapshot() as snapshot:
-                return has_changed_answers(snapshot, answer.revision)
+            return has_changed_answers(self.shared_snapshot(), answer.revision)
         except StoreError:
             return False  # The change is made, even if the store was closed during the wait.
 

@@ -79,3 +79,12 @@ def test_i6_a_member_that_came_back_is_waited_for_before_the_leader_has_heard_it
     tracker.hear("2", 9, 5)
     tracker.check_waits()
     assert ended == [(("0", "1", "2"), (), ())]
+
+
+def test_a_revision_maps_to_the_first_entry_that_includes_it():
+    tracker = ProgressTracker("0", lambda: 0.0)
+    tracker.own_applied = 30
+    assert tracker.find_entry(1) == 30
+    for revision, index in (2, 10), (2, 11), (5, 12), (6, 20):
+        tracker.note_revision(revision, index)
+    assert [tracker.find_entry(each) for each in range(1, 8)] == [10, 10, 12, 12, 12, 20, 30]

@@ -247,7 +247,8 @@ class Exchange:
         future: asyncio.Future[ExchangeOutcome] = asyncio.get_running_loop().create_future()
         self._asked[number] = future
         try:
-            return await asyncio.wait_for(future, OUTCOME_S)
+            async with asyncio.timeout(OUTCOME_S):
+                return await future
         except TimeoutError:
             why = "it is not known whether the update was made; send the same message again"
             return ExchangeOutcome(SERVFAIL, why)

@@ -4,8 +4,8 @@ update, NOTIFY, TKEY query or TSIG signing."""
 import logging
 import time
 from collections import Counter
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
+from contextlib import aclosing, suppress
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -17,6 +17,7 @@ from dns_node.dns.answer.closest_zone import NO_ROUTES, closest_zone_for
 from dns_node.dns.answer.edns import reply_size_octets_max
 from dns_node.dns.answer.signatures import BadSignature, ReplySigner, check_signature
 from dns_node.dns.answer.views import Views
+from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.kerberos.acceptor import Context
 from dns_node.features.kerberos.grants import find_updater
 from dns_node.features.kerberos.negotiation import Negotiator
@@ -67,7 +68,7 @@ _log = logging.getLogger("dns_node.exchange")
 class Asked:
     """A parsed request with its actor, the TSIG signer for its replies, and the views in effect.
     *key_name* selects the view: it is the name of the account whose key signed the request, or
-    whose rules apply to its principal."""
+    whose rules apply to its principal. *header* is that of the requested zone, if it exists."""
 
     request: RelayedRequest
     message: Message
@@ -75,6 +76,7 @@ class Asked:
     signature: ReplySigner | None
     views: Views
     key_name: WireName | None
+    header: ZoneHeader | None
 
     @property
     def view_name(self) -> str:
@@ -161,8 +163,9 @@ class Responder:
             return
         try:
             asked = await self._identify(request, message, signature)
-            async for reply in self._route(asked):
-                yield reply if signature is None else signature.sign(reply, int(time.time()))
+            async with aclosing(self._route(asked)) as replies:
+                async for reply in replies:
+                    yield reply if signature is None else signature.sign(reply, int(time.time()))
         except StoreError as error:
             reply = _compose_reply(request, message, ExchangeOutcome(SERVFAIL, str(error)))
             yield reply if signature is None else signature.sign(reply, now_s)
@@ -211,7 +214,8 @@ class Responder:
                 actor, name = find_updater(snapshot, key.principal, address, apex, views, now_ms)
             else:
                 actor, name = Actor(INTERFACE, key.principal, (), address), None
-        return Asked(request, message, actor, signature, views, name)
+            header = snapshot.zone(message.question.qname)
+        return Asked(request, message, actor, signature, views, name, header)
 
     def _sign_for_worker(self, request: RelayedRequest, reply: bytes, now_s: int) -> bytes:
         """Do the TSIG work for a query that a worker answers itself.
@@ -252,7 +256,7 @@ class Responder:
                 return bool(zone and _may_update(actor, zone[0]))
         return False
 
-    async def _route(self, asked: Asked) -> AsyncIterator[bytes]:
+    async def _route(self, asked: Asked) -> AsyncGenerator[bytes, None]:
         request, message = asked.request, asked.message
         is_transfer, view_name = message.opcode == QUERY, asked.view_name
         if message.opcode == UPDATE:
@@ -280,12 +284,10 @@ class Responder:
         yield _compose_reply(request, message, outcome)
 
     def _find_updated_view(self, asked: Asked) -> str:
-        if not asked.views:
+        if not asked.views or asked.header is None:
             return ""
-        with self._store.snapshot() as snapshot:
-            header = snapshot.zone(asked.apex)
         client = asked.request.address, asked.key_name
-        return choose_updated_view(asked.views, asked.apex, header, *client) if header else ""
+        return choose_updated_view(asked.views, asked.apex, asked.header, *client)
 
     def _log_refusal(
         self, request: RelayedRequest, key_name: WireName | None, reason: str, view_name: str = ""
@@ -315,9 +317,8 @@ class Responder:
         assert asked.message.question is not None
         if asked.message.question.qtype != SOA:
             return ExchangeOutcome(FORMERR, "the zone section holds no SOA")
-        with self._store.snapshot() as snapshot:
-            if asked.is_hidden or snapshot.zone(asked.apex) is None:
-                return _NO_ZONE
+        if asked.is_hidden or asked.header is None:
+            return _NO_ZONE
         if _may_update(asked.actor, asked.apex):
             return None
         self.counts["updates_refused"] += 1
@@ -327,13 +328,8 @@ class Responder:
     def _evaluate_transfer(self, asked: Asked) -> ExchangeOutcome | None:
         """Return the outcome that refuses the transfer, or None if it is allowed."""
         assert asked.message.question is not None
-        with self._store.snapshot() as snapshot:
-            if (
-                asked.message.question.qclass != IN
-                or asked.is_hidden
-                or not snapshot.zone(asked.apex)
-            ):
-                return _NO_ZONE
+        if asked.message.question.qclass != IN or asked.is_hidden or asked.header is None:
+            return _NO_ZONE
         if asked.apex in self._expired.read():
             return ExchangeOutcome(SERVFAIL, "the copy here is too old", INVALID_DATA)
         actor = asked.actor
