@@ -101,3 +101,11 @@ def test_stored_data_opens_whole(opened, release):
         lines = reply.read().decode().splitlines()
     offered = {line.removeprefix("# TYPE ") for line in lines if line.startswith("# TYPE ")}
     assert not released.read(release, "metrics") - offered
+
+
+@pytest.mark.parametrize("release", ["19379bcd"])
+def test_stored_automatic_ptr_records_still_follow_their_addresses(opened):
+    cluster, _ = opened
+    cluster.done(0, "REPLACE: shop.made.example A 203.0.113.99")
+    assert cluster.values(0, "99.113.0.203.in-addr.arpa", "PTR") == ["shop.made.example."]
+    assert not cluster.values(0, "10.113.0.203.in-addr.arpa", "PTR")

@@ -17,7 +17,7 @@ from dns_node.processes.node.features import FEATURES
 from scripts import reference
 
 FOLDER = Path(__file__).parent
-RELEASES = ("d5a6b4c9", "8fee8308")
+RELEASES = ("d5a6b4c9", "8fee8308", "19379bcd")
 DEPTH_MAX = 6
 
 
