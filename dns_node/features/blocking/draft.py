@@ -32,11 +32,14 @@ class Draft(SettingsDraft):
 
     A key belongs to a view, or with the view name None, to `recursion.policy`. The attributes
     `policy` and `views` hold the values in force before the edit. The reply shows `notes`.
+    Hints name other entries only if the caller *may_read* the settings.
     """
 
-    def __init__(self, snapshot: StoreSnapshot, settings: Settings, now_s: float):
+    def __init__(
+        self, snapshot: StoreSnapshot, settings: Settings, now_s: float, *, may_read: bool
+    ):
         super().__init__(snapshot, in_force(settings, dict(snapshot.settings())))
-        self.now_s = now_s
+        self.now_s, self.may_read = now_s, may_read
         self.policy: PolicySection = self.settings.recursion.policy
         self.views: tuple[ViewSection, ...] = self.settings.views
 
@@ -86,7 +89,12 @@ async def change_blocking(
     store = call.api.store
 
     async def plan() -> Edits:
-        draft = Draft(store.shared_snapshot(), call.api.settings, store.now_ms() / 1000)
+        draft = Draft(
+            store.shared_snapshot(),
+            call.api.settings,
+            store.now_ms() / 1000,
+            may_read=call.read_filter().may_read_all,
+        )
         edit(draft, call.query.view, call.body)
         return draft.edits()
 

@@ -336,7 +336,7 @@ def _require(given: object, what: str) -> None:
 def _missing(draft: Draft, view_name: str | None, key: str, item: str) -> ActionError:
     noun, hint = _MISSING[key.removeprefix("extra_")]
     what = f"{list_label(item)} is not among the {noun} of {_clients(view_name)}."
-    if key != "schedule":
+    if key != "schedule" and draft.may_read:
         hint = _locate(draft, view_name, key.removeprefix("extra_"), item) or hint
     return ActionError.of(Code.NOT_FOUND, what, hint)
 
