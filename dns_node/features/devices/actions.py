@@ -11,6 +11,7 @@ from dns_node.config.devices_section import DEVICES, Devices, DeviceSection
 from dns_node.config.shared_settings import find_setting, in_force, read_shared
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -73,10 +74,11 @@ async def show_devices(call: Call) -> DeviceList:
 async def show_device(call: Call) -> Device:
     """Show one device."""
     name = call.path["device"].strip()
-    for device in (await show_devices(call)).devices:
+    devices = (await show_devices(call)).devices
+    for device in devices:
         if device.name.lower() == name.lower():
             return device
-    raise _missing(name)
+    raise _missing(name, [each.name for each in devices])
 
 
 @action(right=Need("settings"))
@@ -109,9 +111,11 @@ async def _change(call: Call, edit: Callable[["_Draft"], None]) -> Answer:
     return await edit_settings(call, _SETTINGS, lambda values: edit(_Draft(values, name)))
 
 
-def _missing(name: str) -> ActionError:
+def _missing(name: str, known: list[str]) -> ActionError:
     what = f"There is no device {name[:64]}."
-    return ActionError.of(Code.NOT_FOUND, what, "DEVICE list shows them.")
+    return ActionError.of(
+        Code.NOT_FOUND, what, did_you_mean(name, known) or "DEVICE list shows them."
+    )
 
 
 class _Draft:
@@ -135,7 +139,7 @@ class _Draft:
             )
         if self._entry is None:
             if change.name is not None and not self._is_its_name(change.name):
-                raise _missing(self._name)
+                raise _missing(self._name, [])
             if not (change.addresses or change.macs or change.ids):
                 hint = "A new one needs an address, a MAC address or an id."
                 raise InputError([Problem("", f"There is no device {self._name[:64]}.", hint)])
@@ -161,7 +165,7 @@ class _Draft:
     def remove(self) -> None:
         """Remove the device. Raises ActionError."""
         if self._device is None:
-            raise _missing(self._name)
+            raise _missing(self._name, [])
         self._values[DEVICES].remove(self._entry)
         self._replace_ignored([*self._device.addresses, *self._device.macs])
         if not self._values.is_in_file(VIEWS):

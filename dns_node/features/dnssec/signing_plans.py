@@ -414,7 +414,8 @@ def _check_signable(
 ) -> None:
     name, problems = name_text(apex), []
     if is_ours(snapshot, apex, header, keys):
-        problems.append(Problem(name, "is signed already."))
+        hint = f"DNSSEC {name} roll replaces its keys or their algorithm."
+        problems.append(Problem(name, "is signed already.", hint))
     elif is_signed(snapshot.node(header.zone_id, apex)) and not is_known:
         what = "was signed elsewhere, with another key."
         hint = "Give its keys to dns-node import-keys, or add force to replace its signatures."

@@ -163,6 +163,10 @@ async def delete_member(call: Call) -> MemberRemoval:
 @action("PUT /v1/leader", Leader, right=Need("members"), body=NextLeader)
 async def move_leader(call: Call[object, NextLeader]) -> Leader:
     """Transfer leadership to another voter, for example before maintenance."""
+    members = [each.node for each in call.api.status().members]
+    if call.body.id and call.body.id not in members:
+        what = f"There is no member {call.body.id[:40]}."
+        raise ActionError.of(Code.CONFLICT, what, f"The members are {', '.join(members)}.")
     if options_of(call).is_dry_run:
         return Leader(_predict_leader(call.api.status(), call.body.id))
     if why := await call.api.move_leader(call.body.id):

@@ -1,17 +1,21 @@
 """The verbs that change records: ADD, REMOVE, REPLACE, HIDE and COMMENT."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Annotated, Final
 
+from msgspec import structs
+
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.overlays import Hide, InView
+from dns_node.cluster.operations.reasons import AboutChange, parse_reason
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.wording import rrset_name, rrset_text
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.record_line import ParsedRecord
+from dns_node.features.records.record_verbs import Show, find_shown
 from dns_node.features.records.typed_record import (
     NewRecord,
     OldRecord,
@@ -202,6 +206,13 @@ def _legacy(name: str, record: ParsedRecord) -> str:
 
 def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -> VerbReply:
     options = options_of(call)
+    if isinstance(answer, Done):  # One line needs no numbers for its parts.
+        reasons = map(parse_reason, answer.notes)
+        notes = (
+            reason.text if isinstance(reason, AboutChange) else note
+            for note, reason in zip(answer.notes, reasons, strict=True)
+        )
+        answer = structs.replace(answer, notes=tuple(notes))
     reply = reply_to(answer, call.body.subject, options)
     if not isinstance(answer, Done) or options.is_dry_run:
         return reply
@@ -209,7 +220,23 @@ def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -
     if is_addition and isinstance(call.body.edit, Replace):
         note = Detail("note: found no record of this type to replace; check the name")
         reply = VerbReply((*reply.lines[:-1], note, reply.lines[-1]))
+    if not answer.has_changed and isinstance(call.body.edit, Remove):
+        reply = VerbReply(
+            (*reply.lines[:-1], *_look_elsewhere(call, call.body.edit), reply.lines[-1])
+        )
     return VerbReply((*_remind_of_parent(verb_name, call), *reply.lines), reply.exit_status)
+
+
+def _look_elsewhere(call: Call[object, Change], edit: Remove) -> Iterator[Detail]:
+    """Yield notes about what may have been meant by *edit*, which removed nothing."""
+    name = name_text(edit.owner).removesuffix(".")
+    if any(each.rstrip(".") == name for each in call.api.settings.recursion.policy.blocked_names):
+        yield Detail(f"note: this name is blocked; BLOCK remove {name} ends that")
+    rrtype = None if edit.rrtype == ANY else edit.rrtype
+    with suppress(StoreError, InputError), call.api.store.snapshot() as snapshot:
+        zone = find_shown(snapshot, call.api.settings, Show(edit.owner, rrtype, zone=edit.zone))
+        for view in zone.find_differing(edit.owner, rrtype) if zone else ():
+            yield Detail(f"note: the view {view} differs here; for its records, add view={view}")
 
 
 def _remind_of_parent(verb_name: str, call: Call[object, Change]) -> tuple[str, ...]:

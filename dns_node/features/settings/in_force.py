@@ -33,6 +33,8 @@ INEFFECTIVE: Final = AlarmKind(
     "ineffective settings", place=Place("setting"), urgency=Urgency.MINOR
 ).about()
 
+_LOGGED_CHARACTERS_MAX = 100
+"""A longer change is logged by its name only; HISTORY has the values."""
 _log = logging.getLogger("dns_node")
 
 
@@ -95,7 +97,8 @@ class SettingsManager:
             _log.warning("after a restart, older settings will apply briefly: %s", error)
         left = self._apply(with_shared(before, shared))
         for change in plan(before.settings, self._api.launch.settings, before.node.id).live:
-            _log.info("set for the cluster: %s", change)
+            is_long = len(str(change)) > _LOGGED_CHARACTERS_MAX
+            _log.info("set for the cluster: %s", change.path if is_long else change)
         if left:
             _log.warning("%s", left)
 

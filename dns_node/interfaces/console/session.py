@@ -242,7 +242,7 @@ class Session:
         if not verb.is_collected or not isinstance(change, Change):
             if request.changes_cluster:
                 raise bad_line(f"{verb.name} can't be part of a transaction.",
-                               "COMMIT or ABORT comes first.")  # fmt: skip
+                               "End it with ABORT, then repeat this line.")  # fmt: skip
             return await self._run(request)
         if request.given:
             raise bad_line("options apply to the whole transaction; give them at COMMIT or BEGIN.")
