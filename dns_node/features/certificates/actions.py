@@ -35,7 +35,6 @@ from dns_node.service.actions.results import options_of, submit
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
 from dns_node.service.changes.operation_ids import resolve_id
 from dns_node.service.changes.request import Actor, Edits
-from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 
 _SETTINGS: Final = Need("settings")
@@ -260,7 +259,7 @@ def _describe(issued: Issued) -> IssuedCertificate:
 
 def _find_warnings(api: NodeApi, section: AcmeSection) -> list[str]:
     with api.store.snapshot() as snapshot:
-        places = ChallengePlaces(snapshot, find_visibility(snapshot, api.settings), section)
+        places = ChallengePlaces(snapshot, api.settings, section)
         found = list(dict.fromkeys(places.find_warnings()))
     return [*found, *_find_overrides(api), *([_QUIET] if api.quiet_reason() else [])]
 

@@ -1,6 +1,6 @@
 """Finds where the TXT records of DNS-01 challenges belong (RFC 8555 section 8.4)."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import takewhile
@@ -9,15 +9,16 @@ from typing import Final, NamedTuple
 from dns_node.cluster.operations.needs import plain, secret_name
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.config.acme_section import AcmeSection
+from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
+from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.differences import merge
-from dns_node.dns.zone.owner import Cluster, File, Panel, describe_owner, owner_of
+from dns_node.dns.zone.owner import Cluster, File, Panel, Secondary, describe_owner, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.certificates.state import Challenge
-from dns_node.service.access.rules import Need, known_rules
-from dns_node.service.known_views import view_overlays
+from dns_node.service.access.rules import Need, Rule, known_rules
+from dns_node.service.known_views import find_visibility, view_overlays
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, parent, parse_name
@@ -48,8 +49,10 @@ class _ElsewhereError(_UnusableError):
 class ChallengePlaces:
     """The places for the challenges of the names in *section*, according to *snapshot*."""
 
-    def __init__(self, snapshot: LmdbSnapshot, visibility: ZoneVisibility, section: AcmeSection):
-        self._snapshot, self._visibility, self._section = snapshot, visibility, section
+    def __init__(self, snapshot: LmdbSnapshot, settings: Settings, section: AcmeSection):
+        self._snapshot, self._section = snapshot, section
+        self._visibility = find_visibility(snapshot, settings)
+        self._keyless_rules = known_rules(settings.transfers.rules)
 
     def find(self, name: str) -> list[Place]:
         """Return where the challenge for *name* belongs, after following CNAME and DNAME records.
@@ -122,20 +125,42 @@ class ChallengePlaces:
         raise _UnusableError(f"the aliases at {plain(name)} form a loop or too long a chain")
 
     def _require_trusted(self, redirection: Need, place: Place) -> None:
-        """Refuse a *redirection* with which an account could have the cluster write to another
-        zone, where that account may not write. The operator vouches for the alias."""
+        """Refuse a *redirection* with which somebody could have the cluster write to another
+        zone, where they may not write. The operator vouches for the alias."""
         writing, alias = _update(*place, TXT), self._section.alias
         if redirection.zone == writing.zone:
             return
         if alias is not None and parse_name(alias) in ancestors(place.owner):
             return
+        if who := next(self._find_outsiders(redirection, place), None):
+            raise _UnusableError(
+                f"{redirection.name} leads to {writing.name} in another zone, and {who} may "
+                "change the first name but not the second. If this is intended, set "
+                f"acme.alias to {writing.name}"
+            )
+
+    def _find_outsiders(self, redirection: Need, place: Place) -> Iterator[str]:
+        """Describe those who can change *redirection*, but may not write at *place*."""
+        headers = map(self._snapshot.zone, (parse_name(redirection.zone or "."), place.apex))
+        source, target = (header and owner_of(header) for header in headers)
+        if isinstance(source, Secondary):
+            yield "a primary server"
+        if isinstance(source, Panel) and not (source.username and source == target):
+            yield "a DirectAdmin user"
+        for who, rules in self._find_rule_holders():
+            if _could(rules, redirection) and not _could(rules, _update(*place, TXT)):
+                yield who
+
+    def _find_rule_holders(self) -> Iterator[tuple[str, Sequence[Rule]]]:
         for _, account in self._snapshot.accounts():
-            if _could(account.rules, redirection) and not _could(account.rules, writing):
-                raise _UnusableError(
-                    f"{redirection.name} leads to {writing.name} in another zone, and an account "
-                    "may change the first name but not the second. If this is intended, set "
-                    f"acme.alias to {writing.name}"
-                )
+            yield "an account", known_rules(account.rules)
+        # Rules for different networks are for different clients.
+        pairs = [
+            (each.networks.texts if each.networks else None, each) for each in self._keyless_rules
+        ]
+        for client in {networks for networks, _ in pairs}:
+            own = [rule for networks, rule in pairs if networks in (None, client)]
+            yield "a client in transfers.rules", [replace(rule, networks=None) for rule in own]
 
     def _find_target(
         self, name: WireName, apex: WireName, header: ZoneHeader
@@ -205,9 +230,9 @@ def _update(apex: WireName, owner: WireName, rrtype: int) -> Need:
     return Need("update", plain(apex), plain(owner), rrtype)
 
 
-def _could(rules: tuple[str, ...], need: Need) -> bool:
+def _could(rules: Sequence[Rule], need: Need) -> bool:
     """Return whether *rules* grant *need* to some client, through some interface, at some time."""
-    for rule in known_rules(rules):
+    for rule in rules:
         always = replace(rule, networks=None, until_ms=None, interfaces=(), principals=())
         if always.allows(need, "", 0):
             return True

@@ -43,7 +43,6 @@ from dns_node.features.certificates.state import (
 )
 from dns_node.service.changes.answer import Answer, Refused, Unknown
 from dns_node.service.changes.request import Actor, Edits
-from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 
 if TYPE_CHECKING:
@@ -165,8 +164,7 @@ class Renewal:
     def _place_challenges(self, values: list[tuple[str, str]]) -> tuple[Challenge, ...]:
         """Return the records for *values*, each a name and its text. Raises InputError."""
         with self._store.snapshot() as snapshot:
-            visibility = find_visibility(snapshot, self._api.settings)
-            places = ChallengePlaces(snapshot, visibility, self._section)
+            places = ChallengePlaces(snapshot, self._api.settings, self._section)
             found = [Challenge(*at, value) for name, value in values for at in places.find(name)]
         return tuple(dict.fromkeys(found))
 

@@ -11,7 +11,6 @@ from dns_node.features.certificates.state import SETTINGS, effective_section
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.changes.validation import PendingChange, Stage, guard
-from dns_node.service.known_views import find_visibility
 from dns_node.wire.rrtypes import TXT
 
 
@@ -30,7 +29,7 @@ def check_certificate_settings(change: PendingChange) -> Refused | None:
         raise InputError([Problem("acme.external_account.password", what)])
     if not section.is_enabled and "acme.names" not in changed:
         return None
-    places = ChallengePlaces(snapshot, find_visibility(snapshot, change.settings), section)
+    places = ChallengePlaces(snapshot, change.settings, section)
     for name in section.names:
         for apex, owner in places.find(name):
             if not change.actor.may(Need("update", plain(apex), plain(owner), TXT), change.now_ms):
