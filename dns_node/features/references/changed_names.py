@@ -5,9 +5,10 @@ from dataclasses import dataclass
 from enum import Enum
 
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.conditions import KeyIs
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.needs import find_holder, plain
-from dns_node.cluster.operations.note_keys import delegation_key
+from dns_node.cluster.operations.note_keys import DELEGATIONS, delegation_key, parse_delegation_key
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.secrets import PutAccount
@@ -20,6 +21,7 @@ from dns_node.config.shared_settings import read_shared
 from dns_node.config.stored_views import renamed_views, view_names
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.service.changes.domain_guard import find_named
+from dns_node.service.changes.request import Edits
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
@@ -54,7 +56,7 @@ class ZoneMove:
 
     @property
     def is_split(self) -> bool:
-        """Whether the target is a new zone below the source."""
+        """Whether the target is a zone below the source."""
         return len(self.target) > len(self.source)
 
     @property
@@ -101,6 +103,16 @@ def find_changed_names(snapshot: StoreSnapshot, operations: Sequence[Operation])
         NameKind.DEVICE: _gone_devices(snapshot, settings[DEVICES]) if DEVICES in settings else {},
     }
     return ChangedNames(moves, gone)
+
+
+def find_moves_into_existing(snapshot: StoreSnapshot, edits: Edits) -> Iterator[ZoneMove]:
+    """Yield the delegations in *edits* that move records into a child zone that exists already."""
+    keys = (each.key for each in edits.preconditions if isinstance(each, KeyIs))
+    cuts = [parse_delegation_key(key) for key in keys if key.startswith(DELEGATIONS)]
+    edited = set(_edited_domains(edits.operations)) if cuts else set()
+    for above, apex in filter(None, cuts):
+        if {(above, apex, False), (apex, apex, True)} <= edited and snapshot.zone(apex):
+            yield ZoneMove(above, apex, has_records=True)
 
 
 def _without_files(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> Iterator[WireName]:

@@ -8,9 +8,13 @@ if it would widen anybody's access.
 from typing import Final
 
 from dns_node.cluster.operations.staging import PublishRows
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.features.references.access_rules import find_widened_rules, follow_in_rules
-from dns_node.features.references.changed_names import ChangedNames, find_changed_names
+from dns_node.features.references.changed_names import (
+    ChangedNames,
+    find_changed_names,
+    find_moves_into_existing,
+)
 from dns_node.features.references.draft import ReferenceDraft
 from dns_node.features.references.in_settings import find_exposed_records, follow_in_settings
 from dns_node.features.references.list_rules import follow_in_lists
@@ -35,10 +39,24 @@ def follow_references(change: PendingChange) -> Edits:
 def refuse_wider_access(change: PendingChange) -> None:
     """Raise InputError if a split or a merge would widen anybody's access, even with force."""
     if (changed := _find_unchecked(change)) and changed.moves:
-        draft = ReferenceDraft(change)
-        problems = (*find_widened_rules(draft, changed), *find_exposed_records(draft, changed))
-        if problems:
-            raise InputError(list(dict.fromkeys(problems))[:PROBLEMS_MAX])
+        _require_same_access(change, changed)
+
+
+@guard(Stage.EVERY_CHANGE)
+def refuse_wider_access_in_child(change: PendingChange) -> None:
+    """Raise InputError if a delegation would move records into an existing zone in which somebody
+    may do more. No rule follows here, because that zone has its own users already."""
+    if change.edits.preconditions:
+        for move in find_moves_into_existing(change.snapshot, change.edits):
+            hint = f"First remove the parent zone's records at and below {move.child}."
+            _require_same_access(change, ChangedNames([move], {}), hint)
+
+
+def _require_same_access(change: PendingChange, changed: ChangedNames, hint: str = "") -> None:
+    draft = ReferenceDraft(change)
+    found = (*find_widened_rules(draft, changed), *find_exposed_records(draft, changed))
+    if problems := dict.fromkeys(Problem("", each.what, hint or each.hint) for each in found):
+        raise InputError(list(problems)[:PROBLEMS_MAX])
 
 
 def _find_unchecked(change: PendingChange) -> ChangedNames | None:
