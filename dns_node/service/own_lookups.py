@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from ipaddress import ip_address
 from typing import Final
 
+import dns.exception
 import dns.message
 import dns.rcode
 import dns.rdatatype
@@ -49,7 +50,10 @@ async def look_up(
         return Lookup(problem="the name has no public records", is_private=True)
     if not result.get("reply"):
         return Lookup(problem="no answer")
-    reply = dns.message.from_wire(bytes.fromhex(result["reply"]))
+    try:
+        reply = dns.message.from_wire(bytes.fromhex(result["reply"]))
+    except dns.exception.DNSException:
+        return Lookup(problem="the answer is malformed")
     if reply.rcode() not in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
         return Lookup(problem=dns.rcode.to_text(reply.rcode()))
     records = (each for rrset in reply.answer if rrset.rdtype == rrtype for each in rrset)

@@ -434,7 +434,7 @@ class OrderActions:
     @action("POST /v1/resolver/flush", Flushed, right=_right_after(_flush_request), body=Flush)
     async def flush(self, call: Call[object, Flush]) -> Flushed:
         """Remove entries from the caches."""
-        if await _is_dry_run(call):
+        if options_of(call).is_dry_run:
             return Flushed(0)
         replies, why_alone = await self._order(call, _flush_request(call))
         return Flushed(sum(int(reply["removed"]) for reply in replies.values()), why_alone or None)

@@ -58,6 +58,13 @@ def _dispatch(resolving: Resolving, request: ResolverRequest, answer: SendReply)
     if isinstance(request, FindHostName):
         find_host_name(resolving, request, answer)
         return
+    # The node's own lookups use the caches and the anchors, even if no client does.
+    if isinstance(request, FlushCache):
+        answer({"removed": 0} if pipelines is None else _flush(resolving, pipelines, request))
+        return
+    if isinstance(request, ManageAnchors):
+        answer(_manage_anchors(resolving, request))
+        return
     if pipelines is None or not resolving.has_had_clients:
         # Without a resolver, there is still something to explain about views and clients.
         if isinstance(request, Explain) and (
@@ -72,12 +79,8 @@ def _dispatch(resolving: Resolving, request: ResolverRequest, answer: SendReply)
             explain(resolving, request, answer)
         case CheckExistence():
             check_existence(pipelines.of_any_client(settings), resolving, request, answer)
-        case FlushCache():
-            answer(_flush(resolving, pipelines, request))
         case ManageCache():
             answer(_manage_cache(resolving, pipelines, request))
-        case ManageAnchors():
-            answer(_manage_anchors(resolving, pipelines, request))
         case ListUpstreams():
             answer(_list_upstreams(resolving, pipelines))
         case ListLostServers():
@@ -136,9 +139,10 @@ def _manage_cache(
     }
 
 
-def _manage_anchors(
-    resolving: Resolving, pipelines: Pipelines, request: ManageAnchors
-) -> dict[str, Any]:
+def _manage_anchors(resolving: Resolving, request: ManageAnchors) -> dict[str, Any]:
+    if resolving.pipelines is None and request.what != "add":
+        return {"anchors": []} if request.what == "list" else {"is_unknown": True}
+    pipelines = resolving.start_for_own_lookups()
     resolvers = pipelines.resolvers
     sets = [each.validator.negative_anchors for each in resolvers if each.validator is not None]
     if not sets:
