@@ -17,7 +17,7 @@ from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.service.own_lookups import find_parent_servers, is_private, look_up
 from dns_node.transports.answering import Answering
-from dns_node.transports.worker_requests import ListUpstreams
+from dns_node.transports.worker_requests import FlushCache, ListUpstreams, ManageAnchors
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.service.signed_node import SignedNode
@@ -58,6 +58,25 @@ def test_the_node_resolves_for_itself_while_the_resolver_is_off_for_clients(node
     assert find(node, "www.shop.test").rdatas == (bytes([192, 0, 2, 1]),)
     assert find(node, "localhost").rdatas == (bytes([127, 0, 0, 1]),)
     assert asyncio.run(node.ask_workers(ListUpstreams())) == {0: {"is_off": True}}
+
+
+def test_flushes_and_anchors_work_before_and_after_the_first_lookup(node):
+    def ask(request):
+        return asyncio.run(node.ask_workers(request))[0]
+
+    assert ask(FlushCache("all")) == {"removed": 0}
+    assert ask(ManageAnchors("list")) == {"anchors": []}
+    ask(ManageAnchors("add", "broken.test.", 60.0))
+    find(node, "localhost")
+    assert ask(ManageAnchors("list")) == {"anchors": [["broken.test.", 60.0]]}
+    assert "removed" in ask(FlushCache("all"))
+
+
+def test_a_malformed_answer_is_a_failed_lookup():
+    async def ask_workers(request, *_):
+        return {0: {"reply": request.query[:-2]}}
+
+    assert find(SimpleNamespace(ask_workers=ask_workers), "lb.test").problem
 
 
 def test_a_private_name_is_neither_answered_nor_resolved(node):

@@ -5,7 +5,7 @@ from typing import Final
 
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.features.aliases.addresses import ADDRESS_TYPES, ZoneName
+from dns_node.features.aliases.addresses import ADDRESS_TYPES, REFRESH_INTERFACE, ZoneName
 from dns_node.store.history import ZoneDiff, parse_history
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64
@@ -103,7 +103,10 @@ class AliasIndex:
     def _changes(self, snapshot: LmdbReader, revision: int) -> Iterator[ZoneDiff]:
         if revision > self._revision:
             for _, value in snapshot.rows_of("history", compose_u64(self._revision + 1)):
-                yield from parse_history(value).zones
+                # The task's own changes must make nothing due, or a target that alternates between
+                # IPv4 and IPv6 would be refreshed without a pause.
+                if (row := parse_history(value)).interface != REFRESH_INTERFACE:
+                    yield from row.zones
 
     def _search_zone(self, snapshot: LmdbReader, apex: WireName, header: ZoneHeader) -> None:
         for rows in snapshot.stored_rows(header.zone_id, _ROWS_AT_ONCE):

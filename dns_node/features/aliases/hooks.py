@@ -67,7 +67,7 @@ def _concerns(snapshot: StoreSnapshot, operation: Operation) -> bool:
     return False
 
 
-@derivation(find_inputs, order=10)
+@derivation(find_inputs, order=10, edits_same_zone=True)
 def follow_aliases(change: PendingChange, effects: Effects) -> DerivedEdits | None:
     """Return the edits of addresses that follow from the *effects* of *change* on ALIAS records."""
     if change.actor.interface == REFRESH_INTERFACE or change.snapshot.meta().schema < DERIVED_SINCE:

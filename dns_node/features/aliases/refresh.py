@@ -167,7 +167,8 @@ class AliasRefresher:
         return [name for _, (_, name) in sorted(ranked)]
 
     async def _store(self, results: Mapping[ZoneName, _Resolved]) -> None:
-        """Store the *results* for names of one zone in one change, and schedule the names again."""
+        """Store the *results* for names of one zone in one change, and schedule the names again.
+        A refused change is split until the name at fault is found."""
         edits, failure = self._plan(results), ""
         if edits.operations:
             actor = Actor.of_node(REFRESH_INTERFACE, self._api.node_id)
@@ -175,6 +176,11 @@ class AliasRefresher:
             if not isinstance(answer, Done):
                 if self._plan(results) != edits:
                     return  # Another change came first. The names are still due.
+                if isinstance(answer, Refused) and not answer.is_temporary and len(results) > 1:
+                    items = list(results.items())
+                    await self._store(dict(items[::2]))
+                    await self._store(dict(items[1::2]))
+                    return
                 why = " ".join(answer.reasons) if isinstance(answer, Refused) else "no reply"
                 failure = f"its addresses can't be stored ({why})"
         for name, found in results.items():

@@ -126,9 +126,8 @@ class CatalogUpdater:
             for at in range(0, len(added), CHANGES_MAX):
                 await self._change(catalog, tuple(added[at : at + CHANGES_MAX]))
         finally:
-            if edits:
-                await self._change(catalog, tuple(edits[:CHANGES_MAX]))
-        return len(edits) > CHANGES_MAX
+            has_changed = bool(edits) and await self._change(catalog, tuple(edits[:CHANGES_MAX]))
+        return has_changed and len(edits) > CHANGES_MAX
 
     def _begin(self, catalog: WireName) -> Import:
         """Return the change that creates an empty catalog (RFC 9432 sections 4.1 and 4.2)."""
@@ -143,7 +142,7 @@ class CatalogUpdater:
         )
         return Import(SourceKey("", compose_owner(OwnCatalog()), catalog), "new", rows, (), b"")
 
-    async def _change(self, catalog: WireName, operations: tuple[Operation, ...]) -> None:
+    async def _change(self, catalog: WireName, operations: tuple[Operation, ...]) -> bool:
         conditions = (ZoneIsFrom.of(catalog, OwnCatalog()),)
         edits = Edits(operations, conditions, "zones came or went", NO_LOSS)
         answer = await self._api.store.change(Actor.of_node("catalog", self._api.node_id), edits)
@@ -151,6 +150,7 @@ class CatalogUpdater:
             raise StoreError(
                 " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
             )
+        return answer.has_changed
 
 
 async def _read_listed(

@@ -63,7 +63,7 @@ from dns_node.service.changes.validation import (
     Stage,
     Validation,
 )
-from dns_node.service.changes.zone_signing import sign_command
+from dns_node.service.changes.zone_signing import evaluate_unsigned, sign_command
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rewind import revision_at
 from dns_node.wire.names import name_text
@@ -259,8 +259,9 @@ def _derive(
     given: ChangeContext,
 ) -> Edits | Answer | None:
     """Return the edits of *change* with those that *derive* adds to them, None if there is
-    nothing to add, or the refusal of a change that fails. *signed* is the result of `_sign`. A
-    change that has to be signed in the background gets its derived edits in its last step."""
+    nothing to add, or the refusal of a change that fails. *signed* is the result of `_sign`."""
+    if isinstance(signed, Edits) and derive in given.validation.same_zone_derivations:
+        return _derive_before_signing(derive, change, signed)
     snapshot, edits = change.snapshot, change.edits
     is_idle = isinstance(signed, Done) and not signed.has_changed
     if not (is_idle or isinstance(signed, Command)):
@@ -284,6 +285,22 @@ def _derive(
     if (operations, conditions) == (edits.operations, edits.preconditions):
         return None
     return replace(edits, operations=operations, preconditions=conditions, loss=loss or NO_LOSS)
+
+
+def _derive_before_signing(
+    derive: Derivation, change: PendingChange, deferred: Edits
+) -> Edits | None:
+    """Like `_derive`, for a change whose *deferred* edits are signed in the background. The zone
+    may be edited meanwhile, so the derived edits get no preconditions."""
+    if change.must_be_quick:
+        raise NotQuickError
+    command = deferred.large[0].edited
+    assert command is not None, "only edits make `sign_command` defer"
+    found = derive(change, evaluate_unsigned(change.snapshot, command, change.keys)[1])
+    if not found or not found.operations:
+        return None
+    operations = (*change.edits.operations, Derived(found.remarks), *found.operations)
+    return replace(change.edits, operations=operations, loss=deferred.loss)
 
 
 def _simulate(change: PendingChange, command: Command, validation: Validation) -> Answer | None:

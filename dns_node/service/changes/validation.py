@@ -114,6 +114,7 @@ class _Step:
     kind: Stage | Occasion | str
     order: int = LAST
     find_inputs: FindInputs | None = None
+    edits_same_zone: bool = False
 
 
 def rewrite(function: Rewrite) -> Rewrite:
@@ -135,12 +136,18 @@ def command_guard(function: CommandGuard) -> CommandGuard:
     return declare(_Step("command"))(function)
 
 
-def derivation(find_inputs: FindInputs, *, order: int = LAST) -> Callable[[Derivation], Derivation]:
+def derivation(
+    find_inputs: FindInputs, *, order: int = LAST, edits_same_zone: bool = False
+) -> Callable[[Derivation], Derivation]:
     """Declare a hook that is given a change and its effects, and returns the edits that follow from
     them. It runs after the guards, if the change touches what *find_inputs* returns. That function
     runs for every change, and must be fast. The effects include the edits of the derivations with a
-    lower *order*."""
-    return declare(_Step("derivation", order, find_inputs))
+    lower *order*.
+
+    If a change is signed in the background, the hook runs in its last step, which can't edit the
+    signed zone any more. With *edits_same_zone*, it also runs before the signing.
+    """
+    return declare(_Step("derivation", order, find_inputs, edits_same_zone))
 
 
 def warning(occasion: Occasion, *, order: int = LAST) -> Callable[[Warner], Warner]:
@@ -171,6 +178,7 @@ class Validation:
         self._derivations: Sequence[tuple[FindInputs, Derivation]] = [
             (step.find_inputs, function) for step, function, _ in steps if step.find_inputs
         ]
+        self.same_zone_derivations = {each for step, each, _ in steps if step.edits_same_zone}
         self._guards: dict[Stage, Sequence[Guard]] = {each: of_kind(each) for each in Stage}
         self._warners: dict[Occasion, Sequence[Warner]] = {each: of_kind(each) for each in Occasion}
 

@@ -14,7 +14,7 @@ import msgspec
 
 from dns_node.cluster.operations.command import Command, Operation, Outcome, Rejected
 from dns_node.cluster.operations.conditions import Precondition, RRsetIs, ZoneIs
-from dns_node.cluster.operations.effects import ZoneChange
+from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.needs import SIGNING, ZoneFound, secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
@@ -393,6 +393,14 @@ def _without_rrsets(
     return tuple(
         each for each in conditions if not isinstance(each, RRsetIs) or each.apex not in apexes
     )
+
+
+def evaluate_unsigned(
+    snapshot: LmdbSnapshot, command: Command, keys: Mapping[str, bytes]
+) -> tuple[Outcome, Effects]:
+    """Evaluate *command* as if the zones that this cluster signs had no signatures."""
+    signed = _find_signed(snapshot, find_zones(snapshot, command.operations), keys)
+    return evaluate(cast(StoreSnapshot, _EditedSnapshot(snapshot, signed)), command)
 
 
 def find_edited(

@@ -12,6 +12,7 @@ from dns_node.cluster.operations.records import Add
 from dns_node.config.nodes import ZoneFile
 from dns_node.features.aliases.hooks import find_inputs
 from dns_node.features.zone_files.loader import STAGED_NAMES_MIN, Loader
+from dns_node.service.changes import zone_signing
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Update
 from dns_node.wire.names import parse_name
@@ -95,6 +96,16 @@ def test_a_file_large_enough_to_be_staged_keeps_the_addresses(leader, load):
     leader.refresh()
     load(LINE + "".join(f"h{n} A 192.0.2.1\n" for n in range(STAGED_NAMES_MIN)), "replace")
     assert len(leader.rdatas(WWW, "A")) == 1 and leader.marks() == ["lb.test."]
+
+
+def test_a_change_that_is_signed_in_advance_removes_the_addresses(leader, load, monkeypatch):
+    load(LINE + "fixed ALIAS lb.test.\nkept ALIAS lb.test.\n", "replace")
+    leader.do(f"DNSSEC {ZONE} on")
+    leader.refresh()
+    monkeypatch.setattr(zone_signing, "CONCERNED_AT_ONCE", 1)
+    load("fixed A 192.0.2.7\nkept 60 ALIAS lb.test.\n")
+    served = [leader.served(f"{name}.{ZONE}") for name in ("www", "fixed", "kept")]
+    assert served == [[], [(300, 7)], [(60, 7)]] and leader.marks() == ["lb.test."]
 
 
 def test_the_addresses_in_an_old_export_count_only_without_the_record(shop, load):

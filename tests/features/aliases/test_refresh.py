@@ -1,6 +1,10 @@
 """The task that resolves the targets of ALIAS records."""
 
 import asyncio
+from itertools import cycle
+
+import dns.message
+import dns.rrset
 
 from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zone_files import Import
@@ -70,3 +74,37 @@ def test_a_secondary_zone_is_left_to_its_primary(leader):
     asyncio.run(leader.apply(copy))
     add_aliases(leader, ["lb.test"])
     assert leader.refresh() == ["lb.test."]
+
+
+def answer_with(leader, find_records):
+    """Let the worker answer with the records that *find_records(name, type)* returns."""
+
+    async def ask_workers(request, *_):
+        reply = dns.message.make_response(dns.message.from_wire(bytes.fromhex(request.query)))
+        name, rrtype = reply.question[0].name, reply.question[0].rdtype
+        if records := find_records(str(name), rrtype):
+            reply.answer.append(dns.rrset.from_text(name, 0, "IN", rrtype, *records))
+        return {0: {"reply": reply.to_wire().hex()}}
+
+    leader.ask_workers = ask_workers
+
+
+def test_a_target_that_alternates_between_ip_versions_causes_one_change_each_time(leader):
+    add_aliases(leader, ["lb.test"])
+    answers, before = cycle([["192.0.2.1"], [], [], ["2001:db8::1"]]), leader.last_revision()
+    answer_with(leader, lambda *_: next(answers))
+    for _ in range(3):
+        leader.refresh(LEAST_S)
+    assert leader.last_revision() == before + 3
+
+
+def test_addresses_that_can_not_be_stored_hold_up_no_others_of_the_zone(leader):
+    leader.do("SETTINGS limits.records_per_type 20")
+    add_aliases(leader, ["lb.test", "many.test", "lb.test"])
+    records = {
+        ("lb.test.", A): ["192.0.2.7"],
+        ("many.test.", A): [f"192.0.2.{n}" for n in range(21)],
+    }
+    answer_with(leader, lambda *question: records.get(question))
+    leader.refresh()
+    assert [leader.served(f"a{n}.{ZONE}") for n in range(3)] == [[(60, 7)], [], [(60, 7)]]

@@ -1,13 +1,18 @@
 """Setting up the certificate: names, places of challenges, rights, and bad input."""
 
+import asyncio
 import json
 
 import pytest
 
+from dns_node.cluster.operations.zone_files import Import
+from dns_node.dns.zone.owner import Panel, Secondary, compose_owner
+from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.certificates.challenges import ChallengePlaces
 from dns_node.features.certificates.state import effective_section
-from dns_node.service.known_views import find_visibility
-from dns_node.wire.names import name_text
+from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.rdata import make_rrset, parse_rdata
+from dns_node.wire.rrtypes import CNAME, SOA
 from tests.end_to_end.ports import free_ports
 from tests.features.certificates.authority import ACCOUNT, KEY_ID, MAC_KEY, Authority
 from tests.features.certificates.conftest import LIFETIME_S, NAME, Node
@@ -21,7 +26,7 @@ def places(node, name=NAME):
     node.do(f"SETTINGS acme.names {name}")
     with node.store.snapshot() as snapshot:
         section = effective_section(snapshot, node.settings)
-        found = ChallengePlaces(snapshot, find_visibility(snapshot, node.settings), section)
+        found = ChallengePlaces(snapshot, node.settings, section)
         listed = [tuple(name_text(n)[:-1] for n in each) for each in found.find(section.names[0])]
         return listed, list(found.find_warnings())
 
@@ -55,6 +60,29 @@ def test_a_tenant_can_not_lead_the_challenge_into_a_zone_of_others(node, record,
     assert is_refused(node, f"SETTINGS acme.names *.{NAME}")
     node.do("SETTINGS acme.alias proofs.example.org")
     assert places(node) == allowed
+
+
+def test_a_client_without_a_key_can_not_lead_the_challenge_into_a_zone_of_others(node):
+    node.do("ADD: www.example.org A 192.0.2.1", f"ADD: {CHALLENGE} CNAME a.example.org.")
+    rules = ["allow update from 10.0.0.1", "allow update on example.com from 10.0.0.2"]
+    node.do(f"SETTINGS transfers.rules {json.dumps(rules)}")
+    assert is_refused(node, f"SETTINGS acme.names {NAME}")
+    rules.append("allow update on example.org from 10.0.0.2")
+    node.do(f"SETTINGS transfers.rules {json.dumps(rules)}")
+    assert places(node)[0] == [("example.org", "a.example.org")]
+
+
+@pytest.mark.parametrize("owner", [Secondary(), Panel("panel", "host", "customer")])
+def test_a_zone_that_others_manage_leads_the_challenge_only_to_the_alias(node, owner):
+    apex = parse_name("example.net")
+    soa = make_rrset(SOA, 60, [parse_rdata(SOA, "ns.example. admin.example. 1 2 3 4 5")])
+    cname = make_rrset(CNAME, 60, [parse_name("proofs.example.com")])
+    rows = (apex, soa), (parse_name("_acme-challenge.example.net"), cname)
+    mode = "copy" if owner == Secondary() else "new"
+    asyncio.run(node.apply(Import(SourceKey("", compose_owner(owner), apex), mode, rows, (), b"")))
+    assert is_refused(node, "SETTINGS acme.names example.net")
+    node.do("SETTINGS acme.alias example.com")
+    assert places(node, "example.net")[0] == [("example.com", "proofs.example.com")]
 
 
 def test_a_name_that_is_hosted_elsewhere_needs_an_alias_here(node):

@@ -98,6 +98,15 @@ def test_records_do_not_move_to_where_an_account_may_do_more(node, rules):
     assert node.refuses(f"{DELEGATE} force")
 
 
+@pytest.mark.parametrize("rules", [f"allow read on {CHILD}", "; ".join(DENIED)])
+def test_records_do_not_move_into_an_existing_zone_with_other_users(node, rules):
+    node.do(f"ZONE add {CHILD}", f"REPLACE: {CHILD} NS ns.example.net.", f"ACCOUNT other {rules}")
+    assert node.refuses(f"{DELEGATE} force")
+    before = stored(node)
+    node.do(f"REMOVE: zone={PARENT} db.{CHILD} A", DELEGATE)
+    assert stored(node) == before
+
+
 def test_an_operator_neither_changes_nor_learns_of_other_accounts(node):
     operator, path = Client(node, OPERATOR), f"/v1/zones/{CHILD}/delegation"
     Client(node, *DENIED, name="contractor")
