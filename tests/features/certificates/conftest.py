@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import math
 import time
 
 import pytest
@@ -33,7 +34,8 @@ class Node(FakeNode):
         return time.time() + self.ahead_s
 
     def move_to(self, time_s):
-        self.ahead_s = time_s - time.time()
+        """Make *time_s* due. It is rounded up, because the store's clock rounds down."""
+        self.ahead_s = math.ceil(time_s) - time.time()
 
     def say(self, line):
         return ask(session_at(self), line)
