@@ -126,13 +126,10 @@ def test_every_verb_of_the_console_answers_by_ctl_too(one: Cluster) -> None:
         "ABORT",
         "LOAD",
         "RELOAD",
-        "ZONES",
+        "ZONE",
         "SHOW",
-        "DROP",
         "STATUS",
-        "MEMBERS",
-        "JOIN-TOKEN",
-        "REMOVE-MEMBER",
+        "MEMBER",
         "HISTORY",
         "UNDO",
         "KV",
@@ -140,6 +137,10 @@ def test_every_verb_of_the_console_answers_by_ctl_too(one: Cluster) -> None:
         "QUIT",
     ):
         assert verb in text, verb
+    for older in ("ZONES", "DROP"):
+        assert "ZONE " in one.done(0, "HELP", older).out
+    for older in ("MEMBERS", "JOIN-TOKEN", "REMOVE-MEMBER"):
+        assert "MEMBER " in one.done(0, "HELP", older).out
     assert "ttl" in one.done(0, "HELP", "ADD").out.lower()
 
 
