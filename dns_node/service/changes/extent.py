@@ -1,8 +1,8 @@
 """Summarizes the size of a change, with sample records, for dry runs and confirmations."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from functools import lru_cache, partial
+from functools import lru_cache
 from itertools import chain, islice
 from typing import Final
 
@@ -97,8 +97,10 @@ class _Count:
     unhidden: int = 0
     pools: int = 0
     is_shown: bool = True
-    may_read: Callable[[WireName, int], bool] = lambda owner, rrtype: False
-    """Whether an RRset of the current zone may be a sample."""
+    readable: ReadFilter | None = None
+    """Decides which RRsets may be samples."""
+    apex: WireName = ROOT
+    """The zone that is being counted."""
     end: str = ""
     """Suffix for the sample lines that names the current view."""
     lines: Mapping[str, list[str]] = field(default_factory=lambda: {"-": [], "+": []})
@@ -134,7 +136,7 @@ class _Count:
         `POOLS`."""
         self.end = "" if name == POOLS else in_view(name)
         for entry in entries:
-            is_readable = self.may_read(entry.owner, entry.rrtype)
+            is_readable = self._may_read(entry.owner, entry.rrtype)
             if name == POOLS:
                 self.pools += 1
                 if is_readable:
@@ -149,6 +151,9 @@ class _Count:
                 self.take(entry)
         self.end = ""
 
+    def _may_read(self, owner: WireName, rrtype: int) -> bool:
+        return self.readable is not None and self.readable.may_read(self.apex, owner, rrtype)
+
     def _add_line(self, sign: str, text: str) -> None:
         if self._needs_sample(sign):
             self.lines[sign].append(shortened(f"{sign} {text}", _LINE_CHARACTERS_MAX) + self.end)
@@ -161,7 +166,7 @@ class _Count:
     ) -> None:
         """Add sample lines for the *wanted* records of *rrset*, up to `FIRST_MAX` lines."""
         lines = self.lines[sign]
-        if rrset is None or not self._needs_sample(sign) or not self.may_read(owner, rrset.rrtype):
+        if rrset is None or not self._needs_sample(sign) or not self._may_read(owner, rrset.rrtype):
             return
         name, head = name_text(rrset.spelled_owner or owner), (rrset.ttl_s, rrset.spelled_owner)
         shown = (rdata for rdata in rrset.written_rdatas if (*head, rdata) in wanted)
@@ -198,11 +203,11 @@ def compute_extent(
     """
     store = ZoneContents(snapshot, effects)
     created = deleted = records_created = of_deleted = 0
-    count = _Count()
+    count = _Count(readable=shown)
     for diff in (each for each in zones if shown.may_name_zone(each.apex)):
         before, after = diff.zone_id_before, diff.zone_id_after
         count.is_shown = before == after or shown.may_read_zone(diff.apex)
-        count.may_read = partial(shown.may_read, diff.apex)
+        count.apex = diff.apex
         if before and before == after:
             count.take_all(diff.diff)
         elif before and after:
