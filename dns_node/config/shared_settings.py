@@ -110,6 +110,14 @@ def read_shared(name: str, text: str | None) -> Any:
     return _read(LIVE[name], text)[0]
 
 
+def effective_value(settings: Settings, name: str, text: str | None) -> Any:
+    """Return the value of the key *name* from the configuration file, or else from its stored JSON
+    *text*, behind which *settings* may lag."""
+    if is_in_file(settings, name):
+        return value_at(settings, name.split("."))
+    return read_shared(name, text)
+
+
 def find_unreadable(settings: Settings, shared: Mapping[str, str]) -> dict[str, str]:
     """Return {name: reason} for the cluster-wide values in *shared* that are partly or wholly
     invalid. Keys that the configuration file overrides are skipped."""

@@ -10,6 +10,7 @@ from dns_node.cluster.operations.needs import plain, secret_name
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.config.acme_section import AcmeSection
 from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.differences import merge
@@ -52,7 +53,8 @@ class ChallengePlaces:
     def __init__(self, snapshot: LmdbSnapshot, settings: Settings, section: AcmeSection):
         self._snapshot, self._section = snapshot, section
         self._visibility = find_visibility(snapshot, settings)
-        self._keyless_rules = known_rules(settings.transfers.rules)
+        rules = effective_value(settings, "transfers.rules", snapshot.setting("transfers.rules"))
+        self._keyless_rules = known_rules(rules)
 
     def find(self, name: str) -> list[Place]:
         """Return where the challenge for *name* belongs, after following CNAME and DNAME records.
