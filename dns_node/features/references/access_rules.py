@@ -1,6 +1,6 @@
 """References to zones in the rules of accounts, `transfers.rules` and `openid.groups`."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from itertools import product
@@ -41,7 +41,7 @@ class _RuleHolder:
 def follow_in_rules(draft: ReferenceDraft, changed: ChangedNames) -> None:
     """Make access rules follow splits and merges, and report the rules that stay behind."""
     deleted, now_ms = changed.gone[NameKind.ZONE], draft.change.now_ms
-    for holder in _find_holders(draft) if changed.moves or deleted else ():
+    for holder in _find_holders(draft, changed) if changed.moves or deleted else ():
         lists, followed = holder.lists, []
         for move in changed.moves:
             if (after := _follow(lists, move, now_ms)) != lists:
@@ -100,7 +100,7 @@ def _report_move(
 
 def find_widened_rules(draft: ReferenceDraft, changed: ChangedNames) -> Iterator[Problem]:
     """Yield a problem for each account or setting that would allow more after the change."""
-    for holder, move in product(_find_holders(draft), changed.moves):
+    for holder, move in product(_find_holders(draft, changed), changed.moves):
         if not _is_any_widened(holder.lists, move, draft.change.now_ms):
             continue
         if draft.may(holder.need):
@@ -130,12 +130,13 @@ def _combine(lists: _RuleLists, now_ms: int) -> Iterator[list[Rule]]:
             yield [each for each in rules if each.until_ms is None or now_ms < each.until_ms]
 
 
-def _find_holders(draft: ReferenceDraft) -> Iterator[_RuleHolder]:
-    """Yield everything that has rules, as it is after the change."""
-    operations = draft.change.edits.operations
+def _find_holders(draft: ReferenceDraft, changed: ChangedNames) -> Iterator[_RuleHolder]:
+    """Yield everything with rules that *changed* may concern, as it is after the change."""
+    operations, deleted = draft.change.edits.operations, changed.gone.get(NameKind.ZONE, {})
     written = {each.name: each.account for each in operations if isinstance(each, PutAccount)}
     for name, stored in draft.change.snapshot.accounts():
-        if row := written.get(name, stored):
+        row = written.get(name, stored)
+        if row and (changed.moves or _names_any(row.rules, deleted)):
             put = partial(_put_account, draft, AccountIs(name, stored), row)
             yield _RuleHolder(f"the account {name}", Need("accounts"), {"": row.rules}, put)
     yield _RuleHolder(
@@ -148,6 +149,10 @@ def _find_holders(draft: ReferenceDraft) -> Iterator[_RuleHolder]:
     groups = {name: rules_of([name], roles) for name in roles}
     put = partial(_put_groups, draft, groups)
     yield _RuleHolder(f"the setting {_GROUPS}", READ_SETTINGS, groups, put)
+
+
+def _names_any(rules: tuple[str, ...], zones: Container[str]) -> bool:
+    return any(zone in zones for rule in known_rules(rules) for zone in rule.zones)
 
 
 def _put_account(

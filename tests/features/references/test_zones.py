@@ -100,7 +100,9 @@ def test_records_do_not_move_to_where_an_account_may_do_more(node, rules):
 
 @pytest.mark.parametrize("rules", [f"allow read on {CHILD}", "; ".join(DENIED)])
 def test_records_do_not_move_into_an_existing_zone_with_other_users(node, rules):
-    node.do(f"ZONE add {CHILD}", f"REPLACE: {CHILD} NS ns.example.net.", f"ACCOUNT other {rules}")
+    body = {"name": CHILD, "name_servers": ["ns.example.net"]}
+    assert Client(node, "allow all").ask("POST", "/v1/zones", body)[0] == 200
+    node.do(f"ACCOUNT other {rules}")
     assert node.refuses(f"{DELEGATE} force")
     before = stored(node)
     node.do(f"REMOVE: zone={PARENT} db.{CHILD} A", DELEGATE)
