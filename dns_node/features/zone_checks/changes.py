@@ -128,7 +128,8 @@ def _search_references(
     patterns = [*names, *(host_text(name).encode() for name in names)]  # SPF has names as text.
     for rows in zone.rows:
         most = SEARCHED_THOROUGHLY_MAX if change.is_thorough else SEARCHED_MAX
-        stored = list(islice(snapshot.rows_after(rows.zone_id, None), most))
+        batches = snapshot.stored_rows(rows.zone_id, SEARCHED_MAX)
+        stored = [(key[4:], value) for key, value in islice(chain.from_iterable(batches), most)]
         if len(stored) == most and len(start := _BEFORE_SERVICES + apex) <= NAME_OCTETS_MAX:
             following = islice(snapshot.rows_after(rows.zone_id, start), SEARCHED_MAX)
             stored += takewhile(lambda row: b"\0_" in row[0], following)
