@@ -1,10 +1,11 @@
 """Suggests the existing name that a mistyped one was meant to be."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 _LIKENESS_MIN: Final = 0.75
 _CHARACTERS_MAX: Final = 260
+_NAME_CHARACTERS: Final = "abcdefghijklmnopqrstuvwxyz0123456789-."
 
 
 def nearest(typed: str, known: Iterable[str]) -> str:
@@ -25,6 +26,17 @@ def nearest(typed: str, known: Iterable[str]) -> str:
         if sorted(ours) == sorted(theirs) or get_close_matches(ours, [theirs], 1, _LIKENESS_MIN):
             return names[name]
     return ""
+
+
+def corrections(typed: str) -> Iterator[str]:
+    """Yield the names from which one typing error leads to the domain name *typed*: a character
+    that is extra, swapped with the next, wrong or missing."""
+    cuts = [(typed[:at], typed[at:]) for at in range(len(typed) + 1)]
+    for head, tail in cuts[:-1]:
+        yield from (head + tail[1:], head + tail[1:2] + tail[0] + tail[2:])
+    for head, tail in cuts:
+        for each in _NAME_CHARACTERS:
+            yield from (head + each + tail[1:], head + each + tail)
 
 
 def did_you_mean(typed: str, known: Iterable[str]) -> str:
