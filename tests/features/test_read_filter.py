@@ -98,6 +98,14 @@ def test_history_shows_each_reader_their_part_of_a_revision(node, rules, seen):
     assert client.ask("POST", f"/v1/history/{revision}/undo")[0] == 403
 
 
+@pytest.mark.parametrize("rules", ["allow settings", "allow read, settings"])
+def test_a_hint_names_other_blocked_names_only_to_readers(node, rules):
+    do(node, "BLOCK add casino.example")
+    body = {"blocked": ["casimo.example"]}
+    reply = told(node, rules, "POST", "/v1/blocking/remove", body, status=404)
+    assert ("casino" in reply) == ("read" in rules)
+
+
 def test_the_history_of_a_name_does_not_reconstruct_unreadable_records(node):
     do(node, "ADD: www.shop.example TXT public", "DROP shop.example force")
     reply = told(node, "allow read types TXT", "GET", "/v1/history?name=www.shop.example")

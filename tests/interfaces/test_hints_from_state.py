@@ -11,6 +11,11 @@ from tests.interfaces.fake_node import ask
     [
         ("DEVICE add Tablet 192.0.2.2", "DEVICE show Tablt", "Tablet"),
         ("ADD: w.a.example A 10.0.0.1 view=kids", "REMOVE: w.a.example A 10.0.0.1", "view=kids"),
+        ("BLOCK add ads.a.example", "REMOVE: ads.a.example A", "BLOCK remove ads.a.example"),
+        *(
+            ("ADD: w.garden.example TXT x", f"ACCOUNT team zone {typed}.example", "garden.example")
+            for typed in ("gardden", "agrden", "harden", "garen")
+        ),
     ],
 )
 def test_the_answer_names_what_exists(console: Session, setup: str, line: str, meant: str) -> None:

@@ -13,6 +13,7 @@ from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.reasons import AboutChange, parse_reason
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.wording import rrset_name, rrset_text
+from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.record_line import ParsedRecord
 from dns_node.features.records.record_verbs import Show, find_shown
@@ -58,6 +59,7 @@ from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import ANY, NS
 
 _REMOVING: Final = (*NAMES, FORCE)
+_BLOCKED: Final = "recursion.policy.blocked_names"
 _VIEW_OPTION: Final = re.compile(r"view=\S*|--view(=\S*)?", re.IGNORECASE)
 
 _RECORD_HELP: Final = (
@@ -229,11 +231,14 @@ def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -
 
 def _look_elsewhere(call: Call[object, Change], edit: Remove) -> Iterator[Detail]:
     """Yield notes about what may have been meant by *edit*, which removed nothing."""
+    if not call.read_filter().may_read_all:
+        return
     name = name_text(edit.owner).removesuffix(".")
-    if any(each.rstrip(".") == name for each in call.api.settings.recursion.policy.blocked_names):
-        yield Detail(f"note: this name is blocked; BLOCK remove {name} ends that")
     rrtype = None if edit.rrtype == ANY else edit.rrtype
     with suppress(StoreError, InputError), call.api.store.snapshot() as snapshot:
+        blocked = effective_value(call.api.settings, _BLOCKED, snapshot.setting(_BLOCKED))
+        if any(each.rstrip(".") == name for each in blocked):
+            yield Detail(f"note: this name is blocked; BLOCK remove {name} ends that")
         zone = find_shown(snapshot, call.api.settings, Show(edit.owner, rrtype, zone=edit.zone))
         for view in zone.find_differing(edit.owner, rrtype) if zone else ():
             yield Detail(f"note: the view {view} differs here; for its records, add view={view}")
