@@ -77,6 +77,7 @@ class NodeStatus:
     - *exchanged* counts requests from other servers and update clients, by kind.
     - *refused* counts failed logins and denied requests, by interface.
     - *server_reminder* names zones whose name server no other machine can use.
+    - *refused_clients* names the local networks whose clients are being refused.
     """
 
     node: str
@@ -97,6 +98,7 @@ class NodeStatus:
     exchanged: Mapping[str, int] = field(default_factory=dict)
     refused: Mapping[str, int] = field(default_factory=dict)
     server_reminder: str = ""
+    refused_clients: str = ""
 
     @property
     def role(self) -> str:

@@ -42,6 +42,7 @@ from dns_node.transports.native import (
     configure_exchange,
     configure_log,
 )
+from dns_node.transports.refused_clients import RefusedClients
 from dns_node.transports.relaying import SIZE_OCTETS, Relaying, RelayLink
 from dns_node.transports.reply_counts import count_reply
 from dns_node.transports.top_sample import Sampler, compute_top
@@ -181,6 +182,7 @@ class Answering:
         self._rename_views = rename_views
         self._pending: list[tuple[Later, bytes, Local, Send]] = []
         self._asked, self._blocked = Sampler(), Sampler()
+        self._refused = RefusedClients()
         self._snapshot: ZoneSnapshot | None = None
         self._has_store_fault = False
         self._now_s = 0.0
@@ -418,6 +420,11 @@ class Answering:
             blocked.append(self.native.take_sample(of_blocked=True, key_of=self._top_list_key))
         return compute_top(asked, blocked, self.ignored)
 
+    def take_refused(self) -> list[str]:
+        """Return the addresses of some clients that were refused since the last call."""
+        native = () if self.native is None else self.native.take_refused()
+        return sorted({*self._refused.take(), *native})
+
     def _decide(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
         counters = self.counters
         reply: Reply | Drop
@@ -504,6 +511,7 @@ class Answering:
         if client.transport.is_padded:
             padded = pad(octets, reply.octets, client.signature_octets)
             reply = msgspec.structs.replace(reply, octets=padded)
+        self._refused.note(reply.octets, client.address)
         count_reply(self.counters, octets, reply)
         if self.sinks or self._logs:
             self._log_event(

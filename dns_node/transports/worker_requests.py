@@ -93,6 +93,10 @@ class TakeTop(_Request, frozen=True, tag="top"):
     request."""
 
 
+class TakeRefused(_Request, frozen=True, tag="refused"):
+    """Asks a worker for the clients that it has refused since the previous `TakeRefused`."""
+
+
 class SampleQueries(QueryFilter, frozen=True, tag_field="verb", tag="sample"):
     """Asks a worker to watch its queries for *seconds*, and to report a sample of those that match
     the inherited filter fields."""
@@ -112,4 +116,4 @@ ResolverRequest = (
     | ListUpstreams
     | ListLostServers
 )
-WorkerRequest = ResolverRequest | TakeTop | SampleQueries
+WorkerRequest = ResolverRequest | TakeTop | TakeRefused | SampleQueries

@@ -38,6 +38,8 @@ def status_lines(state: NodeStatus, settings: Settings, *, is_full: bool) -> Ite
     first, *others = state.alarms or ("healthy",)
     yield first
     yield from (f"alarm: {text}" for text in others)
+    if state.refused_clients:
+        yield f"warning: {state.refused_clients}"
     for key, value in _describe(state, settings).items():
         if not is_full and key not in BRIEF:
             continue

@@ -388,7 +388,12 @@ class Worker:
     ) -> None:
         """Carry out a control request from the node process, such as sampling queries. Call
         *answer* once with the reply, now or later."""
-        from dns_node.transports.worker_requests import SampleQueries, TakeTop, WorkerRequest
+        from dns_node.transports.worker_requests import (
+            SampleQueries,
+            TakeRefused,
+            TakeTop,
+            WorkerRequest,
+        )
 
         try:
             request: WorkerRequest = msgspec.convert(message, WorkerRequest)
@@ -398,6 +403,8 @@ class Worker:
         match request:
             case TakeTop():
                 answer(self._answering.take_top())
+            case TakeRefused():
+                answer({"clients": self._answering.take_refused()})
             case SampleQueries(seconds=seconds):
                 from dns_node.transports.query_sample import QuerySample
 

@@ -239,6 +239,11 @@ impl Core {
         }
     }
 
+    /// The addresses of the clients that were refused since the last call.
+    fn take_refused(&mut self) -> Vec<String> {
+        self.server.samples.refused.take()
+    }
+
     /// The sample of all queries, or of the blocked ones: (weight, [(client, question)]).
     /// A client is its address. If its MAC address is known too, *key_of* is called with both, and
     /// returns the client, or None to leave the query out.

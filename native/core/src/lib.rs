@@ -49,6 +49,7 @@ pub mod query;
 pub mod query_lines;
 pub mod rate;
 pub mod recursion;
+pub mod refused_clients;
 pub mod resolver;
 pub mod respond;
 pub mod return_address;

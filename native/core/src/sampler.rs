@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use crate::client::Client;
 use crate::query::Query;
+use crate::refused_clients::RefusedClients;
 use crate::router_options::{Forwarded, Mac};
 use crate::settings::Settings;
 
@@ -124,4 +125,6 @@ pub struct Samples {
     pub asked: Sampler,
     /// Of those that were blocked.
     pub blocked: Sampler,
+    /// Of the clients that were refused.
+    pub refused: RefusedClients,
 }

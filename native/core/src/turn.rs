@@ -130,6 +130,7 @@ impl<'a> Turn<'a> {
                     decision = Decision::Reply(size);
                 }
                 self.tally.add_reply(query, &room[..size]);
+                self.samples.refused.note(room, client.address);
                 self.count_cookie(self.scratch.facts());
             }
         }
