@@ -11,7 +11,11 @@ from dns_node.config.node_options import member_arguments
 from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
-from dns_node.interfaces.console.node_selection import select_data_dir, with_running_node
+from dns_node.interfaces.console.node_selection import (
+    AmbiguousNodeError,
+    select_data_dir,
+    with_running_node,
+)
 
 if TYPE_CHECKING:
     from dns_node.features.backups.restore import FirstNode
@@ -44,7 +48,10 @@ def backup_command(words: list[str]) -> int:
         case ["verify", file]:
             known = _named_keys(options)
             if known is None:
-                known = keys.local_keys(select_data_dir(options))
+                try:
+                    known = keys.local_keys(select_data_dir(options))
+                except AmbiguousNodeError as error:  # Only the authentication needs a node.
+                    say(f"warning: no node's key is used. {error}", stream=sys.stderr)
             lines = backup.verify(file, known)
         case ["verify"] | [_, _, *_]:
             parser.error("expected FILE, or verify FILE")
