@@ -26,4 +26,5 @@ def test_a_founder_that_waits_says_for_whom_and_lets_the_service_manager_go_on(
         assert (ready, status) == ("READY=1", f"STATUS={text}")
         cluster.processes[0].out.wait_for("^Waiting for a majority")
         cluster.start(1, "-s")
-        assert manager.recv(4096).endswith(b"STATUS=answering DNS")
+        while not (update := manager.recv(4096)).endswith(b"STATUS=answering DNS"):
+            assert b"STATUS=Waiting" in update  # The election may outlast a status update.
