@@ -30,6 +30,7 @@ ITEM_NAMES = {
     "views.N.schedule": "period",
     "views.N.routes": "route",
     "devices": "device",
+    "local_names": "record",
     "recursion.routes": "route",
     "recursion.policy.zones": "zone",
     "backends.servers": "backend",

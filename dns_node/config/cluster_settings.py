@@ -33,6 +33,7 @@ LARGE = {
     "recursion.policy.blocked_names": 6,
     "devices": 7,
     "reverse_records": 9,
+    "local_names": 9,
 }
 """The settings that may be large, each with the first store schema that allows it."""
 LARGE_OCTETS_MAX = 1 << 20

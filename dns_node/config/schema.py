@@ -20,6 +20,7 @@ from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
 from dns_node.config.kerberos_section import KerberosSection
 from dns_node.config.limits_section import ResourceLimits
+from dns_node.config.local_names import LocalNameSection, local_name_list
 from dns_node.config.members_section import MembersSection
 from dns_node.config.new_zone_names import mailbox, name_server
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, zone_file
@@ -207,6 +208,13 @@ class General:
         [],
         is_live=True,
         since=7,
+    )
+    local_names: tuple[LocalNameSection, ...] = setting(
+        local_name_list(),
+        "Records that the resolver answers itself, without a zone.",
+        [],
+        is_live=True,
+        since=9,
     )
     geo_database: str | None = setting(
         optional(file_path("a file")),

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from dns_node.config.cluster_settings import PRIVATE, VIEWS
+from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.setting_topics import title_of, unit_of
 from dns_node.config.shared_settings import ALL
 from dns_node.config.stored_views import renamed_views
@@ -32,6 +33,8 @@ def describe_setting_change(name: str, before: str | None, after: str | None) ->
         if renamed:
             sentences += (f"{title}: renamed {one} to {other}" for one, other in renamed.items())
             old = [{**each, "name": renamed.get(each["name"], each["name"])} for each in old]
+        if name == LOCAL_NAMES:  # A name may have several entries, so it does not identify one.
+            old, new = ([_shown(name, entry) for entry in each] for each in (old, new))
         sentences += _compare(title, name, old, new)
     if after is None and not sentences:
         yield f"{title}: back to the default"

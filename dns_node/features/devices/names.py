@@ -1,4 +1,4 @@
-"""Finds the names of clients: in the setting `devices`, by reverse lookup, or in our own zones."""
+"""Finds the names of clients: in `devices` or `local_names`, by reverse lookup, or in our zones."""
 
 import time
 from collections.abc import Callable, Iterable
@@ -10,6 +10,7 @@ from typing import Final
 from twisted.internet.defer import ensureDeferred, gatherResults
 
 from dns_node.config.devices_section import Devices, Sender, parse_address, parse_mac
+from dns_node.config.local_names import names_by_address
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.errors import StoreError
@@ -59,10 +60,13 @@ class DeviceNames:
         if not call.read_filter().may_read_all:
             return {}
         devices = Devices(self._api.settings.devices)
+        local = names_by_address(self._api.settings.local_names)
         found, unnamed = {}, {}
         for sender in dict.fromkeys(senders):
             if device := devices.find(sender):
                 found[sender] = device.name
+            elif name := local.get(parse_address(sender.address) or ""):
+                found[sender] = name
             elif address := parse_address(sender.address):
                 unnamed[sender] = address
         if unnamed:
@@ -85,6 +89,7 @@ class DeviceNames:
             return frozenset(device.identifiers)
         self._search_zones()
         names = {each: self._name_of(each) for each in (*self._looked_up, *self._in_zones)}
+        names |= names_by_address(self._api.settings.local_names)
         names |= {item: each.name for each in devices.sections for item in each.identifiers}
         exact = frozenset(item for item, name in names.items() if name.lower() == wanted)
         return exact or frozenset(item for item, name in names.items() if wanted in name.lower())

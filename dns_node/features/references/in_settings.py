@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.local_names import LOCAL_NAMES, with_renamed_views
 from dns_node.config.patterns import matches
 from dns_node.config.secondary_servers import SecondaryServer, parse_secondary
 from dns_node.diagnostics.errors import Problem
@@ -49,6 +50,8 @@ def follow_in_settings(draft: ReferenceDraft, changed: ChangedNames) -> None:
             _report_backends(draft, move)
     if any(changed.gone[NameKind.DEVICE].values()):
         _rename_devices(draft, changed.gone[NameKind.DEVICE])
+    if any(changed.gone[NameKind.VIEW].values()):
+        _follow_in_local_names(draft, changed.gone[NameKind.VIEW])
     for kind, setting, names_in in _REFERENCES:
         items = draft.value(setting) if changed.gone[kind] else ()
         for name in (name for item in items for name in names_in(item)):
@@ -87,6 +90,12 @@ def _report_backends(draft: ReferenceDraft, move: ZoneMove) -> None:
         if has_parent and not has_child:
             what = f"the backend {backend.name} does not get the new zone {move.child}."
             draft.warn(READ_SETTINGS, f"{what} Add the zone to its entry in {_BACKENDS}.")
+
+
+def _follow_in_local_names(draft: ReferenceDraft, renames: Renames) -> None:
+    before = draft.value(LOCAL_NAMES)
+    if (after := with_renamed_views(before, renames)) != before:
+        draft.put_setting(LOCAL_NAMES, [each.as_json() for each in after])
 
 
 def _rename_devices(draft: ReferenceDraft, renames: Renames) -> None:

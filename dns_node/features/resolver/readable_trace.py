@@ -23,7 +23,8 @@ def filter_trace(
     uses any unreadable RRset, only the question remains, so a missing name looks like any other."""
     seen = find_visibility(snapshot, settings).zones_for(snapshot, trace.get("view") or "")
     used = ((parse_name(name), rrtype) for name, rrtype in trace.get("rrsets", ()))
-    if not all(_may_read(shown, zones, *each) for each in used for zones in (seen, snapshot)):
+    may_read = all(_may_read(shown, zones, *each) for each in used for zones in (seen, snapshot))
+    if not may_read or (trace.get("is_local") and not shown.may_read_all):
         return {"lines": [trace["lines"][0], WITHHELD], "view": trace.get("view")}
     redact = Redactor(shown, snapshot).redact
     # The reason for the view quotes networks and devices from the settings.

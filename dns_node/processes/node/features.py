@@ -14,6 +14,7 @@ from dns_node.features.dnssec.feature import FEATURE as DNSSEC
 from dns_node.features.history.feature import FEATURE as HISTORY
 from dns_node.features.kerberos.feature import FEATURE as KERBEROS
 from dns_node.features.key_values.feature import FEATURE as KEY_VALUES
+from dns_node.features.local_names.feature import FEATURE as LOCAL_NAMES
 from dns_node.features.members.feature import FEATURE as MEMBERS
 from dns_node.features.monitoring.feature import FEATURE as MONITORING
 from dns_node.features.pools.feature import FEATURE as POOLS
@@ -49,6 +50,7 @@ FEATURES: Final = (
     HISTORY,
     KERBEROS,
     KEY_VALUES,
+    LOCAL_NAMES,
     MONITORING,  # Before MEMBERS, whose alarms include the result of its disk check.
     MEMBERS,
     POOLS,

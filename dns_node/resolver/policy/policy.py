@@ -20,6 +20,7 @@ from dns_node.resolver.policy.decision import (
     ZoneServers,
 )
 from dns_node.resolver.policy.dns64 import Dns64
+from dns_node.resolver.policy.local_names import LocalNames
 from dns_node.resolver.policy.rebinding import RebindingProtection
 from dns_node.resolver.policy.rpz import FindNameServers, Rpz, Steps
 from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question
@@ -138,6 +139,7 @@ class Policy:
         self.safe_search = safe_search
         self.expiry = expiry
         self.version = 0
+        self.local_names = LocalNames()
         self.special: SpecialNames | None = None
         if settings.has_special_names:
             self.special = SpecialNames(
@@ -184,7 +186,8 @@ class Policy:
 
     def _steps(self, request: PolicyRequest) -> Steps:
         parts: Generator[Question, Decision, Decision]
-        if self.special is not None:
+        is_local = self._is_local(request)
+        if self.special is not None and not is_local:
             outcome = self.special.answer(request.question)
             if outcome is not None and not self._is_for_dns64(request):
                 return Answered(outcome)
@@ -192,6 +195,8 @@ class Policy:
             parts = answer_any(request.question)
         elif self._dns64 is not None and self._is_for_dns64(request):
             parts = self._dns64.answer(request.question)
+        elif is_local:
+            return (yield from self._local(request))
         else:
             return (yield from self._filtered(request))
         try:
@@ -205,12 +210,23 @@ class Policy:
             result: Decision = end.value
             return result
 
+    def _is_local(self, request: PolicyRequest) -> bool:
+        # The node's own lookups are exempt, or else an ALIAS record would publish a local address.
+        return not request.is_exempt and self.local_names.covers(request.question.qname)
+
+    def _local(self, request: PolicyRequest) -> Steps:
+        return self.local_names.answer(
+            request.question, self.special, lambda: self._filtered(request)
+        )
+
     def _is_for_dns64(self, request: PolicyRequest) -> bool:
         return self._dns64 is not None and self._dns64.concerns(request)
 
     def _resolve_subquery(self, request: PolicyRequest) -> Steps:
         """Answer a question that DNS64 or the ANY handling asks on behalf of the client, applying
-        special-use names, policy zones and rebinding protection."""
+        local names, special-use names, policy zones and rebinding protection."""
+        if self._is_local(request):
+            return (yield from self._local(request))
         if self.special is not None:
             outcome = self.special.answer(request.question)
             if outcome is not None:

@@ -195,7 +195,13 @@ def _ask_for_servers(apex: WireName, settings: Settings) -> Problem:
         f"the new zone {name_text(apex)} needs name servers: other machines can ask this cluster, "
         "but its nodes have no public host names."
     )
-    return Problem("", what, describe_hint(apex, settings))
+    hint, name = describe_hint(apex, settings), name_text(apex)[:-1]
+    if settings.is_resolving and (name.endswith(".arpa") or not public_suffix(name)):
+        hint = (
+            "To name a machine in your own network, write LOCAL add NAME ADDRESS, or add the "
+            f"record with name-only. A whole zone needs name servers. {hint}"
+        )
+    return Problem("", what, hint)
 
 
 def describe_hint(apex: WireName, settings: Settings) -> str:

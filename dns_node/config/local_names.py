@@ -1,0 +1,222 @@
+"""`local_names`: records that the resolver answers itself, without a zone."""
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
+from functools import lru_cache
+from typing import Any, Final
+
+from dns_node.config.recursion import TTL_S_MAX
+from dns_node.config.section import read_section
+from dns_node.config.typed_values import (
+    UNREADABLE,
+    ParseContext,
+    Shape,
+    boolean,
+    list_of,
+    optional,
+    setting,
+    text,
+    whole,
+)
+from dns_node.config.upstream import domain_name
+from dns_node.config.views_section import VIEW_NAME
+from dns_node.diagnostics.errors import Problem
+from dns_node.wire.names import ParseError, reverse_name
+
+LOCAL_NAMES: Final = "local_names"
+PASS: Final = "PASS"
+"""The type of an exception: the name is resolved as if there were no local names."""
+ABSENT: Final = "NXDOMAIN"
+"""The type that says that the name does not exist."""
+DEFAULT_TTL_S: Final = 60
+CACHED_ENTRIES_MAX: Final = 1 << 15
+"""More entries than fit into the stored setting."""
+
+_EXCLUSIVE_TYPES: Final = ("CNAME", PASS, ABSENT)
+_ZONE_TYPES: Final = (
+    "SOA", "NS", "DNAME", "ALIAS", "DS", "DNSKEY", "CDS", "CDNSKEY", "NSEC", "NSEC3", "NSEC3PARAM",
+)  # fmt: skip
+
+
+@dataclass(frozen=True, slots=True)
+class LocalNameSection:
+    """One of `local_names`. After parsing, it has a type, and its name and value are canonical."""
+
+    name: str = setting(
+        domain_name(may_be_root=False),
+        "The name. `*.example.com` matches all names below `example.com`.",
+        is_live=True,
+    )
+    type: str | None = setting(
+        optional(text()),
+        "A record type, `PASS` to resolve the name normally, or `NXDOMAIN`; null: A or AAAA if the "
+        "value is an address, and otherwise CNAME.",
+        None,
+        is_live=True,
+    )
+    value: str | None = setting(
+        optional(replace(text(size_max=4096), is_literal=True)),
+        "The record's data, as in a zone file.",
+        None,
+        is_live=True,
+    )
+    ttl_s: int = setting(
+        whole(0, TTL_S_MAX, "seconds"), "The record's TTL.", DEFAULT_TTL_S, is_live=True
+    )
+    view: str | None = setting(
+        optional(replace(text(), is_literal=True)),
+        "The view whose clients get the record; null: all clients of the resolver.",
+        None,
+        is_live=True,
+    )
+    reverse: bool = setting(
+        boolean(), "Whether a reverse lookup of the address returns this name.", True, is_live=True
+    )
+
+    @property
+    def identity(self) -> tuple[str | None, ...]:
+        """The fields that distinguish this record from all others."""
+        return self.name, self.view, self.type, self.value
+
+    @property
+    def has_reverse_name(self) -> bool:
+        """Whether the value is an address whose reverse lookup returns this name."""
+        is_host = self.value not in ("0.0.0.0", "::", "127.0.0.1", "::1") and self.name[0] != "*"
+        return self.reverse and self.type in ("A", "AAAA") and is_host
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the entry as it is stored, without the keys that have their default."""
+        defaults = {"ttl_s": DEFAULT_TTL_S, "reverse": True}
+        values = asdict(self) | {"name": self.name.removesuffix(".")}
+        return {key: value for key, value in values.items() if value != defaults.get(key)}
+
+
+def local_name_list() -> Shape:
+    """Return the parser for the setting `local_names`."""
+    inner = list_of(Shape("an object", read_local_name))
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        entries = inner.read(value, path, reading)
+        if entries is UNREADABLE:
+            return entries
+        problems = [*_find_conflicts(entries, path), *_find_loops(entries, path)]
+        reading.problems += problems
+        return UNREADABLE if problems else entries
+
+    return replace(inner, read=read)
+
+
+def read_local_name(value: Any, path: str, reading: ParseContext) -> Any:
+    """Return the `LocalNameSection` for the JSON object *value*, or UNREADABLE."""
+    entry = _read_cached(json.dumps(value, default=repr))
+    return _read(value, path, reading) if entry is UNREADABLE else entry
+
+
+@lru_cache(maxsize=CACHED_ENTRIES_MAX)
+def _read_cached(entry: str) -> Any:
+    """Parse the JSON text *entry*. The whole list is read several times for each change."""
+    return _read(json.loads(entry), "", ParseContext("/"))
+
+
+def _read(value: Any, path: str, reading: ParseContext) -> Any:
+    known = len(reading.problems)
+    entry = read_section(LocalNameSection, value, path, reading)
+    if len(reading.problems) > known:
+        return UNREADABLE
+    if reverse_name(entry.name):
+        what = f"{entry.name[:-1]} is an IP address, not a name."
+        return reading.refuse(path, what, "The name comes first, then its address.")
+    if entry.name == "*." or "*" in entry.name.removeprefix("*."):
+        what = f"{entry.name[:-1]} is not a valid wildcard."
+        return reading.refuse(path, what, "Write it like *.example.com.")
+    if entry.view is not None and not re.fullmatch(VIEW_NAME, entry.view):
+        return reading.refuse(path, f'"{entry.view[:70]}" is not the name of a view.')
+    try:
+        kind, data = canonical_record(entry.type, entry.value)
+    except ParseError as error:
+        return reading.refuse(path, f"{entry.name[:-1]}: {error}.".replace("?.", "?"))
+    return replace(entry, type=kind, value=data)
+
+
+def canonical_type(kind: str) -> str:
+    """Return the regular spelling of the type *kind*. Raises ParseError."""
+    from dns_node.wire.rdata import parse_type, type_text  # dnspython is slow to import.
+
+    return kind.upper() if kind.upper() in (PASS, ABSENT) else type_text(parse_type(kind))
+
+
+def canonical_record(kind: str | None, value: str | None) -> tuple[str, str | None]:
+    """Return the type and the value of an entry in their regular spelling. Without *kind*, the type
+    follows from *value*. Raises ParseError."""
+    from dns_node.wire.rdata import parse_rdata, parse_type, rdata_text
+
+    kind = canonical_type(kind or _implied_type(value or ""))
+    if kind in (PASS, ABSENT):
+        if value is not None:
+            raise ParseError(f"{kind} takes no value")
+        return kind, None
+    if kind in _ZONE_TYPES:
+        raise ParseError(f"{kind} records need a zone, so they can't be local names")
+    if value is None:
+        raise ParseError("the value is missing")
+    if kind == "CNAME" and (_implied_type(value) != kind or re.search(r"[*/,=]", value)):
+        raise ParseError("the target of a CNAME must be a host name")
+    rrtype = parse_type(kind)
+    return kind, rdata_text(rrtype, parse_rdata(rrtype, value))
+
+
+def _implied_type(value: str) -> str:
+    """Return the type that *value* looks like. A mistyped address is not taken for a name."""
+    if re.fullmatch(r"[\d.,/ ]+|(\d+\.){3}[^.]*", value):
+        return "A"
+    return "AAAA" if ":" in value else "CNAME"
+
+
+def _find_conflicts(entries: Sequence[LocalNameSection], path: str) -> Iterator[Problem]:
+    firsts: dict[tuple[str, str | None], LocalNameSection] = {}
+    for entry in entries:
+        first = firsts.setdefault((entry.name, entry.view), entry)
+        if first is entry or first.identity == entry.identity:
+            continue
+        if kinds := [each.type for each in (first, entry) if each.type in _EXCLUSIVE_TYPES]:
+            what = f"{kinds[0]} must be the only entry of {entry.name[:-1]}."
+            yield Problem(path, what, "Remove one of its entries first.")
+
+
+def _find_loops(entries: Sequence[LocalNameSection], path: str) -> Iterator[Problem]:
+    """Yield a problem for each loop among the CNAMEs of one view, or among the common ones."""
+    targets = {(each.name, each.view): each.value for each in entries if each.type == "CNAME"}
+    for name, view in list(targets):
+        chain = set()
+        while target := targets.pop((name, view), None):
+            chain.add(name)
+            name = target
+        if name in chain:
+            yield Problem(path, f"the CNAME of {name[:-1]} leads back to that name.")
+
+
+def entries_for(
+    entries: Sequence[LocalNameSection], view_name: str
+) -> tuple[LocalNameSection, ...]:
+    """Return the *entries* that apply in the view *view_name* ('' for none). The view's own entries
+    come first, and replace the common entries of the same name."""
+    own = [each for each in entries if each.view == view_name]
+    names = {each.name for each in own}
+    return (*own, *(each for each in entries if each.view is None and each.name not in names))
+
+
+def with_renamed_views(
+    entries: Sequence[LocalNameSection], names: Mapping[str, str | None]
+) -> tuple[LocalNameSection, ...]:
+    """Return *entries* after a renaming of views; *names* maps old names to new ones."""
+    return tuple(
+        replace(each, view=new) if (new := names.get(each.view or "")) else each for each in entries
+    )
+
+
+def names_by_address(entries: Sequence[LocalNameSection]) -> dict[str, str]:
+    """Return the first name of each address in *entries*, without the final dot."""
+    hosts = (each for each in reversed(entries) if each.has_reverse_name)
+    return {each.value or "": each.name.removesuffix(".") for each in hosts}

@@ -1,0 +1,1 @@
+"""Local names: records that the resolver answers itself, without a zone."""

@@ -1,0 +1,110 @@
+"""Finds the local names that clients don't get, and warns of changes that cause this."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.local_names import LOCAL_NAMES, PASS, LocalNameSection
+from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import in_force
+from dns_node.dns.answer.closest_zone import closest_zone
+from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
+from dns_node.dns.zone.find import find_cut
+from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.service.changes.consequences import IneffectiveSetting
+from dns_node.service.changes.domain_guard import find_named
+from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
+from dns_node.wire.names import ancestors, name_text, parse_name, reverse_name
+from dns_node.wire.rrset import WireName
+
+WARNINGS_MAX: Final = 5
+_INPUTS: Final = frozenset((LOCAL_NAMES, VIEWS, "access.recursion", "recursion.routes"))
+
+
+class Obstacles:
+    """Explains why local names have no effect with the zones in *snapshot* and the *settings*."""
+
+    def __init__(self, snapshot: ZoneSnapshot, settings: Settings):
+        self._snapshot, self._settings = snapshot, settings
+        self._views = {view.name: view for view in settings.views}
+        self._visibility = ZoneVisibility(settings.views)
+
+    def explain(self, entry: LocalNameSection) -> str:
+        """Return why some or all clients don't get *entry*, and what to do; '' if they get it."""
+        view = self._views.get(entry.view or PUBLIC)
+        if entry.view and view is None:
+            return f"there is no view {entry.view}. Add the view, or remove its local names."
+        if view and not (view.recursion or (view.recursion is None and self._has_clients)):
+            return (
+                f"the view {view.name} may not use the resolver. "
+                f"Set views.{view.name}.recursion to true."
+            )
+        if not self._settings.is_resolving:
+            return "no client may use the resolver. List your network in access.recursion."
+        if entry.type != PASS and (zone := self._hiding_zone(parse_name(entry.name), entry.view)):
+            return f"the zone {zone} takes precedence. Add the record to that zone."
+        reverse = reverse_name(entry.value or "") if entry.has_reverse_name else None
+        if reverse and (zone := self._hiding_zone(parse_name(reverse), entry.view)):
+            return f"the zone {zone} answers the reverse lookup. Add the PTR record to that zone."
+        return ""
+
+    @property
+    def _has_clients(self) -> bool:
+        return bool(self._settings.access.recursion)
+
+    def _hiding_zone(self, name: WireName, only_view: str | None) -> str:
+        """Return the name of an own zone that answers for *name* in *only_view* or in any view."""
+        if self._snapshot.enclosing_zone(name) is None:
+            return ""
+        for view_name in [only_view] if only_view else [PUBLIC, *self._views]:
+            routes, view = self._settings.recursion.routes, self._views.get(view_name)
+            if view and view.routes is not None:
+                routes = view.routes
+            zones = self._visibility.zones_for(self._snapshot, view_name)
+            zone = closest_zone(zones, name, frozenset(parse_name(one.suffix) for one in routes))
+            if zone and find_cut(zones, *zone, name) is None:
+                return name_text(zone[0])
+        return ""
+
+
+@warning(Occasion.DRY_RUN)
+@warning(Occasion.SETTINGS_CHANGED)
+def warn_of_unused_names(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+    """Yield warnings about the local names that a change of settings leaves without effect."""
+    diffs = change.history.settings if change.history else ()
+    changed = _INPUTS.intersection(each.key for each in diffs)
+    if not changed:
+        return
+
+    def settings_with(values: dict[str, str | None]) -> Settings:
+        stored = {**dict(change.snapshot.settings()), **values}
+        return in_force(change.settings, {key: text for key, text in stored.items() if text})
+
+    before = settings_with({each.key: each.before for each in diffs})
+    after = settings_with({each.key: each.after for each in diffs})
+    old, new = Obstacles(change.snapshot, before), Obstacles(change.snapshot, after)
+    known = set(before.local_names)
+    entries = set(after.local_names) - known if changed == {LOCAL_NAMES} else after.local_names
+    yield from _warnings({
+        reason
+        for each in entries
+        if (reason := new.explain(each)) and not (each in known and reason == old.explain(each))
+    })  # fmt: skip
+
+
+@warning(Occasion.ZONES_CHANGED)
+def warn_of_hiding_zones(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+    """Yield warnings about the local names in the zones that a change creates."""
+    apexes = {zone.apex for zone in change.command.candidates}
+    apexes.update(zone.apex for zone in find_named(change.command.operations))
+    if not apexes or not (change.settings.local_names or change.snapshot.setting(LOCAL_NAMES)):
+        return
+    settings = in_force(change.settings, dict(change.snapshot.settings()))
+    inside = (e for e in settings.local_names if apexes.intersection(ancestors(parse_name(e.name))))
+    yield from _warnings(set(map(Obstacles(change.snapshot, settings).explain, inside)) - {""})
+
+
+def _warnings(reasons: set[str]) -> Iterator[IneffectiveSetting]:
+    """Yield a warning for each reason. None quotes an entry, which the account may not read."""
+    for reason in sorted(reasons)[:WARNINGS_MAX]:
+        yield IneffectiveSetting(f"not all local names are in effect, because {reason}")
