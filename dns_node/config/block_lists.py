@@ -1,4 +1,4 @@
-"""The values of `block_lists`, `allow_lists` and `allowed_names`."""
+"""The values of the settings that name lists, services, and blocked or allowed names."""
 
 import re
 from contextlib import suppress
@@ -61,6 +61,31 @@ def allow_list() -> Shape:
     return Shape(expected, read)
 
 
+def services_source() -> Shape:
+    """Return the parser for the URL of the definitions of services."""
+    expected = 'a web address like "https://lists.example/services.json"'
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if isinstance(value, str) and has_password(value):
+            return reading.refuse(path, "this address can't have a password.")
+        return _read_url(value, path, reading, expected, "Write an http, https or file URL.")
+
+    return Shape(expected, read)
+
+
+def service_id() -> Shape:
+    """Return the parser for the id of a service, which is converted to lower case."""
+    expected = 'the id of a service like "youtube"'
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if isinstance(value, str) and re.fullmatch(r"[A-Za-z0-9_-]{1,63}", value):
+            return value.lower()
+        hint = "SERVICE catalog lists the ids."
+        return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.", hint)
+
+    return Shape(expected, read)
+
+
 def _read_url(value: Any, path: str, reading: ParseContext, expected: str, hint: str) -> Any:
     """Return the URL *value* of a list with its password hidden, or refuse it."""
     if isinstance(value, str):
@@ -114,6 +139,20 @@ def allowed_name() -> Shape:
         return value
 
     return Shape(expected, read)
+
+
+def blocked_name() -> Shape:
+    """Return the parser for a name that is blocked by hand, in the form of an allowed name."""
+    inner = allowed_name()
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        trial = ParseContext(reading.base_dir, reading.problems)
+        found = inner.read(value, path, trial)
+        for warning in trial.warnings:
+            found = reading.refuse(path, f"{shown_json(value)} is not a name.", warning.hint)
+        return found
+
+    return Shape(inner.expected, read)
 
 
 def _allowed_name_hint(text: str) -> str:

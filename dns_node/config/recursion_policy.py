@@ -2,10 +2,18 @@
 
 import ipaddress
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from dns_node.config.block_lists import allow_list, allowed_name, block_list
+from dns_node.config.block_lists import (
+    allow_list,
+    allowed_name,
+    block_list,
+    blocked_name,
+    service_id,
+    services_source,
+)
 from dns_node.config.schedules import instant, time_zone
 from dns_node.config.section import read_section, section_shape
 from dns_node.config.typed_values import (
@@ -55,18 +63,16 @@ def dns64_prefix() -> Shape:
     return Shape(expected, read)
 
 
-def blocked_name() -> Shape:
-    """Return the parser for a name that is blocked by hand, in the form of an allowed name."""
-    inner = allowed_name()
+def _blocking_address() -> Shape:
+    expected = 'an IP address like "192.0.2.1"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
-        trial = ParseContext(reading.base_dir, reading.problems)
-        found = inner.read(value, path, trial)
-        for warning in trial.warnings:
-            found = reading.refuse(path, f"{shown_json(value)} is not a name.", warning.hint)
-        return found
+        if isinstance(value, str) and "%" not in value:
+            with suppress(ValueError):
+                return str(ipaddress.ip_address(value))
+        return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
 
-    return Shape(inner.expected, read)
+    return Shape(expected, read)
 
 
 @dataclass(frozen=True, slots=True)
@@ -229,6 +235,42 @@ class PolicySection:
         is_live=True,
         since=6,
     )
+    disabled_lists: tuple[str, ...] = setting(
+        list_of(block_list()),
+        "Block lists and allow lists that are switched off, in all views.",
+        [],
+        is_live=True,
+        since=9,
+    )
+    blocked_services: tuple[str, ...] = setting(
+        list_of(service_id()),
+        "Services that are blocked for all clients, by their ids in `services_url`.",
+        [],
+        is_live=True,
+        since=9,
+    )
+    services_url: str | None = setting(
+        optional(services_source()),
+        "The definitions of services; null: AdGuard's, loaded only while a service is blocked.",
+        None,
+        is_live=True,
+        since=9,
+    )
+    blocking_mode: str = setting(
+        choice("nxdomain", "nodata", "null", "refused", "address"),
+        "The answer for a blocked name. `null` is 0.0.0.0 or ::, and `address` stands for "
+        "`blocking_addresses`. It does not apply to `zones`.",
+        "nxdomain",
+        is_live=True,
+        since=9,
+    )
+    blocking_addresses: tuple[str, ...] = setting(
+        list_of(_blocking_address()),
+        "The addresses of blocked names if `blocking_mode` is `address`.",
+        [],
+        is_live=True,
+        since=9,
+    )
     paused_until: str | None = setting(
         optional(instant()),
         "Until this time, block lists and `blocked_names` block nothing, in any view. Schedules, "
@@ -243,6 +285,13 @@ class PolicySection:
         False,
         is_live=True,
         since=6,
+    )
+    safe_search_youtube: bool = setting(
+        boolean(),
+        "Whether safe search includes YouTube's restricted mode.",
+        True,
+        is_live=True,
+        since=9,
     )
     canary_domains: bool = setting(
         boolean(),
@@ -278,6 +327,14 @@ class PolicySection:
         if self.rebinding_protection and not self.private_networks:
             what = "no address is filtered, because private_networks is empty."
             yield Problem("rebinding_protection", what, "List the internal networks there.")
+        if self.blocking_addresses and self.blocking_mode != "address":
+            what = "blocked names don't get these addresses."
+            yield Problem(
+                "blocking_addresses", what, "Set recursion.policy.blocking_mode to address."
+            )
+        if self.blocking_mode == "address" and not self.blocking_addresses:
+            what = "blocked names get empty answers, because blocking_addresses is empty."
+            yield Problem("blocking_mode", what, "List the addresses there.")
         listed = {f"{entry.removesuffix('.')}." for entry in self.block_lists}
         for zone in self.zones:
             if zone.name in listed and zone.action in ("watch", "passthru"):

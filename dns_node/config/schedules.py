@@ -6,7 +6,7 @@ from dataclasses import Field, dataclass
 from datetime import UTC, datetime, time, timedelta, tzinfo
 from typing import Any, Final
 
-from dns_node.config.block_lists import block_list
+from dns_node.config.block_lists import block_list, blocked_name, service_id
 from dns_node.config.section import read_keys
 from dns_node.config.typed_values import (
     UNREADABLE,
@@ -29,14 +29,16 @@ _TIME_OF_DAY: Final = re.compile(r"(?:[01]?[0-9]|2[0-3]):[0-5][0-9]|24:00")
 @dataclass(frozen=True, slots=True)
 class Period:
     """One entry of a schedule. It begins on each of *days* at the local time *start*, and lasts
-    until the clock next shows *end* (both as HH:MM). Meanwhile *block_lists* apply, or with
-    *block_all*, every name that is not allowed is blocked."""
+    until the clock next shows *end* (both as HH:MM). Meanwhile its lists, names and services are
+    blocked, or with *block_all*, every name that is not allowed."""
 
     days: tuple[str, ...]
     start: str
     end: str
     block_lists: tuple[str, ...] = ()
     block_all: bool = False
+    blocked_names: tuple[str, ...] = ()
+    blocked_services: tuple[str, ...] = ()
 
     def spans_around(self, now_s: float, zone: tzinfo) -> Iterator[tuple[float, float]]:
         """Yield the start and the end, as Unix times, of each occurrence from the day before
@@ -82,6 +84,12 @@ PERIOD_KEYS: Final[dict[str, Field[Any]]] = {
     "block_all": setting(
         boolean(), "Instead of `block_lists`: block all names that are not allowed.", False
     ),
+    "blocked_names": setting(
+        list_of(blocked_name()), "Names that are blocked during the period.", [], since=9
+    ),
+    "blocked_services": setting(
+        list_of(service_id()), "Services that are blocked during the period.", [], since=9
+    ),
 }
 """The keys of a period. They are not the fields of `Period`, because `from` is a keyword."""
 
@@ -99,8 +107,8 @@ def period() -> Shape:
         found = Period(*parts)
         if found.start == "24:00":
             return reading.refuse(f"{path}.from", "24:00 can only be an end.", "Write 00:00.")
-        if found.block_all == bool(found.block_lists):
-            hint = 'Give either "block_lists", or "block_all": true.'
+        if found.block_all == any((found.block_lists, found.blocked_names, found.blocked_services)):
+            hint = 'Give either lists, names and services, or "block_all": true.'
             return reading.refuse(path, "does not say what to block, or says it twice.", hint)
         return found
 

@@ -43,6 +43,8 @@ SCREENS: Final = {
     "recursion.policy.allowed_names": "blocking",
     "recursion.policy.blocked_names": "blocking",
     "recursion.policy.paused_until": "blocking",
+    "recursion.policy.blocked_services": "blocking",
+    "recursion.policy.disabled_lists": "blocking",
 }
 """The screen of the web interface on which each of these settings is edited."""
 
@@ -86,6 +88,8 @@ TITLES: Final = {
     "recursion.policy.dns64": "DNS64 prefixes",
     "recursion.policy.block_lists_refresh_s": "How often block lists are loaded",
     "recursion.policy.canary_domains": "Turn off Firefox's DoH and Private Relay",
+    "recursion.policy.services_url": "Definitions of services",
+    "recursion.policy.safe_search_youtube": "Safe search includes YouTube",
     "recursion.policy.time_zone": "Time zone of schedules",
     "recursion.policy.rewrite_signed": "Also block signed answers",
     "recursion.cache.messages_mib": "Memory for replies",

@@ -5,12 +5,17 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from dns_node.config.block_lists import allow_list, allowed_name, block_list
+from dns_node.config.block_lists import (
+    allow_list,
+    allowed_name,
+    block_list,
+    blocked_name,
+    service_id,
+)
 from dns_node.config.countries import country
 from dns_node.config.devices_section import device_reference
 from dns_node.config.network_ranges import plain_span
 from dns_node.config.recursion import RecursionSection, RouteSection, route_list
-from dns_node.config.recursion_policy import blocked_name
 from dns_node.config.schedules import Period, instant, schedule
 from dns_node.config.typed_values import (
     Networks,
@@ -149,6 +154,20 @@ class ViewSection:
         is_live=True,
         since=6,
     )
+    blocked_services: tuple[str, ...] = setting(
+        list_of(service_id()),
+        "Services that are blocked in this view, in addition to those of the cluster.",
+        [],
+        is_live=True,
+        since=9,
+    )
+    disabled_lists: tuple[str, ...] = setting(
+        list_of(block_list()),
+        "Block lists and allow lists that are switched off in this view.",
+        [],
+        is_live=True,
+        since=9,
+    )
     schedule: tuple[Period, ...] = setting(
         schedule(),
         "Periods of the week with more blocking.",
@@ -163,12 +182,26 @@ class ViewSection:
         is_live=True,
         since=6,
     )
+    bedtime_lifted_until: str | None = setting(
+        optional(instant()),
+        "Until this time, the periods with `block_all` block nothing.",
+        None,
+        is_live=True,
+        since=9,
+    )
     safe_search: bool | None = setting(
         optional(boolean()),
         "Whether its clients get safe search; null: `recursion.policy.safe_search` decides.",
         None,
         is_live=True,
         since=6,
+    )
+    safe_search_youtube: bool | None = setting(
+        optional(boolean()),
+        "Whether its safe search includes YouTube's restricted mode; null: as for the cluster.",
+        None,
+        is_live=True,
+        since=9,
     )
     routes: tuple[RouteSection, ...] | None = setting(
         optional(route_list()),
@@ -190,7 +223,7 @@ class ViewSection:
         use recursion."""
         keys = (
             "block_lists", "allowed_names", "allow_lists", "routes", "upstreams",
-            "extra_block_lists", "blocked_names", "schedule", "safe_search",
+            "extra_block_lists", "blocked_names", "schedule", "safe_search", "blocked_services",
         )  # fmt: skip
         return [key for key in keys if getattr(self, key)]
 
@@ -215,3 +248,11 @@ def all_block_lists(recursion: RecursionSection, views: Iterable[ViewSection]) -
         entry for view in views for lists in view.block_lists_by_key.values() for entry in lists
     )
     return list(dict.fromkeys((*recursion.policy.block_lists, *of_views)))
+
+
+def all_services(recursion: RecursionSection, views: Iterable[ViewSection]) -> list[str]:
+    """Return the ids of the services that *recursion* or any of *views* blocks at any time."""
+    found = set(recursion.policy.blocked_services)
+    for view in views:
+        found.update(view.blocked_services, *(each.blocked_services for each in view.schedule))
+    return sorted(found)

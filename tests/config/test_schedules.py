@@ -22,6 +22,7 @@ NOON, NIGHT = "2027-01-31T12:00Z", "2027-01-31T23:00Z"
 LISTS = {
     "ads.rpz.": ("ads.example 60 CNAME .", "*.google.de 60 CNAME rpz-passthru."),
     "games.rpz.": ("games.example 60 CNAME .", "www.youtube.com 60 CNAME ."),
+    "video.blocked-service.": ("video.example 60 CNAME .",),
     "malware.rpz.": ("malware.example 60 CNAME .",),
 }
 
@@ -46,6 +47,8 @@ def policy_at(time, view=None, **policy):
     for zone in made.zones:
         if rules := LISTS.get(name := name_text(zone.apex)):
             zone.table = zone_of(*rules, apex=name).table
+        elif name.endswith("allow-list."):
+            zone.table = zone_of("*.example 60 CNAME rpz-passthru.", apex=name).table
     return made
 
 
@@ -211,3 +214,67 @@ def test_a_view_with_rules_of_its_own_shares_no_cached_replies(keys):
 def test_a_blocked_wildcard_is_closer_than_its_allowed_parent():
     policy = policy_at(NOON, allowed_names=["a.example"], blocked_names=["*.a.example"])
     assert blocked(policy, "a.example x.a.example") == ["x.a.example"]
+
+
+EVENING = {
+    "from": "21:00",
+    "to": "24:00",
+    "block_lists": ["games.rpz"],
+    "blocked_names": ["chat.example"],
+    "blocked_services": ["video"],
+}
+IN_THE_EVENING = "games.example www.chat.example video.example"
+ALLOW_LIST = "https://lists.example/allowed.txt"
+
+
+def test_an_allow_list_lifts_no_schedule_and_no_service():
+    keys = {"allow_lists": [ALLOW_LIST], "block_lists": ["ads.rpz"]}
+    view, names = {"schedule": [EVENING]}, f"ads.example {IN_THE_EVENING}"
+    assert blocked(policy_at(NIGHT, view, **keys), names) == IN_THE_EVENING.split()
+    assert blocked(policy_at(NOON, view, **keys), names) == []
+    always = policy_at(NOON, {"blocked_services": ["video"]}, **keys)
+    assert blocked(always, names) == ["video.example"]
+
+
+def test_more_time_lifts_the_bedtime_and_nothing_else():
+    until = "2027-01-31T23:30Z"
+    view = {"schedule": [BEDTIME, EVENING], "bedtime_lifted_until": until}
+    policy, names = policy_at(NIGHT, view, block_lists=["ads.rpz"]), f"ads.example {IN_THE_EVENING}"
+    assert blocked(policy, f"a.example {names}") == names.split()
+    assert policy.expiry.at_s == at(until)
+    assert blocked(policy_at(until, view), "a.example")
+
+
+@pytest.mark.parametrize(
+    ("mode", "rcode", "rdatas"),
+    [
+        ("nxdomain", 3, []),
+        ("nodata", 0, []),
+        ("refused", 5, []),
+        ("null", 0, [bytes(4), bytes(16)]),
+        ("address", 0, [bytes((192, 0, 2, 9))]),
+    ],
+)
+def test_the_blocking_mode_spares_policy_zones_and_canary_domains(mode, rcode, rdatas):
+    keys = {"blocking_mode": mode, "blocking_addresses": ["192.0.2.9"] * (mode == "address")}
+    policy = policy_at(NIGHT, {"schedule": [EVENING]}, zones=[{"name": "malware.rpz"}], **keys)
+    for name in IN_THE_EVENING.split():
+        found = [play(policy, f"{name} {t}", Internet())[0].outcome for t in ("A", "AAAA", "MX")]
+        assert {each.rcode for each in found} == {rcode}
+        assert [owned.rrset.rdatas[0] for each in found for owned in each.answer] == rdatas
+    assert blocked(policy, "malware.example")
+    assert blocked(policy_at(NIGHT, {"schedule": [BEDTIME]}, **keys), "use-application-dns.net")
+
+
+def test_a_list_that_is_switched_off_is_neither_used_nor_loaded():
+    keys = {"block_lists": ["ads.rpz", "games.rpz"], "allow_lists": [ALLOW_LIST]}
+    keys["disabled_lists"] = ["ads.rpz.", ALLOW_LIST]
+    assert blocked(policy_at(NOON, {}, **keys), "ads.example games.example") == ["games.example"]
+    assert not blocked(policy_at(NOON, {"disabled_lists": ["games.rpz"]}, **keys), "games.example")
+    assert [zone["name"] for zone in feed_zones(settings_of(**keys).recursion)] == ["games.rpz."]
+
+
+def test_safe_search_leaves_mail_alone_and_youtube_on_request():
+    policy = policy_at(NOON, {"safe_search_youtube": False}, safe_search=True)
+    asked = ("yandex.com A", "yandex.com MX", "yandex.com TXT", "www.youtube.com A")
+    assert [each for each in asked if play(policy, each, Internet())[0].is_rewritten] == [asked[0]]

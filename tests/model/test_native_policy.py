@@ -17,7 +17,7 @@ from dns_node.resolver.policy.list_rules import BLOCK
 from dns_node.resolver.policy.name_lists import make_soa
 from dns_node.resolver.policy.policy import Expiry, Policy, PolicySettings
 from dns_node.resolver.policy.rebinding import PRIVATE
-from dns_node.resolver.policy.rpz_match import PolicyZone
+from dns_node.resolver.policy.rpz_match import BlockedAnswer, PolicyZone
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind, Trigger
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.table_writer import make_table
@@ -106,8 +106,12 @@ def random_policy(rng, safe_search):
         private_names=(parse_name("shop.com."),),
         dns64_prefixes=rng.choice([(), ("64:ff9b::/96",), ("2001:db8::/40", "2001:db8::/64")]),
         rpz_breaks_dnssec=rng.random() < 0.7,
+        without_safe_search=rng.choice([(), (), (parse_name("www.bing.com."),)]),
     )
     zones = [random_zone(rng, f"zone{number}.") for number in range(rng.randrange(4))]
+    sink = BlockedAnswer(0, (owned("a. 10 A 0.0.0.0").rrset,))
+    for zone in zones:
+        zone.blocked_answer = rng.choice([None, None, sink, BlockedAnswer(5)])
     return Policy(
         settings,
         (PolicyZone(APEX), *zones, *[bedtime_zone()] * (rng.random() < 0.1)),

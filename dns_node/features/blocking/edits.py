@@ -11,10 +11,15 @@ from typing import Any, Final
 
 import msgspec
 
-from dns_node.config.block_lists import allow_list, block_list, is_zone, parse_allowed_name
+from dns_node.config.block_lists import (
+    allow_list,
+    block_list,
+    blocked_name,
+    is_zone,
+    parse_allowed_name,
+)
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.list_passwords import hide_password
-from dns_node.config.recursion_policy import blocked_name
 from dns_node.config.schedules import Period, compose_instant, period
 from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.config.views_section import ViewSection

@@ -5,7 +5,7 @@ change in the cluster.
 """
 
 from collections.abc import Iterator
-from datetime import UTC
+from datetime import UTC, tzinfo
 from math import inf
 
 import msgspec
@@ -44,8 +44,12 @@ def blocking_state(policy: PolicySection, view: ViewSection | None, now_s: float
     changes_s, periods = [*pauses_s, *_expiries_s(policy)], []
     if view is not None:
         changes_s += _expiries_s(view)
-        zone = find_time_zone(policy.time_zone or "UTC") or UTC
+        zone, lifted_s = _time_zone(policy), bedtime_lifted_until_s(view, now_s)
         for period in () if own_pause_s else view.schedule:
+            if period.block_all and lifted_s:
+                changes_s.append(lifted_s)
+                continue
+            changes_s += (until_s for _, until_s in parse_entries(period.blocked_names))
             spans = list(period.spans_around(now_s, zone))
             changes_s += (at_s for span in spans for at_s in span)
             if any(start_s <= now_s < end_s for start_s, end_s in spans):
@@ -58,6 +62,25 @@ def pause_end_s(section: PolicySection | ViewSection, now_s: float) -> float | N
     """Return the end of the pause that *section* itself sets, or None if it has none at *now_s*."""
     end_s = parse_instant(section.paused_until) if section.paused_until else -inf
     return end_s if end_s > now_s else None
+
+
+def bedtime_lifted_until_s(view: ViewSection, now_s: float) -> float | None:
+    """Return the time until which the bedtime of *view* is lifted; None if it is not at *now_s*."""
+    end_s = parse_instant(view.bedtime_lifted_until) if view.bedtime_lifted_until else -inf
+    return end_s if end_s > now_s else None
+
+
+def next_bedtime_s(policy: PolicySection, view: ViewSection, now_s: float) -> float | None:
+    """Return the first time from *now_s* on at which a bedtime of *view* is in force, or None if
+    the view has no bedtime."""
+    from_s = max(bedtime_lifted_until_s(view, now_s) or now_s, pause_end_s(view, now_s) or now_s)
+    bedtimes = (period for period in view.schedule if period.block_all)
+    spans = (span for each in bedtimes for span in each.spans_around(from_s, _time_zone(policy)))
+    return min((max(start_s, from_s) for start_s, end_s in spans if end_s > from_s), default=None)
+
+
+def _time_zone(policy: PolicySection) -> tzinfo:
+    return find_time_zone(policy.time_zone or "UTC") or UTC
 
 
 def _expiries_s(section: PolicySection | ViewSection) -> Iterator[float]:

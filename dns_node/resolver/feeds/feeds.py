@@ -10,7 +10,7 @@ import threading
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import BinaryIO, Final, cast
 
@@ -69,17 +69,22 @@ def _warn(left_out: SkippedRules, subject: str) -> None:
         _log.warning("%s: %d more rules were skipped", subject, more)
 
 
+def new_table(directory: Path, apex: WireName) -> AbstractContextManager[BinaryIO]:
+    """Return a `new_file` for the table of the policy zone *apex*."""
+    return new_file(table_path(directory, apex))
+
+
 @contextmanager
-def new_table(directory: Path, apex: WireName) -> Iterator[BinaryIO]:
-    """Give a file that atomically replaces the table of the policy zone *apex* if the block ends
-    without an exception. Raises OSError."""
-    directory.mkdir(mode=0o700, exist_ok=True)
-    with tempfile.NamedTemporaryFile(dir=directory, suffix=".new", delete=False) as file:
+def new_file(path: Path) -> Iterator[BinaryIO]:
+    """Give a file that atomically replaces *path* if the block ends without an exception. Raises
+    OSError."""
+    path.parent.mkdir(mode=0o700, exist_ok=True)
+    with tempfile.NamedTemporaryFile(dir=path.parent, suffix=".new", delete=False) as file:
         try:
             yield cast(BinaryIO, file)
             file.flush()
             os.fsync(file.fileno())
-            os.replace(file.name, table_path(directory, apex))
+            os.replace(file.name, path)
         except BaseException:
             os.unlink(file.name)
             raise

@@ -7,7 +7,9 @@ from typing import Final
 
 from dns_node.config.block_lists import parse_allowed_name
 from dns_node.config.recursion_policy import PolicySection
+from dns_node.config.schedules import Period
 from dns_node.config.views_section import ViewSection
+from dns_node.resolver.feeds.services import SERVICE_SUFFIX
 from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, keys_for
 from dns_node.resolver.policy.name_lists import exempt, make_soa
 from dns_node.resolver.policy.rpz_match import PolicyZone
@@ -21,6 +23,7 @@ from dns_node.wire.rrtypes import CNAME
 
 ALLOWED: Final = parse_name("allowed-names.")
 BLOCKED: Final = parse_name("blocked-names.")
+SCHEDULED: Final = parse_name("scheduled-names.")
 BEDTIME: Final = parse_name("bedtime.")
 CANARY: Final = parse_name("canary-domains.")
 SAFE_SEARCH: Final = parse_name("safe-search.")
@@ -44,9 +47,13 @@ _DESCRIPTIONS: Final = {
 def describe_zone(name: str) -> str | None:
     """Return words that complete "blocked by" for the generated policy zone *name*, or None if it
     is another zone."""
-    view_name, _, rest = name.partition(".")
+    label, _, rest = name.partition(".")
     if rest == name_text(BLOCKED):
-        return f"{_DESCRIPTIONS[BLOCKED]} in the view {view_name}"
+        return f"{_DESCRIPTIONS[BLOCKED]} in the view {label}"
+    if rest == name_text(SCHEDULED):
+        return f"a name in the schedule of the view {label}"
+    if rest == SERVICE_SUFFIX:
+        return f"the rules for the service {label}"
     return next((words for apex, words in _DESCRIPTIONS.items() if name_text(apex) == name), None)
 
 
@@ -78,6 +85,14 @@ def zones_of_names(
     if allowed:
         apex = prefix + ALLOWED
         yield known.get(apex) or _zone(apex, exempt(allowed))
+
+
+def zones_of_periods(
+    view: ViewSection, periods: Iterable[Period], now_s: float
+) -> Iterator[PolicyZone]:
+    """Yield the zone for the single names that the *periods* of *view* block, if there are any."""
+    if names := [name for each in periods for name in _current(each.blocked_names, now_s)]:
+        yield _zone(parse_name(view.name)[:-1] + SCHEDULED, _blocking_rules(names, []))
 
 
 def _current(entries: tuple[str, ...], now_s: float) -> list[WireName]:

@@ -56,17 +56,20 @@ class ListFeed(Feed):
     the rules is rejected, as it is probably truncated or a different page.
 
     A list on the web is checked *refresh_s* after the last check, even across restarts, and at once
-    if *update_request* is new. *password* belongs to the user in *url*.
+    if *update_request* is new. *password* belongs to the user in *url*. The URL *mirror* is tried
+    whenever *url* fails.
     """
 
     def __init__(
         self, directory: Path, name: str, url: str, refresh_s: float, loss_percent: int = 100, *,
         is_allow_list: bool = False, password: str | None = None, update_request: str = "",
+        mirror: str | None = None,
     ):  # fmt: skip
         super().__init__(directory, name)
         self.url, self.refresh_s, self._loss_percent = url, refresh_s, loss_percent
         self._is_allow_list, self._is_local = is_allow_list, url.startswith("file:")
         self._password, self._update_request = password, update_request
+        self._mirror = mirror
         self._rejected: Validators | None = None
         """The version of a local file that was read in vain."""
 
@@ -87,10 +90,14 @@ class ListFeed(Feed):
             return FILE_CHECK_S if self._is_local else min(self.refresh_s, LIST_RETRY_S)
         return FILE_CHECK_S if self._is_local else self.refresh_s
 
-    def _last_check(self) -> _Check:
-        """Return the last check; an empty one if its table is gone or of another edition."""
+    def _is_installed(self) -> bool:
+        """Return whether the table of the list is there, and of the current edition."""
         table = last_table(table_path(self.directory, self.apex))
-        if table is not None and table.header.edition == EDITION:
+        return table is not None and table.header.edition == EDITION
+
+    def _last_check(self) -> _Check:
+        """Return the last check; an empty one if the list must be installed again."""
+        if self._is_installed():
             with suppress(OSError, msgspec.MsgspecError):
                 octets = check_path(self.directory, self.apex).read_bytes()
                 return msgspec.json.decode(octets, type=_Check)
@@ -99,10 +106,25 @@ class ListFeed(Feed):
     def _check_server(self, last: _Check) -> None:
         if has_password(self.url) and self._password is None:
             raise ValueError("this node can't read its password; add the list again with it")
+        try:
+            self._note_check(*self._load(self.url, last))
+        except (OSError, ValueError) as error:
+            if self._mirror is None:
+                raise
+            _log.warning("the list %s: %s; trying %s", self.url, error, self._mirror)
+            try:
+                # The validators of one server mean nothing to the other.
+                _, digest = self._load(self._mirror, _Check(digest=last.digest))
+            except (OSError, ValueError) as second:
+                raise OSError(f"{error}; its mirror {self._mirror} failed too: {second}") from None
+            self._note_check(Validators(), digest)
+
+    def _load(self, url: str, last: _Check) -> tuple[Validators, str]:
+        """Install the list at *url* if it has changed; return its validators and its digest."""
         with temporary_file(self.directory) as file:
-            found = download(self.url, self._password or "", last.validators, file)
-            digest = last.digest if found is None else self._install(file, last)
-        self._note_check(found or last.validators, digest)
+            found = download(url, self._password or "", last.validators, file)
+            digest = last.digest if found is None else self._install(file, last.digest)
+        return found or last.validators, digest
 
     def _check_file(self, last: _Check) -> None:
         rejected, self._rejected = self._rejected, None
@@ -115,7 +137,7 @@ class ListFeed(Feed):
                 self._rejected = found
             else:
                 try:
-                    self._note_check(found, self._install(file, last))
+                    self._note_check(found, self._install(file, last.digest))
                 except ValueError:
                     self._rejected = found
                     raise
@@ -125,12 +147,12 @@ class ListFeed(Feed):
         check_path(self.directory, self.apex).write_bytes(msgspec.json.encode(check))
         self._clear_problem()
 
-    def _install(self, packed: BinaryIO, last: _Check) -> str:
-        """Write the table for the list in *packed*, unless its contents are those of the *last*
-        check. Return their digest."""
+    def _install(self, packed: BinaryIO, last_digest: str) -> str:
+        """Write the table for the list in *packed*, unless its contents have the *last_digest*.
+        Return their digest."""
         with READING, unpacked(packed, self.directory) as file:
             digest = hashlib.file_digest(cast(Any, file), "sha256").hexdigest()
-            if digest != last.digest:
+            if digest != last_digest:
                 file.seek(0)
                 left_out = _Unquoted() if self._is_local else SkippedRules()
                 with new_table(self.directory, self.apex) as target:

@@ -24,11 +24,15 @@ from dns_node.diagnostics import logs
 from dns_node.resolver.feeds.feeds import Feed
 from dns_node.resolver.feeds.list_feed import ListFeed
 from dns_node.resolver.feeds.policy_tables import remove_unused_tables, table_path
+from dns_node.resolver.feeds.service_feed import DefinitionsFeed, ServiceFeed
 from dns_node.system.process import init_helper
 
 
-def _make_list_feed(directory: Path, entry: dict[str, Any], passwords: dict[str, str]) -> Feed:
-    return ListFeed(
+def make_list_feed(directory: Path, entry: dict[str, Any], passwords: dict[str, str]) -> Feed:
+    """Return the feed for an *entry* of the start description that has a URL or a service."""
+    if "service" in entry:
+        return ServiceFeed(directory, entry["name"], entry["service"], entry["source"])
+    return (DefinitionsFeed if entry.get("has_services") else ListFeed)(
         directory,
         entry["name"],
         entry["url"],
@@ -37,6 +41,7 @@ def _make_list_feed(directory: Path, entry: dict[str, Any], passwords: dict[str,
         is_allow_list=entry.get("is_allow_list", False),
         password=passwords.get(entry["url"]),
         update_request=entry.get("update_request", ""),
+        mirror=entry.get("mirror"),
     )
 
 
@@ -49,10 +54,9 @@ def main() -> int:
     if "passwords" in start:
         with open(start["passwords"], "rb") as file:
             passwords = json.load(file)
-    feeds = [
-        _make_list_feed(directory, each, passwords) for each in start["zones"] if "url" in each
-    ]
-    if zones := [each for each in start["zones"] if "url" not in each]:
+    lists = [each for each in start["zones"] if "url" in each or "service" in each]
+    feeds = [make_list_feed(directory, each, passwords) for each in lists]
+    if zones := [each for each in start["zones"] if each not in lists]:
         # Slow to load, and lists don't need it.
         from dns_node.resolver.feeds.zone_feeds import make_zone_feeds
 

@@ -75,6 +75,8 @@ class PolicyProcess:
             apex = parse_name(zone["name"])
             if (url := zone.get("url")) and problem_path(path.parent, apex) == path:
                 cause = (read_state(path.parent, apex)[1] or "").removeprefix(f"{url}: ")
+                if zone.get("has_services"):
+                    return f"The definitions of services at {url} can't be loaded: {cause}"
                 kind = "allow" if zone.get("is_allow_list") else "block"
                 return f"The {kind} list {url} can't be updated: {cause}"
         return ""

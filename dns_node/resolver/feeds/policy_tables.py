@@ -40,6 +40,11 @@ def check_path(directory: Path, apex: WireName) -> Path:
     return table_path(directory, apex).with_suffix(".checked")
 
 
+def definitions_path(directory: Path, apex: WireName) -> Path:
+    """Return the path of the definitions of services that were downloaded from source *apex*."""
+    return table_path(directory, apex).with_suffix(".services")
+
+
 def table_path(directory: Path, apex: WireName) -> Path:
     """Return the path of a zone's table.  Not every zone name is a valid file name, so the readable
     part is followed by a digest of the whole name."""
@@ -62,8 +67,9 @@ def read_state(directory: Path, apex: WireName) -> tuple[float | None, str | Non
 def remove_unused_tables(directory: Path, kept: Collection[Path] = ()) -> None:
     """Remove all rule tables in *directory* except those in *kept*, as well as half-written tables
     and problem files from an earlier run."""
-    for path in (*directory.glob("*.rules"), *directory.glob("*.checked")):
-        if path.with_suffix(".rules") not in kept:
+    for path in list(directory.glob("*")):
+        is_of_feed = path.suffix in (".rules", ".checked", ".services")
+        if is_of_feed and path.with_suffix(".rules") not in kept:
             path.unlink(missing_ok=True)
     for path in (*directory.glob("*.new"), *directory.glob("*.problem")):
         path.unlink(missing_ok=True)

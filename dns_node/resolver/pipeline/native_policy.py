@@ -35,6 +35,7 @@ def native_policy(native: Any, policy: Policy, counts: PolicyCounts) -> Any:
     settings = {
         "zones": _loaded_zones(policy.zones),
         "safe_search": _loaded_zones(safe_search),
+        "without_safe_search": policy.settings.without_safe_search,
         "breaks_dnssec": policy.settings.rpz_breaks_dnssec,
         "special": _special_zones(policy),
         "dns64": list(map(_dns64_prefix, policy.settings.dns64_prefixes)),
@@ -64,7 +65,7 @@ def _native_table(native: Any, table: Table) -> Any:
 
 def _loaded_zones(zones: tuple[PolicyZone, ...]) -> list[object]:
     return [
-        (zone.apex, zone.override, zone.is_applied, zone.ttl_max_s)
+        (zone.apex, zone.override, zone.is_applied, zone.ttl_max_s, zone.blocked_answer)
         for zone in zones
         if zone.table is not None
     ]

@@ -46,9 +46,11 @@ def own_rules(view: ViewSection | None) -> object:
     values and equal sections give the same replies."""
     if view is None:
         return None
-    # A reply names the zone that blocked it, and the zone of blocked names is named after its view.
-    blocked = view.blocked_names and (view.name, view.blocked_names)
-    rules = (view.allowed_names, blocked, view.schedule, view.paused_until)
+    # A reply names the zone that blocked it, and zones of blocked names are named after their view.
+    has_names = view.blocked_names or any(period.blocked_names for period in view.schedule)
+    blocked = has_names and (view.name, view.blocked_names)
+    times = (view.schedule, view.paused_until, view.bedtime_lifted_until)
+    rules = (view.allowed_names, blocked, *times)
     return rules if any(rules) else None
 
 
@@ -58,11 +60,17 @@ def section_for(section: RecursionSection, view: ViewSection) -> RecursionSectio
     policy = section.policy
     lists = policy.block_lists if view.block_lists is None else view.block_lists
     safe_search = policy.safe_search if view.safe_search is None else view.safe_search
-    policy = replace(policy, block_lists=lists + view.extra_block_lists, safe_search=safe_search)
+    youtube = view.safe_search_youtube
+    policy = replace(
+        policy,
+        block_lists=lists + view.extra_block_lists,
+        allow_lists=policy.allow_lists + view.allow_lists,
+        disabled_lists=policy.disabled_lists + view.disabled_lists,
+        blocked_services=policy.blocked_services + view.blocked_services,
+        safe_search=safe_search,
+        safe_search_youtube=policy.safe_search_youtube if youtube is None else youtube,
+    )
     section = replace(section, policy=policy)
-    if view.allow_lists:
-        both = (*section.policy.allow_lists, *view.allow_lists)
-        section = replace(section, policy=replace(section.policy, allow_lists=both))
     if view.routes is not None:
         section = replace(section, routes=view.routes)
     if view.upstreams is not None:

@@ -29,7 +29,7 @@ from dns_node.resolver.question import Outcome, OwnedRRset, Question
 from dns_node.wire.codes import NXDOMAIN
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import ANY
+from dns_node.wire.rrtypes import AAAA, ANY, HTTPS, A
 
 
 class PolicySettings(msgspec.Struct, frozen=True):
@@ -37,7 +37,7 @@ class PolicySettings(msgspec.Struct, frozen=True):
 
     *routes* are the suffixes with configured servers. External names must not resolve to
     *private_networks* (empty: no rebinding protection), except for *private_names*. DNS64 is off if
-    *dns64_prefixes* is empty.
+    *dns64_prefixes* is empty. Safe search leaves the names in *without_safe_search* alone.
     """
 
     has_special_names: bool = True
@@ -47,6 +47,7 @@ class PolicySettings(msgspec.Struct, frozen=True):
     private_names: tuple[WireName, ...] = ()
     dns64_prefixes: tuple[str, ...] = ()
     rpz_breaks_dnssec: bool = True
+    without_safe_search: tuple[WireName, ...] = ()
 
 
 class Expiry(msgspec.Struct, frozen=True):
@@ -245,6 +246,8 @@ class Policy:
         return (
             zone is not None
             and not request.is_exempt
+            and request.question.qtype in (A, AAAA, HTTPS)  # Some of the names also receive mail.
+            and name not in self.settings.without_safe_search
             and any(matches_of_question(zone, request, 0, name))
         )
 

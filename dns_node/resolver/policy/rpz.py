@@ -31,6 +31,7 @@ from dns_node.resolver.policy.decision import (
     is_bogus,
 )
 from dns_node.resolver.policy.rpz_match import (
+    BlockedAnswer,
     Hit,
     PolicyZone,
     find_address,
@@ -286,6 +287,9 @@ def _apply(
             if client is None or client.transport.is_address_proven:
                 return Answered((yield Resolve(question)), False, rule)
             return Truncated(rule)
+        case ActionKind.NXDOMAIN if hit.zone.blocked_answer is not None:
+            blocked = _blocked(hit, hit.zone.blocked_answer, Question(name, question.qtype), prefix)
+            return Answered(blocked, is_shared, rule, True)
         case ActionKind.NXDOMAIN | ActionKind.NODATA:
             rcode = NXDOMAIN if action.kind is ActionKind.NXDOMAIN else NOERROR
             return Answered(_rewritten(hit, rcode, prefix, denied=name), is_shared, rule, True)
@@ -315,6 +319,18 @@ def _apply(
         return Answered(failed, False, rule)
     whole = _rewritten(hit, outcome.rcode, (*prefix, owned, *outcome.answer), outcome)
     return Answered(whole, is_shared, rule, True)
+
+
+def _blocked(
+    hit: Hit, answer: BlockedAnswer, question: Question, prefix: tuple[OwnedRRset, ...]
+) -> Outcome:
+    """Return the outcome that gives *answer* to the blocked *question*, after the aliases in
+    *prefix*."""
+    for rrset in answer.rrsets:
+        if rrset.rrtype == question.qtype:
+            owned = OwnedRRset(question.qname, rrset, Security.INSECURE)
+            return _rewritten(hit, NOERROR, (*prefix, owned))
+    return _rewritten(hit, answer.rcode, prefix, denied=question.qname)
 
 
 def _negative_soa(name: WireName, ttl_s: int) -> OwnedRRset:

@@ -12,10 +12,18 @@ from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey, Trig
 from dns_node.resolver.policy.rpz_table import FILTERS, Table
 from dns_node.wire.names import ROOT, ancestors, canonical_key
 from dns_node.wire.netblock import address_octets
-from dns_node.wire.rrset import WireName
+from dns_node.wire.rrset import RRset, WireName
 
 TTL_MAX_S: Final = 300
 """The longest TTL of a rewritten answer, unless configured otherwise."""
+
+
+class BlockedAnswer(msgspec.Struct, frozen=True, array_like=True):
+    """The answer for a blocked name: the one of *rrsets* that has the query's type, or else an
+    empty answer with *rcode*."""
+
+    rcode: int
+    rrsets: tuple[RRset, ...] = ()
 
 
 class PolicyZone:
@@ -23,6 +31,7 @@ class PolicyZone:
 
     *override* replaces the actions of its rules (None: as given); with *is_applied* false, matches
     are only counted.  *table* is None until the zone is loaded, and may be replaced at any time.
+    *blocked_answer*, if set, is given in place of NXDOMAIN.
     """
 
     def __init__(
@@ -36,6 +45,7 @@ class PolicyZone:
     ):
         self.apex, self.table, self.override = apex, table, override
         self.is_applied, self.ttl_max_s = is_applied, ttl_max_s
+        self.blocked_answer: BlockedAnswer | None = None
 
     def may_need_answer(self) -> bool:
         """Return whether the zone has response IP, NSDNAME or NSIP rules, which can only be matched

@@ -38,6 +38,7 @@ _NAMES_BY_TARGET: Final = {
     "safe.startpage.com": ["startpage.com", "www.startpage.com"],
     "familysearch.yandex.ru": [*_YANDEX, *(f"www.{name}" for name in _YANDEX)],
 }
+YOUTUBE_NAMES: Final = tuple(_NAMES_BY_TARGET["restrictmoderate.youtube.com"])
 
 
 def safe_search_aliases() -> Iterator[tuple[str, str]]:

@@ -332,7 +332,8 @@ impl Core {
     ) -> PyResult<Bound<'py, PyList>> {
         let (unfinished, now) = (PyList::empty(python), Now { s: now_s, us: 0 });
         for item in sockets {
-            let (socket, address, port, _): (RawFd, &str, u16, Bound<'py, PyAny>) = item.extract()?;
+            let (socket, address, port, _): (RawFd, &str, u16, Bound<'py, PyAny>) =
+                item.extract()?;
             let connection = Connection { socket, client: client(address, port, Transport::Tcp)? };
             let told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);
             let (server, buffer) = (&mut self.server, &mut self.out);

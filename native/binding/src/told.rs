@@ -30,7 +30,15 @@ impl<'py, 'l> Told<'py, 'l> {
     /// Nothing yet.
     pub fn new(python: Python<'py>, wants_answers: bool) -> Self {
         let lines = None;
-        Told { python, wants_answers, lines, punts: None, resolved: None, answers: None, error: None }
+        Told {
+            python,
+            wants_answers,
+            lines,
+            punts: None,
+            resolved: None,
+            answers: None,
+            error: None,
+        }
     }
 
     /// Log answers to *lines* with the time *now_s*, unless Python wants all answers anyway.
@@ -123,7 +131,8 @@ impl Witness for Told<'_, '_> {
         }
         let list = self.resolved.get_or_insert_with(|| PyList::empty(self.python)).clone();
         let made = self.answer(query, reply, sender.address, sender.port);
-        if let Err(error) = made.and_then(|made| list.append((socket, waited.as_secs_f64(), made))) {
+        if let Err(error) = made.and_then(|made| list.append((socket, waited.as_secs_f64(), made)))
+        {
             self.error = Some(error);
         }
     }

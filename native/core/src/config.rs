@@ -396,11 +396,18 @@ pub struct PolicySection {
     pub dns64: Networks,
     /// How often to load the lists again.
     pub block_lists_refresh_s: u32,
+    /// The definitions of services; null: AdGuard's, loaded only while a service is blocked.
+    pub services_url: Option<String>,
+    /// The answer for a blocked name. `null` is 0.0.0.0 or ::, and `address` stands for
+    /// `blocking_addresses`. It does not apply to `zones`.
+    pub blocking_mode: String,
     /// Until this time, block lists and `blocked_names` block nothing, in any view. Schedules, safe
     /// search and `zones` stay in force.
     pub paused_until: Option<String>,
     /// Whether search engines and YouTube are made to hide adult content.
     pub safe_search: bool,
+    /// Whether safe search includes YouTube's restricted mode.
+    pub safe_search_youtube: bool,
     /// Whether clients for which names are blocked are told not to bypass the resolver with
     /// Firefox's DNS over HTTPS or with iCloud Private Relay.
     pub canary_domains: bool,
@@ -418,8 +425,11 @@ impl Default for PolicySection {
             rebinding_protection: false,
             dns64: Networks::of(&[]),
             block_lists_refresh_s: 86400,
+            services_url: None,
+            blocking_mode: "nxdomain".to_owned(),
             paused_until: None,
             safe_search: false,
+            safe_search_youtube: true,
             canary_domains: true,
             time_zone: None,
             rewrite_signed: true,

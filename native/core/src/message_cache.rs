@@ -131,13 +131,8 @@ impl MessageCache {
         });
         let hash = self.hasher.hash_one(key.qname);
         let next_of_name = self.names.insert(hash, slot).unwrap_or(NONE);
-        self.slots[slot as usize] = Some(Entry {
-            reply,
-            is_used: false,
-            older: NONE,
-            newer: NONE,
-            next_of_name,
-        });
+        self.slots[slot as usize] =
+            Some(Entry { reply, is_used: false, older: NONE, newer: NONE, next_of_name });
         self.enqueue(slot);
         self.size_octets += size_octets;
         true

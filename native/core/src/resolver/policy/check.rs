@@ -17,14 +17,17 @@ use crate::resolver::policy::rpz::Rpz;
 use crate::resolver::policy::rpz_match::{PolicyZone, ZoneSettings};
 use crate::resolver::policy::rpz_table::Table;
 use crate::resolver::policy::special_names::SpecialNames;
-use crate::resolver::question::{Outcome, Question, NXDOMAIN};
-use crate::rrtypes::A;
+use crate::resolver::question::{Name, Outcome, Question, NXDOMAIN};
+use crate::rrtypes::{A, AAAA, HTTPS};
 
 /// A policy without its tables, as encoded by `dns_node.resolver.pipeline.native_policy`.
 #[derive(Default, Deserialize)]
 struct Settings {
     zones: Vec<ZoneSettings>,
     safe_search: Vec<ZoneSettings>,
+    /// The names that safe search leaves alone.
+    #[serde(default)]
+    without_safe_search: Vec<Name>,
     breaks_dnssec: bool,
     special: SpecialNames,
     dns64: Dns64,
@@ -110,7 +113,7 @@ impl Policy {
         }
         let mut decision = self.rpz.steps(request, matches, resolve).await?;
         if !decision.is_rewritten {
-            if self.safe_search.has_rule(&request.question)? {
+            if self.needs_safe_search(&request.question)? {
                 decision = self.safe_search.steps(request, matches, resolve).await?;
             } else if !request.is_do && is_compact_nxdomain(&decision.outcome) {
                 decision.outcome.rcode = NXDOMAIN;
@@ -122,6 +125,12 @@ impl Policy {
             limit_ttls(&mut decision.outcome, (expiry_s - now_s.get()).ceil().max(1.0) as u32);
         }
         Ok(decision)
+    }
+
+    fn needs_safe_search(&self, question: &Question) -> Result<bool> {
+        Ok(matches!(question.qtype, A | AAAA | HTTPS)
+            && self.safe_search.has_rule(question)?
+            && !self.settings.without_safe_search.contains(&question.qname))
     }
 
     fn protect(&self, outcome: &Outcome) -> Option<Outcome> {

@@ -214,7 +214,7 @@ impl<'h> Hit<'h> {
     ) -> Result<Answered> {
         let data = |rrtype| self.action.rrsets.iter().find(|rrset| rrset.rrtype == rrtype).cloned();
         let outcome = match (self.action.kind, data(CNAME).or_else(|| data(qtype))) {
-            (ActionKind::NxDomain, _) => self.denied(NXDOMAIN),
+            (ActionKind::NxDomain, _) => self.blocked(qtype),
             (ActionKind::NoData, _) | (ActionKind::Data, None) => self.denied(NOERROR),
             (ActionKind::Data, Some(alias)) if alias.rrtype == CNAME => {
                 self.redirect(alias, qtype, resolve).await?
@@ -256,6 +256,17 @@ impl<'h> Hit<'h> {
         whole.ttl_s = whole.ttl_s.min(onward.ttl_s);
         whole.errors.extend(onward.errors);
         Ok(Outcome { rcode: onward.rcode, authority: onward.authority, ..whole })
+    }
+
+    /// Return the answer for a blocked name, according to the blocking mode.
+    fn blocked(&self, qtype: u16) -> Outcome {
+        let Some(answer) = &self.zone.settings.blocked_answer else {
+            return self.denied(NXDOMAIN);
+        };
+        match answer.rrsets.iter().find(|rrset| rrset.rrtype == qtype) {
+            Some(rrset) => self.rewritten([rrset.clone().owned_by(self.name)]),
+            None => self.denied(answer.rcode),
+        }
     }
 
     /// Return a negative answer, with an SOA that lets clients cache it (RFC 2308 section 5).

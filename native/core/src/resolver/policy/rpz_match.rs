@@ -9,7 +9,7 @@ use serde::Deserialize;
 use crate::resolver::fallback::Result;
 use crate::resolver::policy::filters::{choose_rule, Filter, Query};
 use crate::resolver::policy::network::masked;
-use crate::resolver::policy::rpz_rules::{trigger, Action, ActionKind, WILDCARD};
+use crate::resolver::policy::rpz_rules::{trigger, Action, ActionKind, RRset, WILDCARD};
 use crate::resolver::policy::rpz_table::Table;
 use crate::resolver::question::{ancestors, Name};
 
@@ -22,6 +22,16 @@ pub struct ZoneSettings {
     /// If false, matches are only counted.
     pub is_applied: bool,
     pub ttl_max_s: u32,
+    /// Given in place of NXDOMAIN.
+    #[serde(default)]
+    pub blocked_answer: Option<BlockedAnswer>,
+}
+
+/// The answer for a blocked name: the RRset of the query's type, or else an empty one with `rcode`.
+#[derive(Deserialize)]
+pub struct BlockedAnswer {
+    pub rcode: u16,
+    pub rrsets: Vec<RRset>,
 }
 
 /// A policy zone that has been loaded.
