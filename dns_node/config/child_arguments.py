@@ -9,6 +9,7 @@ import msgspec
 
 from dns_node.config.address import places
 from dns_node.config.launch import Arguments, Launch, prepare
+from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.worker_settings import WorkerSettings
 
 LOOPBACK: Final = ipaddress.ip_address("127.0.0.1")
@@ -63,7 +64,7 @@ def _recursion_clients(launch: Launch) -> tuple[str, ...]:
     """Return the networks that may use recursion. If they include 127.0.0.1, the node's own DNS
     addresses are added, because local programs send queries from these addresses too."""
     clients = launch.settings.access.recursion
-    networks = (ipaddress.ip_network(text) for text in clients if text != "any")
+    networks = (ipaddress.ip_network(text) for text in clients if text not in ("any", CONNECTED))
     if not any(LOOPBACK in network for network in networks):
         return clients
     hosts = (each.host.partition("%")[0] for each in launch.node.query_loc if not each.is_wildcard)

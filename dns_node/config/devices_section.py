@@ -31,6 +31,12 @@ PROBLEMS_MAX: Final = 20
 
 _ID: Final = re.compile("[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?")
 _MAC: Final = re.compile(r"(?:[0-9a-f]{2}[:-]){5}[0-9a-f]{2}|(?:[0-9a-f]{4}\.){2}[0-9a-f]{4}")
+_TYPOGRAPHY: Final = re.compile(
+    r"[\xa0\u2000-\u200a\u202f\u205f\u3000\U0001f300-\U0001faff]"
+    r"|(?<=[^\x00-\x7f])[\u200c\u200d\U000e0020-\U000e007f]"
+)
+"""Characters of names that `str.isprintable` may reject: other spaces, recent emoji, and the
+joiners and tags within emoji and non-Latin words."""
 _NETWORK_LIKE: Final = re.compile(r"[0-9*]+\.[0-9.*/ -]*|[0-9a-f]*:[0-9a-f:.]*(?:[%/].*)?", re.I)
 
 
@@ -57,8 +63,9 @@ def parse_id(text: str) -> str:
 
 
 def _parse_name(text: str) -> str:
-    is_text = text.isprintable() and len(text) <= NAME_CHARACTERS_MAX
     name = text.strip()
+    is_printable = all(_TYPOGRAPHY.sub("", each).isprintable() for each in (text, name))
+    is_text = is_printable and len(text) <= NAME_CHARACTERS_MAX
     return name if is_text and not parse_address(name) and not parse_mac(name) else ""
 
 
@@ -69,6 +76,8 @@ def _parse_reference(text: str) -> str:
 def _shape(parse: Callable[[str], str], expected: str) -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and (found := parse(value)):
+            if not value.isprintable():
+                reading.require_schema(9)
             return found
         return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
 
@@ -117,8 +126,8 @@ class DeviceSection:
     )
     macs: tuple[str, ...] = setting(
         list_of(_shape(parse_mac, 'a MAC address like "00:00:5e:00:53:01"')),
-        "Its MAC addresses. They are known only if a router in `access.routers` adds them to "
-        "queries.",
+        "Its MAC addresses. They count in the node's connected networks, and behind a router in "
+        "`access.routers`.",
         [],
         is_live=True,
     )

@@ -9,6 +9,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import Final
 
+CONNECTED: Final = "connected"
+"""The item of an access list that stands for the networks that a node reaches without a router."""
+
 BITS: Final = {4: 32, 16: 128}
 """Address length in bits, by address length in octets."""
 
@@ -52,9 +55,11 @@ def plain_span(text: str) -> tuple[int, int, int] | None:
 
 def spans_of(text: str) -> tuple[tuple[int, int, int], ...]:
     """Return (address size in octets, first address, last address + 1) for each address family of
-    the network *text*, which may be `any`. Raises ValueError."""
+    the network *text*, which may be `any`. `connected` gives none. Raises ValueError."""
     if span := plain_span(text):
         return (span,)
+    if text == CONNECTED:
+        return ()
     if text == "any":
         return tuple((size, 0, 1 << bits) for size, bits in BITS.items())
     network = ipaddress.ip_network(text, strict=False)

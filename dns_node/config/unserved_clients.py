@@ -1,9 +1,9 @@
 """Finds settings that have no effect because their clients are refused or never recognized."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from dns_node.config.devices_section import Devices, DeviceSection, is_network, parse_id, parse_mac
-from dns_node.config.network_ranges import spans_of
+from dns_node.config.network_ranges import CONNECTED, spans_of
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, Logging
 from dns_node.diagnostics.errors import Problem
@@ -36,6 +36,7 @@ def find_unmatched_devices(
     """Yield the items of the *views*' `devices` that never match, or only with a restriction."""
     devices = Devices(sections)
     assigned = devices.assign((view.name, view.devices) for view in views)
+    admits_lan = access.routers or set(access.recursion) - set(Access().recursion)
     for view in views:
         here = f"views.{view.name}.devices"
         for item in view.devices:
@@ -47,9 +48,12 @@ def find_unmatched_devices(
             elif (first := assigned[identifiers[0]]) != view.name:
                 what = f"{item} belongs to the view {first} already."
                 yield Problem(here, what, "Remove it from one of them.")
-            elif not access.routers and all(map(parse_mac, identifiers)):
-                what = f"{item} is known only by a MAC address, which only a router can report."
-                yield Problem(here, what, "List the router in access.routers.")
+            elif view.zones and not admits_lan and all(map(parse_mac, identifiers)):
+                what = (
+                    f"the MAC address of {item} opens private zones only at addresses that may use "
+                    "the resolver."
+                )
+                yield Problem(here, what, "Add its network to access.recursion.")
             elif view.zones and any(map(parse_id, identifiers)):
                 what = (
                     f"an id never opens private zones, so the id of {item} counts only at "
@@ -74,8 +78,10 @@ def find_unknown_ignored_clients(
             )
 
 
-def _overlap(networks: Iterable[str], others: Iterable[str]) -> bool:
-    """Return whether any of *networks* overlaps any of *others*."""
+def _overlap(networks: Sequence[str], others: Sequence[str]) -> bool:
+    """Return whether any of *networks* may overlap any of *others*."""
+    if networks and others and CONNECTED in (*networks, *others):
+        return True
     spans = sorted(
         (*span, is_other)
         for is_other, texts in enumerate((networks, others))

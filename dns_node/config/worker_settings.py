@@ -8,9 +8,10 @@ writes.
 from dataclasses import dataclass, field
 from typing import Annotated, Any, NewType
 
-from dns_node.config.devices_section import DeviceSection, network_or_device
+from dns_node.config.devices_section import DeviceSection, network_or_device, parse_mac
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.limits_section import ResourceLimits
+from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.protection import Cookies, RateLimit
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.schedules import time_zone
@@ -33,6 +34,18 @@ from dns_node.config.upstream import domain_name
 from dns_node.config.views_section import ViewSection
 
 
+def _client() -> Shape:
+    inner = client_network()
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if value != CONNECTED:
+            return inner.read(value, path, reading)
+        reading.require_schema(9)
+        return value
+
+    return Shape(f'"{CONNECTED}", {inner.expected}', read)
+
+
 def _router() -> Shape:
     inner = client_network()
 
@@ -52,13 +65,13 @@ class Access:
     `any`."""
 
     query: Networks = setting(
-        list_of(client_network()),
+        list_of(_client()),
         "Clients that get answers; others get REFUSED.",
         ["any"],
         is_live=True,
     )
     recursion: Networks = setting(
-        list_of(client_network()),
+        list_of(_client()),
         "Clients for which names outside the cluster's zones are resolved. All others get a "
         "referral or REFUSED. If `127.0.0.1` is among them, so are the addresses in `query_loc`: "
         "they are those of the machine itself.",
@@ -225,3 +238,10 @@ class WorkerSettings:
     geo_database: str | None = None
     http_proxies: tuple[str, ...] = ()
     ports: dict[str, tuple[tuple[str, int], ...]] = field(default_factory=dict)
+
+    @property
+    def has_macs(self) -> bool:
+        """Whether any client is listed by its MAC address."""
+        items = [item for view in self.views for item in view.devices]
+        items += self.logging.ignored_clients
+        return any(each.macs for each in self.devices) or any(map(parse_mac, items))

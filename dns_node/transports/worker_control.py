@@ -1,8 +1,11 @@
 """The messages on a worker's control channel, which the node and the supervisor share."""
 
-from typing import Any, Literal
+from typing import Any, Final, Literal
 
 import msgspec
+
+LAN_SETTINGS: Final = "MAC addresses, connected networks"
+"""The item of `Ready.unapplied` that means that the worker can't read netlink."""
 
 
 class Command(msgspec.Struct, frozen=True, tag_field="do"):

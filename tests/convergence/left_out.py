@@ -34,7 +34,7 @@ LEFT_OUT = {
     ),
     "Devices decide which view a client is in, not what a view publishes.": (
         "GET /v1/devices", "show_device", "add_device", "PUT /v1/devices/{device}",
-        "DELETE /v1/devices/{device}",
+        "DELETE /v1/devices/{device}", "GET /v1/lan",
     ),
     "Nothing is derived from the key-value store.": (
         "change_key", "GET /v1/keys/{key}", "PUT /v1/keys/{key}", "DELETE /v1/keys/{key}",

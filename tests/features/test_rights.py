@@ -190,6 +190,7 @@ REFUSED = {
     "DELETE /v1/certificate": Case([SETTINGS]),
     "POST /v1/certificate/renew": Case([SETTINGS]),
     "POST /v1/certificate/account-key": Case([SETTINGS]),
+    "GET /v1/lan": Case([READ_ALL]),
     "GET /v1/devices": Case([READ_ALL]),
     "PUT /v1/devices/{device}": Case([SETTINGS], {"name": "Radio"}),
     "DELETE /v1/devices/{device}": Case([SETTINGS]),

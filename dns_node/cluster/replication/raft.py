@@ -35,7 +35,9 @@ Other modules depend on its undocumented formats: `raft_messages` on the message
 returns the layout of a dump.
 """
 
+import _socket
 import logging
+import socket
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -61,6 +63,9 @@ from dns_node.cluster.replication.raft_messages import (
     to_core,
 )
 from dns_node.store.private_files import write_file
+
+# Importing pysyncobj replaces this function with one that works only on Windows.
+socket.inet_ntop = _socket.inet_ntop
 
 VERSION = "0.3.17"
 HEARTBEAT_S = 0.1

@@ -4,6 +4,7 @@ import functools
 import ipaddress
 from collections.abc import Iterable
 
+from dns_node.config.network_ranges import CONNECTED
 from dns_node.wire.netblock import address_octets
 
 
@@ -11,6 +12,7 @@ class Networks:
     """A list of networks, addresses or ``any``, in configuration syntax.
 
     Raises ValueError for any other entry.  An IPv4-mapped IPv6 client address is matched as IPv4.
+    ``connected`` matches nothing here: workers replace it with their networks first.
     """
 
     def __init__(self, texts: Iterable[str]):
@@ -18,7 +20,7 @@ class Networks:
         self.is_any = "any" in self.texts
         prefixes: dict[tuple[int, int], set[int]] = {}
         for text in self.texts:
-            if text != "any":
+            if text not in ("any", CONNECTED):
                 network = ipaddress.ip_network(text, strict=False)
                 shift = network.max_prefixlen - network.prefixlen
                 key = (network.version, shift)

@@ -27,6 +27,7 @@ from dns_node.dns.answer.designation import OWNER, Designation, build_designatio
 from dns_node.dns.answer.dns64 import Prefix, Prefixes, rewrite
 from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
 from dns_node.dns.answer.lookup import look_up
+from dns_node.dns.answer.neighbours import NO_NEIGHBOURS, Neighbours
 from dns_node.dns.answer.pool_answer import PoolClient
 from dns_node.dns.answer.query import Query, parse
 from dns_node.dns.answer.rate_limit import Kind
@@ -124,6 +125,7 @@ class Client(msgspec.Struct, frozen=True, gc=False):
     `respond` and `identify` also set these fields, which are '' if they don't apply:
 
     - *forwarded_address*, *mac*: the client that a router in `access.routers` has named.
+      Otherwise, *mac* comes from the neighbour table.
     - *device_id*: *claimed_id*, if it is listed and counts at this address.
     - *device*: the client's name in the setting `devices`.
     """
@@ -185,12 +187,27 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     client_subnet: Networks = NOBODY
     routers: Networks = NOBODY
     has_resolver: bool = True
+    neighbours: Neighbours = NO_NEIGHBOURS
 
     def may_be_named(self, client: Client) -> bool:
         """Return whether more than its address may identify *client*, because it is a listed router
-        or has sent a listed id."""
+        or a neighbour, or has sent a listed id."""
         has_id = bool(client.claimed_id) and self.views.has_id(client.claimed_id)
-        return has_id or self.routers.lists(client.address)
+        address = client.address
+        return has_id or self.routers.lists(address) or bool(self.neighbours.mac_of(address))
+
+    def may_use_mac(self, address: str, mac: str) -> bool:
+        """Return whether the neighbour at *address* is identified by its *mac*.
+
+        A host on any link, including the provider's, can take any MAC address. So it adds private
+        zones only at an address that is trusted with the resolver.
+        """
+        views = self.views
+        if (wanted := views.by_identifier.get(mac)) is None:
+            return True
+        present = views.name_of(address)
+        adds_zones = not views.private_zones_of(wanted) <= views.private_zones_of(present)
+        return not adds_zones or self.may_recurse(Client(address, 0, view_name=present))
 
     def may_recurse(self, client: Client) -> bool:
         """Return whether *client* is allowed recursion.  Its view's setting overrides
@@ -436,7 +453,20 @@ def identify(octets: bytes, client: Client, settings: AnswerSettings) -> Client:
     """Return *client* with its view and its device, as `respond` determines them for the request
     *octets*."""
     exchange = _begin(octets, client, 0.0, settings)
-    return exchange.client if isinstance(exchange, _Exchange) else client
+    if isinstance(exchange, _Exchange):
+        return exchange.client
+    return msgspec.structs.replace(client, mac=settings.neighbours.mac_of(client.address))
+
+
+def needs_mac(octets: bytes, client: Client, settings: AnswerSettings) -> bool:
+    """Return whether the request *octets* must wait until the MAC address of *client* is known.
+    Transfers, updates and requests that are refused in any view don't."""
+    if not settings.neighbours.is_unresolved(client.address):
+        return False
+    exchange = _begin(octets, client, 0.0, settings)
+    if not isinstance(exchange, _Exchange):
+        return False
+    return not _is_relayed(exchange.query) and _find_refusal(exchange) is None
 
 
 def _identify(client: Client, edns: Edns | None, settings: AnswerSettings) -> Client:
@@ -445,6 +475,8 @@ def _identify(client: Client, edns: Edns | None, settings: AnswerSettings) -> Cl
     views, address, mac = settings.views, "", ""
     if edns is not None and settings.routers.lists(client.address):
         address, mac = parse_client_address(edns.options), parse_client_mac(edns.options)
+    if not (address or mac):
+        mac = settings.neighbours.mac_of(client.address)
     sender, of_key = Sender(address or client.address, mac), views.name_of_key(client.key_name)
     view_name = of_key or views.by_identifier.get(mac) or views.name_of(sender.address)
     client = msgspec.structs.replace(
@@ -572,7 +604,12 @@ class _Exchange:
     )  # fmt: skip
 
     def __init__(self, query: Query, client: Client, now_s: float, settings: AnswerSettings):
-        if settings.views or settings.views.devices or settings.routers.texts:
+        if (
+            settings.views
+            or settings.views.devices
+            or settings.routers.texts
+            or settings.neighbours
+        ):
             client = _identify(client, query.edns, settings)
         self.query, self.client, self.settings = query, client, settings
         self.records_of, self.view_prefix = client.view_name, 0
@@ -606,7 +643,9 @@ class _Exchange:
         self.subnet = parse_subnet(data)
         self.has_bad_subnet = self.subnet is None
         is_chosen_by_key = client.may_update or views.name_of_key(client.key_name)
-        if client.forwarded_address or client.mac or client.device_id:
+        is_router = self.settings.routers.lists(client.address)
+        forwarded_mac = is_router and query.edns and parse_client_mac(query.edns.options)
+        if client.forwarded_address or forwarded_mac or client.device_id:
             self.view_prefix = self.subnet.data[2] if self.subnet else 0
         elif self.subnet and self.subnet.address and not is_chosen_by_key:
             self.records_of, self.view_prefix = views.find(self.subnet.address)

@@ -11,7 +11,7 @@ from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_ch
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.workers import Workers
 from dns_node.transports.control_channel import Channel
-from dns_node.transports.worker_control import ApplySettings
+from dns_node.transports.worker_control import LAN_SETTINGS, ApplySettings
 
 ABSENT: Final = AlarmKind(
     "workers",
@@ -20,6 +20,7 @@ ABSENT: Final = AlarmKind(
     delay_s=10.0,
     ended="all workers answer again",
 ).about()
+NO_NETLINK: Final = AlarmKind("netlink", urgency=Urgency.OUTAGE).about()
 UNAPPLIED: Final = AlarmKind("worker settings", place=Place("history")).about()
 
 
@@ -72,13 +73,26 @@ class WorkerManager:
     @alarm_check(may_begin=lambda self: self._workers.absent() or self._workers.unapplied)
     def problems(self) -> dict[Subject, str]:
         """Return the alarms about absent workers and unapplied settings, by subject."""
-        return {ABSENT: self.find_problem(), UNAPPLIED: self.find_unapplied()}
+        return {
+            ABSENT: self.find_problem(),
+            UNAPPLIED: self.find_unapplied(),
+            NO_NETLINK: self._netlink_problem(),
+        }
+
+    def _netlink_problem(self) -> str:
+        if LAN_SETTINGS not in self._workers.unapplied:
+            return ""
+        return (
+            "the workers can't read the kernel's networks and neighbours. Devices are not "
+            'recognized by their MAC addresses, and clients in "connected" may be refused. The log '
+            "has the reason. Under systemd, RestrictAddressFamilies must include AF_NETLINK."
+        )
 
     def find_unapplied(self) -> str:
         """Return the alarm text for settings that the workers failed to apply, or ''."""
-        if not self._workers.unapplied:
+        names = "; ".join(each for each in self._workers.unapplied if each != LAN_SETTINGS)
+        if not names:
             return ""
-        names = "; ".join(self._workers.unapplied)
         return AlarmText.with_hints(
             f"the workers fail to apply these settings: {names}. All others are in force. The log "
             "has the reason; undo the last change to them",

@@ -9,6 +9,7 @@ import msgspec
 from dns_node.config.devices_section import Sender, parse_address
 from dns_node.dns.answer.access import ANYONE, NOBODY
 from dns_node.dns.answer.closest_zone import closer_route
+from dns_node.dns.answer.neighbours import NO_NEIGHBOURS
 from dns_node.dns.answer.respond import AnswerSettings, Client
 from dns_node.dns.answer.views import Views
 from dns_node.dns.zone.differences import hidden_types, own_records
@@ -34,10 +35,15 @@ class SimulatedClient(msgspec.Struct, frozen=True):
 
 def simulate_client_at(settings: AnswerSettings, address: str) -> SimulatedClient:
     """Return a simulated client with the source *address*."""
-    name = settings.views.name_of(address)
-    reason = _reason(settings.views, name, address)
-    device = settings.views.devices.find(Sender(address))
-    client = Client(address, 53, view_name=name, device=device.name if device else "")
+    views, mac = settings.views, settings.neighbours.mac_of(address)
+    device = views.devices.find(Sender(address, mac))
+    if name := views.by_identifier.get(mac, ""):
+        listed = f"the device {device.name}" if device else "that"
+        reason = f"{address} has the MAC address {mac}, and the view lists {listed}"
+    else:
+        name = views.name_of(address)
+        reason = _reason(views, name, address)
+    client = Client(address, 53, view_name=name, mac=mac, device=device.name if device else "")
     return SimulatedClient(client, reason, settings)
 
 
@@ -51,7 +57,12 @@ def simulate_device(settings: AnswerSettings, reference: str) -> SimulatedClient
     if device is None and not view_name:
         return None
     if address := next(filter(None, map(parse_address, identifiers)), ""):
-        return simulate_client_at(settings, address)
+        # Another device may have that address at the moment.
+        by_address = msgspec.structs.replace(settings, neighbours=NO_NEIGHBOURS)
+        return simulate_client_at(by_address, address)
+    seen_at = [each for each, mac in settings.neighbours.macs.items() if mac and mac in identifiers]
+    if seen_at:
+        return simulate_client_at(settings, min(seen_at, key=lambda each: (":" in each, each)))
     asking, name = simulate_client_in(settings, view_name), device.name if device else ""
     reason = f"it lists the device {name or reference}"
     if not view_name:
