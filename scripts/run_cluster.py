@@ -131,8 +131,8 @@ class RunningCluster:
                 f"{node_id} on {entry.query_loc[0]}"
                 for node_id, entry in self._settings.nodes.items()
             )
-            self.say(f"ready: all nodes are serving ({addresses}). Type HELP, or for example "
-                "ADD: www.example.com A 192.0.2.1")  # fmt: skip
+            self.say(f"ready: all nodes are serving ({addresses}). Type SETUP, HELP, or for "
+                "example ADD: www.example.com A 192.0.2.1")  # fmt: skip
             if self.terminal.is_interactive and self._settings.node(node_id).http_loc:
                 self.nodes[node_id].type_line("LOGIN")
 

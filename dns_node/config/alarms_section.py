@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from dns_node.config.typed_values import optional, setting, web_address
+from dns_node.config.typed_values import client_network, list_of, optional, setting, web_address
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,4 +15,12 @@ class AlarmsSection:
         "Accounts that may read the settings can see it.",
         None,
         is_live=True,
+    )
+    ignored_networks: tuple[str, ...] = setting(
+        list_of(client_network()),
+        "Connected private networks whose clients are refused on purpose, so that the web page, "
+        "STATUS and the log don't warn about them.",
+        [],
+        is_live=True,
+        since=9,
     )

@@ -117,6 +117,7 @@ TITLES: Final = {
     "quiet": "Send nothing to other servers",
     "backups.every": "Time between backups",
     "backups.keep": "Backups to keep",
+    "alarms.ignored_networks": "Networks that are refused on purpose",
     "alarms.webhook": "Webhook for alarms",
     "zone_checks.daily": "Check all zones daily",
     "zone_checks.ignored_zones": "Zones that are not checked daily",

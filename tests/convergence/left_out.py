@@ -36,6 +36,10 @@ LEFT_OUT = {
         "GET /v1/devices", "show_device", "add_device", "PUT /v1/devices/{device}",
         "DELETE /v1/devices/{device}", "GET /v1/lan",
     ),
+    "They set up the resolver for the networks of a real machine.": (
+        "GET /v1/setup", "GET /v1/setup/refused", "POST /v1/setup/ads", "POST /v1/setup/allow",
+        "POST /v1/setup/ignore",
+    ),
     "Nothing is derived from the key-value store.": (
         "change_key", "GET /v1/keys/{key}", "PUT /v1/keys/{key}", "DELETE /v1/keys/{key}",
     ),

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from msgspec import to_builtins
-from twisted.internet.defer import ensureDeferred
+from twisted.internet.defer import ensureDeferred, succeed
 from twisted.internet.task import Clock
 
 from dns_node.cluster.event import Event
@@ -201,6 +201,7 @@ class FakeWorkers:
         self.asked: list[dict[str, Any]] = []
         self.replies: dict[int, dict[str, Any]] = {}
         self.domains: dict[str, str] = {}
+        self.counted: dict[str, int] = {}
         self.ready: Event[[int]] = Event()
 
     async def ask(
@@ -224,8 +225,8 @@ class FakeWorkers:
         return []
 
     def totals(self, names: Sequence[str] = NAMES) -> dict[str, int]:
-        """Return counters that have counted nothing."""
-        return dict.fromkeys(names, 0)
+        """Return what a test has put into *counted*, and otherwise zero."""
+        return {name: self.counted.get(name, 0) for name in names}
 
     def status(self) -> tuple[WorkerStatus, ...]:
         """Return the one worker."""
@@ -273,6 +274,8 @@ class FakeNode(NodeApi):
             reported=lambda: self._fields.read(),
         )
         self.files, self.pool_monitor = FakeFiles(), FakePoolMonitor()
+        self.networks: list[Any] = []
+        """The networks that the machine is connected to."""
         self.features = Features(
             FEATURES,
             reactor=Clock(),
@@ -280,6 +283,7 @@ class FakeNode(NodeApi):
             api=self,
             alarms=self.alarms,
             workers=self.workers,
+            read_networks=lambda: succeed(self.networks),
             files=CurrentFiles(self),
             pool_monitor=self.pool_monitor,
             protection=SimpleNamespace(roll_cookies=self.roll_cookies),

@@ -12,6 +12,7 @@ from typing import Annotated, Final
 from msgspec import structs
 
 from dns_node.config.address import Address
+from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.suggestions import corrections, did_you_mean
 from dns_node.features.accounts import accounts, actions
@@ -414,7 +415,12 @@ class LoginLinks:
         """Print a link with which one browser can log in."""
         places = call.api.launch.node.http_loc
         if not places:
-            why = "this node has no HTTP interface; set http_loc in its configuration"
+            why = (
+                "this node has no HTTP interface; set http_loc in its configuration. Add "
+                '"http_loc": "127.0.0.1:8080" beside "query_loc" in '
+                f"{config_path(call.api.launch) or 'its file'}, and restart it. For a browser on "
+                "another machine, write this machine's address instead of 127.0.0.1"
+            )
             return refused("LOGIN", why)
         name = call.path["name"]
         with call.api.store.snapshot() as snapshot:

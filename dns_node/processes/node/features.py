@@ -24,6 +24,7 @@ from dns_node.features.resolver.feature import FEATURE as RESOLVER
 from dns_node.features.reverse.feature import FEATURE as REVERSE
 from dns_node.features.serving.feature import FEATURE as SERVING
 from dns_node.features.settings.feature import FEATURE as SETTINGS
+from dns_node.features.setup.feature import FEATURE as SETUP
 from dns_node.features.statistics.feature import FEATURE as STATISTICS
 from dns_node.features.transfers.feature import FEATURE as TRANSFERS
 from dns_node.features.views.feature import FEATURE as VIEWS
@@ -59,6 +60,7 @@ FEATURES: Final = (
     REVERSE,
     SERVING,
     SETTINGS,
+    SETUP,
     TRANSFERS,
     VIEWS,
     REFERENCES,  # After VIEWS, whose rewrites may create zones.

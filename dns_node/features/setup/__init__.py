@@ -1,0 +1,1 @@
+"""The first run, and clients of the local network that are refused."""

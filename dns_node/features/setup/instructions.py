@@ -1,0 +1,126 @@
+"""Says exactly what to change outside the cluster: in the node's configuration, and the router."""
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from msgspec import Struct
+
+from dns_node.config.address import Address
+from dns_node.config.launch import Launch
+from dns_node.config.setting_origin import config_path, find_override
+from dns_node.config.shared_settings import find_setting
+from dns_node.features.setup.networks import Lan
+from dns_node.service.node import NodeApi
+
+DNS_PORT: Final = 53
+_VARIABLE: Final = "DNS_NODE_QUERY_LOC"
+
+
+class Instruction(Struct, frozen=True):
+    """A step for the user: a sentence, and perhaps *code* to copy."""
+
+    text: str
+    code: str = ""
+
+
+def server_addresses(launch: Launch, lan: Lan) -> list[str]:
+    """Return the addresses at which other machines reach the node on port 53."""
+    found = []
+    for place in launch.node.query_loc:
+        if _is_reachable(place):
+            own = [each for each in lan.addresses if (":" in each) == place.is_ipv6]
+            found += own if place.is_wildcard else [place.host]
+    return list(dict.fromkeys(found))
+
+
+def _is_reachable(place: Address) -> bool:
+    return place.port == DNS_PORT and not place.is_loopback
+
+
+def listening_steps(api: NodeApi, lan: Lan) -> Iterator[Instruction]:
+    """Yield the steps that make the node listen where devices can ask it, unless it does."""
+    launch, node = api.launch, api.launch.node
+    if any(map(_is_reachable, node.query_loc)):
+        return
+    now = list(map(str, node.query_loc))
+    yield Instruction(
+        f"Other devices can't use this node yet. It listens at {', '.join(now) or 'no address'}, "
+        "but they need port 53 at an address in their network."
+    )
+    hosts = [] if api.store.host.is_container else lan.addresses
+    wanted = [*now, str(Address(hosts[0], DNS_PORT))] if hosts else [f"0.0.0.0:{DNS_PORT}"]
+    if launch.arguments.environment.get(_VARIABLE) and not launch.arguments.query_loc:
+        yield Instruction("Change this environment variable:", f"{_VARIABLE}={','.join(wanted)}")
+    elif launch.arguments.config and not launch.arguments.query_loc:
+        text = f'In {config_path(launch)}, replace "query_loc" of node "{node.id}" with this'
+        code = f'"query_loc": {json.dumps(wanted)}'
+        if hosts and not node.http_loc:
+            text += ", which also turns on the web page"
+            code += f', "http_loc": "{Address(hosts[0], 8443)}"'
+        yield Instruction(f"{text}:", code)
+    else:
+        options = " ".join(f"--query-loc '{each}'" for each in wanted)
+        yield Instruction("Give dns-node these options, and no other --query-loc:", options)
+    yield _restart(api)
+
+
+def _restart(api: NodeApi) -> Instruction:
+    if api.store.host.is_container:
+        return Instruction("Then create the container again, with the same volume.")
+    if unit := _service_unit(api.launch):
+        return Instruction("Then restart the node:", f"sudo systemctl restart {unit}")
+    return Instruction(
+        "Then restart the node. Port 53 needs root; this allows it for all users until the next "
+        "boot:",
+        "sudo sysctl net.ipv4.ip_unprivileged_port_start=53",
+    )
+
+
+def _service_unit(launch: Launch) -> str:
+    """Return the systemd unit that runs the node, or ''."""
+    with suppress(OSError):
+        if found := re.search(r"/(dns-node[^/]*)\.service", Path("/proc/self/cgroup").read_text()):
+            return found[1]
+    return "dns-node" if config_path(launch).startswith("/etc/dns-node/") else ""
+
+
+def router_steps(api: NodeApi, lan: Lan) -> Iterator[Instruction]:
+    """Yield the steps that send the queries of a network to the node."""
+    addresses = server_addresses(api.launch, lan) or lan.addresses[:1]
+    which = "this" if addresses else "the address of this machine"
+    if api.store.host.is_container:
+        addresses, which = [], "the address of the container's host"
+        yield Instruction(
+            "Publish port 53 at the host's address in your network, not at 127.0.0.1:",
+            "-p ADDRESS:53:53/udp -p ADDRESS:53:53/tcp",
+        )
+    yield Instruction(
+        f"In your router's DHCP or LAN settings, enter {which} as the only DNS server"
+        + (":" if addresses else "."),
+        "\n".join(addresses),
+    )
+    yield Instruction(
+        "Reserve the address there, so that it never changes. If the router announces itself as "
+        "a DNS server for IPv6, turn that off. Then reconnect a device to the network."
+    )
+
+
+def describe_override(launch: Launch, name: str, value: object, added: Sequence[str] = ()) -> str:
+    """Return how to give the setting *name* the *value*, or the *added* items, if the node's own
+    configuration overrides it; otherwise ''."""
+    override = find_override(launch, find_setting(name))
+    if override is None:
+        return ""
+    if override.origin == "file":
+        where, then = f"in {override.place or 'the configuration file'}", "run dns-node ctl RELOAD"
+    else:
+        where, then = f"by {override.place}", "restart the node"
+    edit = f"Add {json.dumps(added)[1:-1]}" if added else f"Set it to {json.dumps(value)}"
+    return (
+        f"{name} is set {where}, which takes precedence on node {launch.node.id}. {edit} there, "
+        f"or remove the setting there; then {then}."
+    )

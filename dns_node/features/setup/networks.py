@@ -1,0 +1,95 @@
+"""Decides which of the machine's connected networks are private, and what access lists include."""
+
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from dataclasses import dataclass
+from ipaddress import ip_network
+from typing import Final
+
+from twisted.internet.threads import deferToThread
+
+from dns_node.config.network_ranges import CONNECTED
+from dns_node.dns.answer.access import Networks
+from dns_node.system.lan import ConnectedNetwork, read_connected_networks
+
+LINK_LOCAL: Final = "fe80::/64"
+_PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
+_VIRTUAL: Final = ("docker", "br-", "virbr", "podman", "cni", "lxc", "lxd", "wg", "tun", "tails")
+"""Prefixes of the interfaces of containers and tunnels, which a router can't reach."""
+
+
+def is_within(network: str, others: Collection[str]) -> bool:
+    """Return whether one of *others* contains all of *network*."""
+    inner = ip_network(network)
+    outers = (ip_network(each, strict=False) for each in others)
+    return "any" in others or any(inner[0] in each and inner[-1] in each for each in outers)
+
+
+def is_private(network: str) -> bool:
+    """Return whether *network* is private (RFC 1918), unique local, or IPv6 link-local."""
+    return is_within(network, (*_PRIVATE, LINK_LOCAL))
+
+
+@dataclass(frozen=True, slots=True)
+class Lan:
+    """The networks that a machine is *connected* to."""
+
+    connected: Sequence[ConnectedNetwork] = ()
+
+    @property
+    def private(self) -> list[ConnectedNetwork]:
+        """The private networks without link-local ones: physical interfaces and IPv4 first."""
+        found = (each for each in self.connected if is_within(each.network, _PRIVATE))
+        return sorted(found, key=lambda n: (n.interface.startswith(_VIRTUAL), ":" in n.network))
+
+    @property
+    def local(self) -> list[str]:
+        """The private networks and, unless the machine also has a public IPv4 network, the other
+        IPv6 networks on their interfaces."""
+        found = self.private
+        if not any(each.is_public_ipv4 for each in self.connected):
+            names = {each.interface for each in found}
+            found += [n for n in self.connected if n.interface in names and ":" in n.network]
+        return list(dict.fromkeys(each.network for each in found))
+
+    @property
+    def addresses(self) -> list[str]:
+        """The machine's private addresses that other machines most likely reach."""
+        found = [each for each in self.private if each.address]
+        physical = [each for each in found if not each.interface.startswith(_VIRTUAL)]
+        return list(dict.fromkeys(each.address for each in physical or found))
+
+    def is_own(self, address: str) -> bool:
+        """Return whether *address* belongs to the machine itself."""
+        own = (each.address for each in self.connected if each.address)
+        return is_within(address, ("127.0.0.0/8", "::1", *own))
+
+    def expand(self, items: Collection[str]) -> Networks:
+        """Return the access list *items*, with the networks in place of the word `connected`."""
+        more = [each.network for each in self.connected] if CONNECTED in items else []
+        return Networks([*(each for each in items if each != CONNECTED), *more])
+
+    def includes(self, items: Collection[str], item: str) -> bool:
+        """Return whether the access list *items* includes all clients of *item*."""
+        if item == CONNECTED:
+            return CONNECTED in items or "any" in items
+        return is_within(item, self.expand(items).texts)
+
+
+async def _read_in_thread() -> Sequence[ConnectedNetwork]:
+    return await deferToThread(read_connected_networks)
+
+
+class NetworkReader:
+    """Reads the connected networks without blocking the reactor."""
+
+    def __init__(
+        self, read_networks: Callable[[], Awaitable[Sequence[ConnectedNetwork]]] = _read_in_thread
+    ):
+        self._read = read_networks
+
+    async def read(self) -> Lan:
+        """Return the connected networks; none if a sandbox hides them."""
+        try:
+            return Lan(await self._read())
+        except OSError:
+            return Lan()

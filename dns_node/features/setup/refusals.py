@@ -1,0 +1,166 @@
+"""Finds the clients of local networks whose queries are refused.
+
+This is not an alarm: an authoritative server that refuses to resolve names is healthy, and its
+health checks must say so.
+"""
+
+import logging
+from collections.abc import Iterable
+from functools import partial
+from typing import Annotated, Any, Final
+
+import msgspec
+from msgspec import Meta, Struct
+
+from dns_node.cluster.members.local_member import LocalMember
+from dns_node.config.devices_section import Devices
+from dns_node.config.network_ranges import CONNECTED
+from dns_node.dns.answer.views import Views, unknown_place
+from dns_node.features.setup.instructions import describe_override
+from dns_node.features.setup.networks import Lan, NetworkReader, is_private
+from dns_node.features.statistics.cluster_statistics import MemberStatistics
+from dns_node.features.statistics.messages import parse_message
+from dns_node.service.node import NodeApi
+from dns_node.service.scheduler import task
+from dns_node.service.status import NodeStatus, reports
+from dns_node.service.workers import Workers
+from dns_node.transports.ignored_queries import Ignored
+from dns_node.transports.worker_requests import TakeRefused
+
+REMEMBERED_S: Final = 3600
+CLIENTS_MAX: Final = 256
+CLIENTS_SHOWN: Final = 5
+
+_Word = Annotated[str, Meta(pattern=r"^[\w.:/-]{1,64}$")]
+_log = logging.getLogger("dns_node")
+
+
+class RefusedNetwork(Struct, frozen=True):
+    """A *network* of *node* with refused clients. *clients* are the latest ones, unless the
+    settings say not to keep them. *allow* is the item of an access list that admits them.
+    *override* says what to change instead, if the node's own configuration has that list."""
+
+    node: _Word
+    network: _Word
+    clients: list[_Word]
+    allow: _Word
+    override: str = ""
+
+    def describe(self) -> str:
+        """Return the problem and its remedies, for the console."""
+        examples = f" ({', '.join(self.clients)})" if self.clients else ""
+        remedy = self.override or f"To allow them, run SETUP allow {self.allow}"
+        return (
+            f"node {self.node} refuses clients in {self.network}{examples}. {remedy} "
+            f"(if refusing them is intended: SETUP ignore {self.network})"
+        )
+
+
+class RefusedNetworks(Struct):
+    """The local networks with clients that were refused within the last hour, and still are."""
+
+    networks: list[RefusedNetwork]
+
+
+class RefusalWatch:
+    """Collects refused clients from the workers, and exchanges them with the other members."""
+
+    def __init__(
+        self, reactor: Any, api: NodeApi, member: LocalMember, workers: Workers,
+        networks: NetworkReader,
+    ):  # fmt: skip
+        self._reactor, self._api, self._workers, self._reader = reactor, api, workers, networks
+        exchange = member.serve_questions("refused", self._answer)
+        self._members = MemberStatistics(
+            reactor, lambda node: exchange.ask(node, b"{}"), partial(parse_message, RefusedNetworks)
+        )
+        self._lan, self._counted = Lan(), 0
+        self._seen_s: dict[str, float] = {}
+        """When each client was last refused, oldest first."""
+        self._logged: set[str] = set()
+
+    def _count(self) -> int:
+        return self._workers.totals(("refused",))["refused"]
+
+    def has_work(self) -> bool:
+        """Return whether queries were refused since the last `collect`."""
+        return self._count() != self._counted
+
+    @task("watching for refused clients", interval_s=5.0, has_work=has_work)
+    async def collect(self) -> None:
+        """Take the refused clients from the workers, and log each affected network once."""
+        if not self.has_work():
+            return
+        self._counted = self._count()
+        replies = await self._api.ask_workers(TakeRefused())
+        addresses = [each for reply in replies.values() for each in reply.get("clients", ())]
+        if not addresses:
+            return
+        lan = self._lan = await self._reader.read()
+        for address in self._unintended(filter(lan.expand(lan.local).lists, addresses)):
+            self._seen_s.pop(address, None)
+            self._seen_s[address] = self._reactor.seconds()
+        self._seen_s = dict(list(self._seen_s.items())[-CLIENTS_MAX:])
+        for found in self.own(shows_clients=False):
+            if found.network not in self._logged:
+                self._logged.add(found.network)
+                _log.warning("%s", found.describe())
+
+    def _unintended(self, addresses: Iterable[str]) -> list[str]:
+        """Return the *addresses* that the access lists refuse now, without those for which a view
+        or `alarms.ignored_networks` says that this is intended."""
+        settings, lan = self._api.settings, self._lan
+        ignored = lan.expand(settings.alarms.ignored_networks)
+        found = [each for each in addresses if not ignored.lists(each) and not lan.is_own(each)]
+        if not found:
+            return []
+        views = Views(settings.views, unknown_place, Devices(settings.devices))
+        query, recursion = lan.expand(settings.access.query), lan.expand(settings.access.recursion)
+
+        def is_refused(address: str) -> bool:
+            is_up_to_view = views.recursion.get(views.name_of(address)) is not None
+            return not (query.lists(address) and (is_up_to_view or recursion.lists(address)))
+
+        return list(filter(is_refused, found))
+
+    def own(self, *, shows_clients: bool = True) -> list[RefusedNetwork]:
+        """Return the networks whose clients this node refuses."""
+        since_s = self._reactor.seconds() - REMEMBERED_S
+        refused = self._unintended(each for each, at_s in self._seen_s.items() if at_s > since_s)
+        return [
+            self._describe(network, clients, shows_clients)
+            for network in self._lan.local
+            if (clients := list(filter(self._lan.expand([network]).lists, refused)))
+        ]
+
+    def _describe(self, network: str, clients: list[str], shows_clients: bool) -> RefusedNetwork:
+        api, settings = self._api, self._api.settings
+        # A global IPv6 prefix changes, and then belongs to somebody else.
+        item = network if is_private(network) else CONNECTED
+        overrides = (
+            describe_override(api.launch, f"access.{key}", None, [item])
+            for key in ("query", "recursion")
+            if not self._lan.includes(getattr(settings.access, key), network)
+        )
+        ignored = Ignored(settings.logging, settings.devices)
+        shown = [each for each in clients if not ignored.has_client(each)][-CLIENTS_SHOWN:]
+        shown = shown if shows_clients and settings.logging.top_lists else []
+        return RefusedNetwork(api.node_id, network, shown, item, " ".join(overrides).strip())
+
+    def _answer(self, node: str, _question: bytes) -> bytes:
+        # An edge may run at an untrusted site, so it learns nothing about other nodes' networks.
+        is_trusted = any(one.node == node and one.role != "edge" for one in self._api.members())
+        return msgspec.json.encode(RefusedNetworks(self.own() if is_trusted else []))
+
+    async def of_cluster(self) -> list[RefusedNetwork]:
+        """Return the refused networks of this node, and of the members that answer."""
+        await self.collect()
+        others = {each.node for each in self._api.members() if each.is_connected}
+        answers = await self._members.gather(sorted(others - {self._api.node_id}))
+        lists = (each.networks for each in answers.values() if isinstance(each, RefusedNetworks))
+        return [*self.own(), *(network for each in lists for network in each)]
+
+    @reports(NodeStatus, "refused_clients")
+    def report(self) -> str:
+        """Return the warning that STATUS shows, or ''."""
+        return "; ".join(each.describe() for each in self.own(shows_clients=False))

@@ -1,0 +1,1 @@
+"""Tests of the first run, and of refused clients."""
