@@ -2,8 +2,10 @@
 import { useEffect, useState } from "preact/hooks";
 import { alarms, isConnected } from "../live";
 import { link, route } from "../route";
+import { refused } from "../setup";
 import { t } from "../texts";
 import { texts } from "../texts/home";
+import { texts as setup } from "../texts/setup";
 
 type Name = keyof typeof t.screens;
 
@@ -88,7 +90,8 @@ export function Navigation({ screens, current }: { screens: Name[]; current: Nam
 
 /** A dot that leads to the alarms. It is a tab stop only while there are any. */
 export function Health() {
-  const found = isConnected.value ? alarms.value : undefined;
+  const refusals = refused.value.length ? [{ summary: setup.refused }] : [];
+  const found = isConnected.value && alarms.value ? [...alarms.value, ...refusals] : undefined;
   const [kind, label] = !found
     ? ["unknown", texts.header.unknown]
     : found.length
