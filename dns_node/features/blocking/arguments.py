@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Annotated, Final
 
 from dns_node.config.schedules import DAYS
@@ -9,10 +10,13 @@ from dns_node.config.views_section import all_block_lists
 from dns_node.dns.zone.record_line import TtlParseError, parse_ttl
 from dns_node.features.blocking.catalog import CATALOG, list_entry, list_label
 from dns_node.features.blocking.requests import DURATION_S_MAX
-from dns_node.resolver.feeds.policy_settings import allow_lists
+from dns_node.features.devices.verbs import device_names
+from dns_node.resolver.feeds.policy_settings import allow_lists, services_source
+from dns_node.resolver.feeds.policy_tables import policy_directory
+from dns_node.resolver.feeds.services import stored_services
 from dns_node.service.actions.grammar import Completing, Kind
 from dns_node.service.actions.options import bad_line
-from dns_node.wire.names import reverse_name
+from dns_node.wire.names import parse_name, reverse_name
 
 ALL: Final = "all"
 _TIMES: Final = re.compile(r"([0-9:]+)-([0-9:]+)")
@@ -51,7 +55,7 @@ def _hint_for(word: str) -> str:
         return ""
     return (
         f'Write a whole name like {word}.com, or "{word}." for a TLD. To choose the clients, add '
-        "view=NAME; DEVICE list shows the view of each device."
+        f"device=NAME or view=NAME. For a whole service, write: SERVICE block {word}"
     )
 
 
@@ -78,7 +82,7 @@ def _read_hours(text: str) -> tuple[str, str]:
 def _read_days(text: str) -> list[str]:
     """Return the days in a list like ``fri-mon,wed``."""
     if not _DAYS.fullmatch(text := text.rstrip(",").lower()):
-        hint = "Write days like mon-fri or sat,sun, and then all, or ids from LIST catalog."
+        hint = "Write days like mon-fri or sat,sun, and then all, lists, domains or service=ID."
         raise bad_line(f'"{text[:40]}" is neither days nor a list.', hint)
     spans = ((DAYS.index(part[:3]), DAYS.index(part[-3:])) for part in text.split(","))
     return [DAYS[(first + n) % 7] for first, last in spans for n in range((last - first) % 7 + 1)]
@@ -109,6 +113,16 @@ def _used_lists(context: Completing) -> Iterator[str]:
     return map(list_label, (*all_block_lists(*sections), *allow_lists(*sections).values()))
 
 
+def _service_ids(context: Completing) -> list[str]:
+    source, _ = services_source(context.api.settings.recursion.policy)
+    directory = policy_directory(Path(context.api.launch.node.data_dir))
+    return list(stored_services(directory, parse_name(source)))
+
+
+Device = Annotated[str, Kind("NAME", complete=device_names)]
+ServiceId = Annotated[str, Kind("ID", complete=_service_ids)]
+Address = Annotated[str, Kind("ADDRESS")]
+Url = Annotated[str, Kind("URL")]
 Names = Annotated[list[str], Kind("NAME", _read_names)]
 BlockedNames = Annotated[list[str], _stored_names("blocked_names")]
 AllowedNames = Annotated[list[str], _stored_names("allowed_names")]

@@ -5,6 +5,7 @@ from typing import Final
 from msgspec import Struct
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.resolver.feeds.services import DEFAULT_URL
 
 
 class KnownList(Struct, frozen=True):
@@ -78,6 +79,24 @@ CATALOG: Final = (
         f"{_HAGEZI}/doh-vpn-proxy-bypass.txt",
     ),
 )  # fmt: skip
+
+_HAGEZI_MIRROR: Final = "https://gitlab.com/hagezi/mirror/-/raw/main/dns-blocklists/adblock"
+_OISD_MIRROR: Final = "https://raw.githubusercontent.com/sjhgvr/oisd/main"
+_MIRRORS: Final = {
+    "oisd-small": f"{_OISD_MIRROR}/abp_small.txt",
+    "oisd-big": f"{_OISD_MIRROR}/abp_big.txt",
+    "adult": f"{_OISD_MIRROR}/abp_nsfw.txt",
+    "adguard": "https://adguardteam.github.io/AdGuardSDNSFilter/Filters/filter.txt",
+    DEFAULT_URL: "https://raw.githubusercontent.com/AdguardTeam/HostlistsRegistry/main/assets/services.json",
+}
+"""StevenBlack's mirror is left out: it is published without TLS, and a list can redirect names."""
+
+
+def mirror_of(url: str) -> str | None:
+    """Return the second address at which the makers of the list at *url* publish it, if any."""
+    if url.startswith(f"{_HAGEZI}/"):
+        return _HAGEZI_MIRROR + url.removeprefix(_HAGEZI)
+    return _MIRRORS.get(list_label(url))
 
 
 def list_label(entry: str) -> str:

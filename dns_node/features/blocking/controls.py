@@ -1,22 +1,33 @@
-"""The actions that show and change what is blocked. With the parameter *view*, a change is for the
-clients of that view; otherwise it is for all clients."""
+"""The actions that show and change what is blocked. A change is for all clients, unless it names a
+view or a device."""
 
 from typing import Any
 
 from msgspec import Struct
 
-from dns_node.config.shared_settings import in_force
+from dns_node.cluster.operations.settings import UPDATE_LISTS, PutSetting
+from dns_node.config.list_passwords import hide_password
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import edits, requests
-from dns_node.features.blocking.catalog import CATALOG, KnownList
-from dns_node.features.blocking.draft import change_blocking
+from dns_node.features.blocking.catalog import CATALOG, KnownList, list_entry, list_label
+from dns_node.features.blocking.device_views import locate_device
+from dns_node.features.blocking.draft import POLICY, change_blocking, current_settings
 from dns_node.features.blocking.overview import BlockingOverview, describe_blocking
+from dns_node.features.blocking.policy_feeds import update_row
+from dns_node.features.blocking.requests import ClientOptions
+from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.messages import Changed, ViewOptions
+from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.messages import Changed, ChangeOptions
+from dns_node.service.actions.results import options_of
+from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.changes.answer import Answer
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.resources import Resource
 
-_CHANGE: dict[str, Any] = {"right": Need("settings"), "query": ViewOptions}
+_CHANGE: dict[str, Any] = {"right": Need("settings"), "query": ClientOptions}
 
 
 class KnownLists(Struct):
@@ -25,12 +36,15 @@ class KnownLists(Struct):
     lists: list[KnownList]
 
 
-@action("GET /v1/blocking", BlockingOverview, right=Need("read"))
-async def show_blocking(call: Call) -> BlockingOverview:
+@action("GET /v1/blocking", BlockingOverview, right=Need("read"), query=requests.DeviceFilter)
+async def show_blocking(call: Call[requests.DeviceFilter]) -> BlockingOverview:
     """Show the pauses, lists, names and schedules, for all clients and for each view."""
-    with call.api.store.snapshot() as snapshot:
-        settings = in_force(call.api.settings, dict(snapshot.settings()))
-    return describe_blocking(settings, call.api.store.now_ms() / 1000)
+    settings = current_settings(call)
+    found = describe_blocking(settings, call.api.store.now_ms() / 1000)
+    if call.query.device is not None:
+        view = (await locate_device(settings, call.query.device, may_read=True)).view
+        found.views = [each for each in found.views if view and each.view == view.name]
+    return found
 
 
 @action("GET /v1/blocking/catalog", KnownLists, right=Need("read"), may_lag=True)
@@ -40,48 +54,116 @@ async def show_catalog(call: Call) -> KnownLists:
 
 
 @action("POST /v1/blocking/pause", Changed, body=requests.BlockingPause, **_CHANGE)
-async def pause_blocking(call: Call[ViewOptions, requests.BlockingPause]) -> Answer:
+async def pause_blocking(call: Call[ClientOptions, requests.BlockingPause]) -> Answer:
     """Lift block lists and blocked names for a while. A pause of a view also lifts its schedule."""
     return await change_blocking(call, edits.pause)
 
 
 @action("POST /v1/blocking/resume", Changed, **_CHANGE)
-async def resume_blocking(call: Call[ViewOptions, None]) -> Answer:
-    """End a pause now."""
+async def resume_blocking(call: Call[ClientOptions, None]) -> Answer:
+    """End a pause, and the extra time before a bedtime, now."""
     return await change_blocking(call, edits.resume)
 
 
 @action("POST /v1/blocking/block", Changed, body=requests.NameRule, **_CHANGE)
-async def block_names(call: Call[ViewOptions, requests.NameRule]) -> Answer:
+async def block_names(call: Call[ClientOptions, requests.NameRule]) -> Answer:
     """Block names, and remove the exceptions for the same names."""
     return await change_blocking(call, edits.block)
 
 
 @action("POST /v1/blocking/allow", Changed, body=requests.NameRule, **_CHANGE)
-async def allow_names(call: Call[ViewOptions, requests.NameRule]) -> Answer:
+async def allow_names(call: Call[ClientOptions, requests.NameRule]) -> Answer:
     """Exempt names from blocking."""
     return await change_blocking(call, edits.allow)
 
 
 @action("POST /v1/blocking/remove", Changed, body=requests.NameRemoval, **_CHANGE)
-async def remove_names(call: Call[ViewOptions, requests.NameRemoval]) -> Answer:
+async def remove_names(call: Call[ClientOptions, requests.NameRemoval]) -> Answer:
     """Remove blocked or allowed names, so that the lists decide about them again."""
     return await change_blocking(call, edits.remove_names)
 
 
 @action("POST /v1/blocking/lists", Changed, body=requests.ListChange, **_CHANGE)
-async def change_lists(call: Call[ViewOptions, requests.ListChange]) -> Answer:
-    """Add or remove block lists or allow lists. Those of a view are additional."""
+async def change_lists(call: Call[ClientOptions, requests.ListChange]) -> Answer:
+    """Add, remove or switch block lists or allow lists. Those of a view are additional."""
     return await change_blocking(call, edits.change_lists)
 
 
 @action("POST /v1/blocking/schedule", Changed, body=requests.ScheduleChange, **_CHANGE)
-async def change_schedule(call: Call[ViewOptions, requests.ScheduleChange]) -> Answer:
+async def change_schedule(call: Call[ClientOptions, requests.ScheduleChange]) -> Answer:
     """Add or remove periods in the schedule of a view, such as a bedtime."""
     return await change_blocking(call, edits.change_schedule)
 
 
 @action("POST /v1/blocking/safe-search", Changed, body=requests.SafeSearch, **_CHANGE)
-async def set_safe_search(call: Call[ViewOptions, requests.SafeSearch]) -> Answer:
+async def set_safe_search(call: Call[ClientOptions, requests.SafeSearch]) -> Answer:
     """Turn safe search on or off."""
     return await change_blocking(call, edits.set_safe_search)
+
+
+@action("POST /v1/blocking/more-time", Changed, body=requests.MoreTime, **_CHANGE)
+async def give_more_time(call: Call[ClientOptions, requests.MoreTime]) -> Answer:
+    """Put off the current or the next bedtime. All other blocking stays in force."""
+    return await change_blocking(call, edits.give_more_time)
+
+
+@action(
+    "POST /v1/blocking/mode",
+    Changed,
+    right=Need("settings"),
+    query=ChangeOptions,
+    body=requests.BlockingMode,
+)
+async def set_blocking_mode(call: Call[object, requests.BlockingMode]) -> Answer:
+    """Choose the answer that all clients get for a blocked name."""
+    mode, addresses = call.body.mode, call.body.addresses
+    if (mode == "address") != bool(addresses):
+        what = "The mode address needs IP addresses, and the other modes take none."
+        raise ActionError.of(Code.INVALID, what)
+    return await set_policy(call, blocking_mode=mode, blocking_addresses=addresses)
+
+
+async def set_policy(call: Call[object, object], **values: object) -> Answer:
+    """Give keys of `recursion.policy` these JSON *values*, in one change."""
+    named = {f"{POLICY}.{key}": value for key, value in values.items()}
+
+    def edit(draft: SettingsDraft) -> None:
+        for name, value in named.items():
+            draft.require_stored(name)
+            draft[name] = value
+
+    return await edit_settings(call, named, edit)
+
+
+@action(
+    "POST /v1/blocking/lists/update",
+    Changed,
+    right=Need("resolver"),
+    query=ChangeOptions,
+    body=requests.ListUpdate,
+)
+async def update_some_lists(call: Call[ChangeOptions, requests.ListUpdate]) -> Answer:
+    """Make all nodes check now whether these lists have changed.
+
+    The reply does not wait for the downloads. A node that is down checks when it is back.
+    """
+    store, urls = call.api.store, {hide_password(list_entry(each)) for each in call.body.lists}
+
+    async def plan() -> Edits:
+        settings = current_settings(call)
+        feeds = feed_zones(settings.recursion, views=settings.views)
+        used = {each["url"] for each in feeds if "url" in each}
+        if unknown := urls - used:
+            what = f"{list_label(min(unknown))[:200]} is not among the lists that are downloaded."
+            raise ActionError.of(
+                Code.NOT_FOUND, what, "POLICY shows the lists that are switched on."
+            )
+        rows = dict(store.shared_snapshot().settings()).keys() - set(map(update_row, used))
+        unused = [
+            PutSetting(row, None) for row in sorted(rows) if row.startswith(f"{UPDATE_LISTS} ")
+        ]
+        wanted = [PutSetting(update_row(url), str(store.now_ms())) for url in sorted(urls)]
+        return Edits((*unused, *wanted))
+
+    resources = [Resource.setting(UPDATE_LISTS)]
+    return await store.change_as_planned(call.actor, resources, plan, options_of(call, call.query))

@@ -1,17 +1,24 @@
 """Edits of the blocking settings, which are decided on their current values."""
 
+import json
 from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.cluster_settings import VIEWS, parse_setting
+from dns_node.config.devices_section import DEVICES
+from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import LIVE, find_setting, in_force
+from dns_node.config.shared_settings import LIVE, find_setting, in_force, read_shared
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.blocking.device_views import give_view, locate_device, view_name_for
+from dns_node.features.blocking.requests import ClientOptions
+from dns_node.resolver.feeds.policy_tables import policy_directory
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.actions.messages import ViewOptions
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.service.changes.answer import Answer
@@ -23,7 +30,9 @@ Body = TypeVar("Body")
 
 POLICY: Final = "recursion.policy"
 _RESOURCES: Final = tuple(
-    Resource.setting(name) for name in LIVE if name == VIEWS or name.startswith(f"{POLICY}.")
+    Resource.setting(name)
+    for name in LIVE
+    if name in (VIEWS, DEVICES, LOCAL_NAMES) or name.startswith(f"{POLICY}.")
 )
 
 
@@ -32,14 +41,22 @@ class Draft(SettingsDraft):
 
     A key belongs to a view, or with the view name None, to `recursion.policy`. The attributes
     `policy` and `views` hold the values in force before the edit. The reply shows `notes`.
-    Hints name other entries only if the caller *may_read* the settings.
+    Hints name other entries only if the caller *may_read* the settings. *directory* has this
+    node's downloads.
     """
 
     def __init__(
-        self, snapshot: StoreSnapshot, settings: Settings, now_s: float, *, may_read: bool
+        self,
+        snapshot: StoreSnapshot,
+        settings: Settings,
+        now_s: float,
+        directory: Path,
+        *,
+        may_read: bool,
     ):
         super().__init__(snapshot, in_force(settings, dict(snapshot.settings())))
         self.now_s, self.may_read = now_s, may_read
+        self.directory = directory
         self.policy: PolicySection = self.settings.recursion.policy
         self.views: tuple[ViewSection, ...] = self.settings.views
 
@@ -82,20 +99,44 @@ class Draft(SettingsDraft):
 
 
 async def change_blocking(
-    call: Call[ViewOptions, Body], edit: Callable[[Draft, str | None, Body], None]
+    call: Call[ClientOptions, Body], edit: Callable[[Draft, str | None, Body], None]
 ) -> Answer:
-    """Make the change that *edit* drafts for the view and the body of *call*. It runs after this
+    """Make the change that *edit* drafts for the clients and body of *call*. It runs after this
     node has caught up, with the settings locked."""
     store = call.api.store
+    may_read = call.read_filter().may_read_all
+    directory = policy_directory(Path(call.api.launch.node.data_dir))
 
     async def plan() -> Edits:
-        draft = Draft(
-            store.shared_snapshot(),
-            call.api.settings,
-            store.now_ms() / 1000,
-            may_read=call.read_filter().may_read_all,
-        )
-        edit(draft, call.query.view, call.body)
-        return draft.edits()
+        view_name, device = call.query.view and _read_view_name(call.query.view), None
+        if call.query.device is not None:
+            device = await locate_device(
+                current_settings(call), call.query.device, may_read=may_read
+            )
+        snapshot, now_s = store.shared_snapshot(), store.now_ms() / 1000
+        draft = Draft(snapshot, call.api.settings, now_s, directory, may_read=may_read)
+        if device is None:
+            edit(draft, view_name, call.body)
+            return draft.edits()
+        view_name, records = give_view(draft, device, view_name, may_read=may_read)
+        before = json.dumps(draft[VIEWS])
+        draft.views = read_shared(VIEWS, parse_setting(find_setting(VIEWS), before))
+        edit(draft, view_name, call.body)
+        if not (device.is_listed or call.query.view) and json.dumps(draft[VIEWS]) == before:
+            raise ActionError.of(Code.CONFLICT, f"This changes nothing for {device.name}.")
+        edits = draft.edits()
+        return replace(edits, operations=(*edits.operations, *records))
 
     return await store.change_as_planned(call.actor, _RESOURCES, plan, options_of(call, call.query))
+
+
+def current_settings(call: Call[Any, Any]) -> Settings:
+    """Return the settings that are in force according to the store."""
+    with call.api.store.snapshot() as snapshot:
+        return in_force(call.api.settings, dict(snapshot.settings()))
+
+
+def _read_view_name(label: str) -> str:
+    if name := view_name_for(label):
+        return name
+    raise ActionError.of(Code.INVALID, "The name of a view needs letters from a to z, or digits.")

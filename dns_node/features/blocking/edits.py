@@ -1,4 +1,4 @@
-"""How pauses, names, lists, schedules and safe search change the settings.
+"""How pauses, names, lists, services, schedules and safe search change the settings.
 
 Each public function edits a `Draft` for one view, or with the view name None, for all clients. It
 raises InputError for an invalid value, and ActionError if the change can't be made.
@@ -17,6 +17,7 @@ from dns_node.config.block_lists import (
     blocked_name,
     is_zone,
     parse_allowed_name,
+    service_id,
 )
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.list_passwords import hide_password
@@ -29,8 +30,15 @@ from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.draft import POLICY, Draft
-from dns_node.resolver.feeds.blocking_times import pause_end_s
+from dns_node.resolver.feeds.blocking_times import (
+    bedtime_lifted_until_s,
+    next_bedtime_s,
+    pause_end_s,
+)
 from dns_node.resolver.feeds.generated_zones import parse_entries, without_wildcard
+from dns_node.resolver.feeds.policy_settings import services_source
+from dns_node.resolver.feeds.policy_tables import read_state
+from dns_node.resolver.feeds.services import stored_services
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.replies import Detail
 from dns_node.wire.names import ancestors, name_text, parse_name
@@ -38,7 +46,10 @@ from dns_node.wire.rrset import WireName
 
 ALLOWED: Final = "allowed_names"
 BLOCKED: Final = "blocked_names"
+SERVICES: Final = "blocked_services"
+DISABLED: Final = "disabled_lists"
 NAMES_NOTED: Final = 5
+_NEEDS_VIEW: Final = "A schedule is for a device or a view. Add device=NAME or view=NAME."
 _MISSING: Final = {
     BLOCKED: ("blocked names", "BLOCK list shows them by view. If a list blocks it, use ALLOW."),
     ALLOWED: ("allowed names", "ALLOW list shows them by view."),
@@ -70,9 +81,24 @@ def pause(draft: Draft, view_name: str | None, wanted: requests.BlockingPause) -
         draft.notes.append(f"the schedules of these views stay in force: {names}")
 
 
+def give_more_time(draft: Draft, view_name: str | None, wanted: requests.MoreTime) -> None:
+    """Put off the current bedtime, or else the next one. All other blocking stays in force."""
+    if view_name is None:
+        raise ActionError.of(Code.INVALID, _NEEDS_VIEW)
+    start_s = next_bedtime_s(draft.policy, draft.view(view_name), draft.now_s)
+    if start_s is None:
+        hint = "BLOCKING pause lifts lists, names and services."
+        raise ActionError.of(Code.CONFLICT, "There is no bedtime to put off.", hint)
+    until = compose_instant(ceil(start_s) + wanted.duration_s)
+    draft.set(view_name, "bedtime_lifted_until", until)
+    draft.notes.append(f"no bedtime until {until}; all other blocking stays in force")
+
+
 def resume(draft: Draft, view_name: str | None, _body: None) -> None:
-    """End a pause."""
-    if draft.get(view_name, "paused_until") is None:
+    """End a pause, and the extra time before a bedtime."""
+    if view_name is not None and bedtime_lifted_until_s(draft.view(view_name), draft.now_s):
+        draft.set(view_name, "bedtime_lifted_until", None)
+    elif draft.get(view_name, "paused_until") is None:
         draft.notes.append(Detail(f"note: there is no pause for {_clients(view_name)}"))
     draft.set(view_name, "paused_until", None)
     if view_name is not None:
@@ -204,8 +230,9 @@ def _warn_of_view(
 
 
 def change_lists(draft: Draft, view_name: str | None, wanted: requests.ListChange) -> None:
-    """Add and remove lists. A view gets block lists in addition to those that it has."""
-    _require(wanted.add or wanted.remove, "Give the lists to add or to remove.")
+    """Add, remove and switch lists. A view gets block lists in addition to those that it has."""
+    given = wanted.add or wanted.remove or wanted.enable or wanted.disable
+    _require(given, "Give the lists to add, remove, enable or disable.")
     keys, shape = ["block_lists"], block_list()
     if wanted.is_allow_list:
         keys, shape = ["allow_lists"], allow_list()
@@ -214,17 +241,67 @@ def change_lists(draft: Draft, view_name: str | None, wanted: requests.ListChang
     for entry in map(list_entry, wanted.remove):
         if not _drop_list(draft, view_name, keys, entry):
             raise _missing(draft, view_name, keys[0], _read(shape, entry))
+        _forget_switch(draft, view_name, entry)
     for entry in map(list_entry, wanted.add):
         if isinstance(wanted, requests.NewLists):
             _read(shape, entry)
             _check_new_list(draft, view_name, keys, entry)
         _add_list(draft, view_name, keys, entry, shape)
+        _warn_if_disabled(draft, view_name, entry)
+    for entries, is_on in ((wanted.enable, True), (wanted.disable, False)):
+        for entry in map(list_entry, entries):
+            _switch_list(draft, view_name, _read(block_list(), entry), is_on=is_on)
     names = _names_of(view for view in draft.views if view.block_lists is not None)
     if names and wanted.add and view_name is None and not wanted.is_allow_list:
         draft.notes.append(
             f"warning: these views have lists of their own, and don't use it: {names}. "
             "Repeat this for each view that should."
         )
+
+
+def _has_list(entries: Iterable[str], entry: str) -> bool:
+    return any(is_same_list(entry, each) for each in entries)
+
+
+def _subscriptions(draft: Draft, view_name: str | None) -> list[str]:
+    """Return the lists that the switches of a view, or of all clients, applied to before the edit.
+    A list occurs once for each use."""
+    views = draft.views if view_name is None else (draft.view(view_name),)
+    has_common = view_name is None or views[0].block_lists is None
+    entries = [*draft.policy.allow_lists, *(draft.policy.block_lists if has_common else ())]
+    for view in views:
+        entries += sum(view.block_lists_by_key.values(), view.allow_lists)
+    return entries
+
+
+def _switch_list(draft: Draft, view_name: str | None, entry: str, *, is_on: bool) -> None:
+    disabled = draft.get(view_name, DISABLED) or ()
+    if not _has_list((*disabled, *_subscriptions(draft, view_name)), entry):
+        raise _missing(draft, view_name, "block_lists", entry)
+    if not is_on:
+        _add_list(draft, view_name, [DISABLED], entry, block_list())
+        return
+    if view_name is not None and _has_list(draft.policy.disabled_lists, entry):
+        what = f"{list_label(entry)} is switched off for all clients."
+        raise ActionError.of(Code.CONFLICT, what, "Enable it without naming a view or a device.")
+    draft.set(
+        view_name, DISABLED, [each for each in disabled if not is_same_list(entry, each)] or None
+    )
+
+
+def _forget_switch(draft: Draft, view_name: str | None, entry: str) -> None:
+    """Remove the switch of a list that is being removed, unless the list has another use."""
+    section = draft.policy if view_name is None else draft.view(view_name)
+    uses = sum(is_same_list(entry, each) for each in _subscriptions(draft, view_name))
+    if uses == 1 and _has_list(section.disabled_lists, entry):
+        _drop_list(draft, view_name, [DISABLED], entry)
+
+
+def _warn_if_disabled(draft: Draft, view_name: str | None, entry: str) -> None:
+    own = () if view_name is None else draft.view(view_name).disabled_lists
+    if _has_list((*draft.policy.disabled_lists, *own), entry):
+        label = list_label(hide_password(entry))
+        draft.notes.append(f"warning: {label} is switched off; LIST enable switches it on")
 
 
 def _check_new_list(draft: Draft, view_name: str | None, keys: list[str], entry: str) -> None:
@@ -276,25 +353,62 @@ def is_same_list(one: str, other: str) -> bool:
     return hide_password(one) == hide_password(other)
 
 
+def change_services(draft: Draft, view_name: str | None, wanted: requests.ServiceChange) -> None:
+    """Block and unblock services. Those of a view add to those of all clients."""
+    _require(wanted.add or wanted.remove, "Give the services to add or to remove.")
+    ids = [each.lower() for each in draft.get(view_name, SERVICES) or ()]
+    removed = [_read(service_id(), text) for text in wanted.remove]
+    for each in removed:
+        if each not in ids:
+            what = f"{each} is not among the blocked services of {_clients(view_name)}."
+            raise ActionError.of(Code.NOT_FOUND, what, "SERVICE list shows them by view.")
+        if view_name is not None and each in draft.policy.blocked_services:
+            draft.notes.append(f"warning: {each} is still blocked for all clients")
+    ids = [each for each in ids if each not in removed] + _read_services(draft, wanted.add)
+    draft.set(view_name, SERVICES, list(dict.fromkeys(ids)) or None)
+
+
+def _read_services(draft: Draft, texts: list[str]) -> list[str]:
+    """Return the ids in *texts*, which must be in the definitions if this node has loaded them."""
+    if not (ids := [_read(service_id(), text) for text in texts]):
+        return ids
+    source = parse_name(services_source(draft.policy)[0])
+    if not (known := stored_services(draft.directory, source)):
+        has_failed = read_state(draft.directory, source)[1] is not None
+        state = "could not be loaded" if has_failed else "are not loaded yet"
+        draft.notes.append(
+            f"warning: the definitions of services {state}. Blocking begins when they are; a "
+            "failed download or an unknown service raises an alarm."
+        )
+    elif unknown := [each for each in ids if each not in known]:
+        hint = did_you_mean(unknown[0], known) or "SERVICE catalog lists the ids."
+        raise ActionError.of(Code.NOT_FOUND, f"There is no service {unknown[0]}.", hint)
+    return ids
+
+
 def change_schedule(draft: Draft, view_name: str | None, wanted: requests.ScheduleChange) -> None:
     """Add and remove periods of a view's schedule."""
-    _require(view_name, "Only a view can have a schedule. Name one with view=NAME.")
+    _require(view_name, _NEEDS_VIEW)
     _require(wanted.add or wanted.remove, "Give the periods to add or to remove.")
     periods = [(_read(period(), each), each) for each in draft.get(view_name, "schedule") or ()]
-    for pattern in wanted.remove:
+    for pattern in (_sort_domains(draft, each) for each in wanted.remove):
         kept = [pair for pair in periods if not _matches(pair[0], pattern)]
         if len(kept) == len(periods):
             raise _missing(draft, view_name, "schedule", f"{pattern.start[:9]}-{pattern.end[:9]}")
         periods = kept
-    for added in wanted.add:
+    for added in (_sort_domains(draft, each) for each in wanted.add):
         _require(
-            added.block_all != bool(added.block_lists),
-            "A period blocks either all names, or those on some lists. Give all, or the lists.",
+            added.block_all
+            != any((added.block_lists, added.blocked_names, added.blocked_services)),
+            "A period blocks either all names, or some lists, names and services.",
         )
         value = {key: each for key, each in msgspec.to_builtins(added).items() if each}
         if added.block_lists:
             value["block_lists"] = list(map(list_entry, added.block_lists))
+        if added.blocked_services:
+            value[SERVICES] = _read_services(draft, added.blocked_services)
         new = _read(period(), value)
+        _warn_of_period(draft, view_name, new)
         periods = [*(pair for pair in periods if pair[0] != new), (new, value)]
     draft.set(view_name, "schedule", [value for _, value in periods] or None)
     if wanted.time_zone is not None:
@@ -306,12 +420,44 @@ def change_schedule(draft: Draft, view_name: str | None, wanted: requests.Schedu
         )
 
 
+def _warn_of_period(draft: Draft, view_name: str | None, new: Period) -> None:
+    """Warn of the lists and names that the period *new* can't block."""
+    for entry in new.block_lists:
+        _warn_if_disabled(draft, view_name, entry)
+    entries = (*draft.policy.allowed_names, *(draft.get(view_name, ALLOWED) or ()))
+    allowed = _current_names(entries, draft.now_s)
+    for entry in new.blocked_names:
+        if not allowed.isdisjoint(ancestors(_parse_entry(entry)[0])):
+            draft.notes.append(f"warning: an exception keeps {entry} allowed; see ALLOW list")
+
+
+def _sort_domains(draft: Draft, given: requests.SchedulePeriod) -> requests.SchedulePeriod:
+    """Return *given* with the domains among its lists moved to its names. A domain is an entry that
+    is not a URL, a known zone, or a name in .rpz, whose zone may be created later."""
+    lists = (*_subscriptions(draft, None), *(zone.name for zone in draft.policy.zones))
+    domains = [
+        entry
+        for entry in given.block_lists
+        if is_zone(list_entry(entry))
+        and not entry.lower().rstrip(".").endswith(".rpz")
+        and not _has_list(lists, entry)
+        and draft.snapshot.zone(_parse_entry(_read(blocked_name(), entry))[0]) is None
+    ]
+    kept = [entry for entry in given.block_lists if entry not in domains]
+    return msgspec.structs.replace(
+        given, block_lists=kept, blocked_names=given.blocked_names + domains
+    )
+
+
 def _matches(stored: Period, pattern: requests.SchedulePeriod) -> bool:
     lists = {hide_password(list_entry(entry)) for entry in pattern.block_lists}
+    names = set(map(_parse_entry, pattern.blocked_names))
     return (
         (stored.start, stored.end) == (pattern.start.zfill(5), pattern.end.zfill(5))
         and set(pattern.days) in (set(), set(stored.days))
         and lists in (set(), set(stored.block_lists))
+        and names in (set(), set(map(_parse_entry, stored.blocked_names)))
+        and set(map(str.lower, pattern.blocked_services)) in (set(), set(stored.blocked_services))
         and stored.block_all >= pattern.block_all
     )
 
@@ -319,6 +465,8 @@ def _matches(stored: Period, pattern: requests.SchedulePeriod) -> bool:
 def set_safe_search(draft: Draft, view_name: str | None, wanted: requests.SafeSearch) -> None:
     """Turn safe search on or off, or restore its default."""
     draft.set(view_name, "safe_search", wanted.enabled)
+    if wanted.youtube is not None or (wanted.enabled is None and view_name is not None):
+        draft.set(view_name, "safe_search_youtube", wanted.youtube)
     others = (view for view in draft.views if view.safe_search == (not wanted.enabled))
     if view_name is None and (names := _names_of(others)):
         draft.notes.append(f"these views keep their own choice: {names}")

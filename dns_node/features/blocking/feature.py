@@ -1,10 +1,11 @@
 """Declares the components of the blocking feature."""
 
-from dns_node.features.blocking import controls, list_verbs, name_verbs, verbs, warnings
+from dns_node.features.blocking import controls, list_verbs, name_verbs, services, verbs, warnings
 from dns_node.features.blocking.actions import BlockLists
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
-    "blocking", (BlockLists, controls, verbs, name_verbs, list_verbs, warnings, PolicyFeeds)
+    "blocking",
+    (BlockLists, controls, verbs, name_verbs, list_verbs, services, warnings, PolicyFeeds),
 )

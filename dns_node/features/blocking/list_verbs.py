@@ -14,6 +14,7 @@ from dns_node.features.resolver.verbs import explain_workers
 from dns_node.service.actions.arguments import View
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import form
+from dns_node.service.actions.messages import ChangeOptions
 from dns_node.service.actions.options import NAMES
 from dns_node.service.actions.replies import REFUSED, VerbReply
 from dns_node.service.actions.tables import table
@@ -23,8 +24,8 @@ LIST: Final = Verb(
     "LIST",
     "subscribe to block lists and allow lists",
     "A list is a URL, an id from the catalog, or a policy zone of this cluster. It blocks its "
-    "names, or with the word allow, exempts them. It is for all clients, unless you name a view."
-    " POLICY shows whether the lists could be loaded."
+    "names, or with the word allow, exempts them. It is for all clients, unless you name a view"
+    " or a device. POLICY shows whether the lists could be loaded."
     "\n\nZONE list shows the zones, and SHOW their records.",
     rank=325,
     topic=Topic.BLOCKING,
@@ -40,8 +41,12 @@ POLICY: Final = Verb(
 
 
 @form(LIST, "list", "list the subscriptions", example="LIST list", also=("", "ls"))
-def list_lists(*, view: View | None = None) -> Invocation:
-    return Invocation(controls.show_blocking, render=partial(_render_lists, view))
+def list_lists(*, view: View | None = None, device: arguments.Device | None = None) -> Invocation:
+    return Invocation(
+        controls.show_blocking,
+        query=requests.DeviceFilter(device),
+        render=partial(_render_lists, view),
+    )
 
 
 @form(LIST, "show LIST", "show a list's rules, matches and problems", example="LIST show adguard")
@@ -50,7 +55,9 @@ def show_list(list_: arguments.UsedList) -> Invocation:
 
     def render(report: PolicyReport, call: Call) -> list[str] | VerbReply:
         lines = [line for entry, line in _states(report) if is_same_list(wanted, entry)]
-        return lines or VerbReply(("this list is not in use; LIST shows those that are",), REFUSED)
+        return lines or VerbReply(
+            ("this list is not in use, or is switched off; see LIST",), REFUSED
+        )
 
     explain = partial(explain_workers, "LIST")
     return Invocation(show_policy, render=render, explain=explain, is_text_only=True)
@@ -65,9 +72,15 @@ def show_list(list_: arguments.UsedList) -> Invocation:
     writes=NAMES,
 )
 def add_lists(
-    list_: Sequence[arguments.NewList], *, allow: bool = False, view: View | None = None
+    list_: Sequence[arguments.NewList],
+    *,
+    allow: bool = False,
+    view: View | None = None,
+    device: arguments.Device | None = None,
 ) -> Invocation:
-    return change("LIST add", controls.change_lists, view, requests.NewLists([*list_], [], allow))
+    return change(
+        "LIST add", controls.change_lists, view, device, requests.NewLists([*list_], [], allow)
+    )
 
 
 @form(
@@ -79,10 +92,14 @@ def add_lists(
     writes=NAMES,
 )
 def remove_lists(
-    list_: Sequence[arguments.UsedList], *, allow: bool = False, view: View | None = None
+    list_: Sequence[arguments.UsedList],
+    *,
+    allow: bool = False,
+    view: View | None = None,
+    device: arguments.Device | None = None,
 ) -> Invocation:
     wanted = requests.ListChange([], [*list_], allow)
-    return change("LIST remove", controls.change_lists, view, wanted)
+    return change("LIST remove", controls.change_lists, view, device, wanted)
 
 
 @form(BLOCKING, "add [allow-list] LIST...", also=("remove [allow-list] LIST...",), writes=NAMES)
@@ -92,10 +109,13 @@ def change_lists(
     allow_list: bool = False,
     *,
     view: View | None = None,
+    device: arguments.Device | None = None,
 ) -> Invocation:
     added, removed = ([*list_], []) if add else ([], [*list_])
     wanted = requests.ListChange(added, removed, allow_list)
-    return change(f"BLOCKING {'add' if add else 'remove'}", controls.change_lists, view, wanted)
+    return change(
+        f"BLOCKING {'add' if add else 'remove'}", controls.change_lists, view, device, wanted
+    )
 
 
 @form(LIST, "catalog", "list well-known block lists, with their ids", example="LIST catalog")
@@ -104,15 +124,47 @@ def show_catalog() -> Invocation:
 
 
 @form(BLOCKING, "catalog")
-def show_catalog_for(*, view: View | None = None) -> Invocation:
+def show_catalog_for(
+    *, view: View | None = None, device: arguments.Device | None = None
+) -> Invocation:
     """Every form of BLOCKING takes a view, but the catalog is the same for all."""
     return show_catalog()
 
 
+@form(
+    LIST,
+    "disable LIST...",
+    "switch lists off, but keep them",
+    example="LIST disable adguard",
+    writes=NAMES,
+)
+@form(LIST, "enable LIST...", "switch lists on again", example="LIST enable adguard", writes=NAMES)
+def switch_lists(
+    list_: Sequence[arguments.UsedList],
+    enable: bool = False,
+    *,
+    view: View | None = None,
+    device: arguments.Device | None = None,
+) -> Invocation:
+    on, off = ([*list_], []) if enable else ([], [*list_])
+    return change(
+        "LIST", controls.change_lists, view, device, requests.ListChange(enable=on, disable=off)
+    )
+
+
 @form(POLICY, "update", writes=NAMES)
-@form(LIST, "update", "make all nodes check the lists now", example="LIST update", writes=NAMES)
-def check_lists() -> Invocation:
-    return Invocation(update_lists)
+@form(
+    LIST,
+    "update [LIST...]",
+    "make all nodes check some or all lists now",
+    example="LIST update",
+    writes=NAMES,
+)
+def check_lists(list_: Sequence[arguments.UsedList] = ()) -> Invocation:
+    if not list_:
+        return Invocation(update_lists)
+    wanted = requests.ListUpdate([*list_])
+    return Invocation(controls.update_some_lists, query=ChangeOptions(), body=wanted)
 
 
 @form(POLICY, "", "count the rules and matches of each list", example="POLICY", also=("list",))
@@ -131,7 +183,7 @@ def _render_catalog(found: controls.KnownLists, call: Call) -> Iterator[str]:
 def _render_lists(view: str | None, found: BlockingOverview, call: Call) -> Iterator[str]:
     groups = list(groups_for(found, view))
     rows = [
-        (list_label(entry), kind, label)
+        (list_label(entry), kind + " (off)" * _is_off(entry, found.everybody, group), label)
         for label, group in groups
         for entry, kind in _lists_of(group)
     ]
@@ -142,6 +194,13 @@ def _render_lists(view: str | None, found: BlockingOverview, call: Call) -> Iter
     for label, group in groups:
         if group.view and not group.follows_lists:
             yield f"{label} does not use the block lists of all clients"
+        for entry, _ in _lists_of(found.everybody) if group.view else ():
+            if _is_off(entry, group):
+                yield f"{label} has switched off {list_label(entry)}"
+
+
+def _is_off(entry: str, *groups: BlockingGroup) -> bool:
+    return any(is_same_list(entry, each) for group in groups for each in group.disabled_lists)
 
 
 def _lists_of(group: BlockingGroup) -> Iterator[tuple[str, str]]:

@@ -19,8 +19,8 @@ from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.wire.names import ancestors, parse_name
 
 _DETAILS: Final = (
-    "An entry covers a name and all names below it. It is for all clients, unless it names a view. "
-    "A time is like 30m or 2h.\n\n"
+    "An entry covers a name and all names below it. It is for all clients, unless it names a view "
+    "or a device. A time is like 30m or 2h.\n\n"
     "LIST subscribes to whole lists of names. WHY says whether a name is blocked, and by what."
 )
 BLOCK: Final = Verb("BLOCK", "block single domains", _DETAILS, rank=322, topic=Topic.BLOCKING)
@@ -30,16 +30,30 @@ ALLOW: Final = Verb(
 
 
 @form(BLOCK, "list", "list the blocked names", example="BLOCK list", also=("", "ls"))
-def list_blocked(*, view: View | None = None) -> Invocation:
-    return Invocation(controls.show_blocking, render=partial(_render, "blocked", view, ()))
+def list_blocked(*, view: View | None = None, device: arguments.Device | None = None) -> Invocation:
+    return Invocation(
+        controls.show_blocking,
+        query=requests.DeviceFilter(device),
+        render=partial(_render, "blocked", view, ()),
+    )
 
 
 @form(
     BLOCK, "show NAME", "show the entries that cover a name", example="BLOCK show www.example.com"
 )
-def show_blocked(name: arguments.BlockedNames, *, view: View | None = None) -> Invocation:
+def show_blocked(
+    name: arguments.BlockedNames,
+    *,
+    view: View | None = None,
+    device: arguments.Device | None = None,
+) -> Invocation:
     render = partial(_render, "blocked", view, name)
-    return Invocation(controls.show_blocking, render=render, is_text_only=True)
+    return Invocation(
+        controls.show_blocking,
+        query=requests.DeviceFilter(device),
+        render=render,
+        is_text_only=True,
+    )
 
 
 @form(
@@ -56,9 +70,10 @@ def add_blocked(
     add: bool = False,
     *,
     view: View | None = None,
+    device: arguments.Device | None = None,
 ) -> Invocation:
     rule = requests.NewNames if add else requests.NameRule
-    return change("BLOCK", controls.block_names, view, rule(_joined(name), time))
+    return change("BLOCK", controls.block_names, view, device, rule(_joined(name), time))
 
 
 @form(
@@ -70,22 +85,41 @@ def add_blocked(
     writes=NAMES,
 )
 def remove_blocked(
-    name: Sequence[arguments.BlockedNames], *, view: View | None = None
+    name: Sequence[arguments.BlockedNames],
+    *,
+    view: View | None = None,
+    device: arguments.Device | None = None,
 ) -> Invocation:
-    return change("BLOCK", controls.remove_names, view, requests.NameRemoval(blocked=_joined(name)))
+    return change(
+        "BLOCK", controls.remove_names, view, device, requests.NameRemoval(blocked=_joined(name))
+    )
 
 
 @form(ALLOW, "list", "list the allowed names", example="ALLOW list", also=("", "ls"))
-def list_allowed(*, view: View | None = None) -> Invocation:
-    return Invocation(controls.show_blocking, render=partial(_render, "allowed", view, ()))
+def list_allowed(*, view: View | None = None, device: arguments.Device | None = None) -> Invocation:
+    return Invocation(
+        controls.show_blocking,
+        query=requests.DeviceFilter(device),
+        render=partial(_render, "allowed", view, ()),
+    )
 
 
 @form(
     ALLOW, "show NAME", "show the entries that cover a name", example="ALLOW show www.example.com"
 )
-def show_allowed(name: arguments.AllowedNames, *, view: View | None = None) -> Invocation:
+def show_allowed(
+    name: arguments.AllowedNames,
+    *,
+    view: View | None = None,
+    device: arguments.Device | None = None,
+) -> Invocation:
     render = partial(_render, "allowed", view, name)
-    return Invocation(controls.show_blocking, render=render, is_text_only=True)
+    return Invocation(
+        controls.show_blocking,
+        query=requests.DeviceFilter(device),
+        render=render,
+        is_text_only=True,
+    )
 
 
 @form(
@@ -102,9 +136,10 @@ def add_allowed(
     add: bool = False,
     *,
     view: View | None = None,
+    device: arguments.Device | None = None,
 ) -> Invocation:
     rule = requests.NewNames if add else requests.NameRule
-    return change("ALLOW", controls.allow_names, view, rule(_joined(name), time))
+    return change("ALLOW", controls.allow_names, view, device, rule(_joined(name), time))
 
 
 @form(
@@ -116,9 +151,14 @@ def add_allowed(
     writes=NAMES,
 )
 def remove_allowed(
-    name: Sequence[arguments.AllowedNames], *, view: View | None = None
+    name: Sequence[arguments.AllowedNames],
+    *,
+    view: View | None = None,
+    device: arguments.Device | None = None,
 ) -> Invocation:
-    return change("ALLOW", controls.remove_names, view, requests.NameRemoval(allowed=_joined(name)))
+    return change(
+        "ALLOW", controls.remove_names, view, device, requests.NameRemoval(allowed=_joined(name))
+    )
 
 
 def _joined(words: Sequence[list[str]]) -> list[str]:

@@ -9,7 +9,11 @@ from dns_node.config.schedules import compose_instant
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import ViewSection
 from dns_node.features.blocking.requests import SchedulePeriod
-from dns_node.resolver.feeds.blocking_times import blocking_state, pause_end_s
+from dns_node.resolver.feeds.blocking_times import (
+    bedtime_lifted_until_s,
+    blocking_state,
+    pause_end_s,
+)
 from dns_node.resolver.feeds.generated_zones import parse_entries
 
 
@@ -32,7 +36,8 @@ class BlockingGroup(Struct):
     ended are left out.
 
     *block_lists* are the group's own; a view also uses those of the cluster if it *follows_lists*.
-    *safe_search* is null if the view follows the cluster.
+    *safe_search* and *safe_search_youtube* are null if the view follows the cluster. The
+    *disabled_lists* of all clients are also off in every view.
     """
 
     view: str | None
@@ -44,6 +49,11 @@ class BlockingGroup(Struct):
     allowed_names: list[NameEntry]
     safe_search: bool | None
     schedule: list[ScheduledPeriod]
+    devices: list[str]
+    blocked_services: list[str]
+    disabled_lists: list[str]
+    safe_search_youtube: bool | None
+    bedtime_lifted_until: str | None
 
 
 class BlockingOverview(Struct):
@@ -57,6 +67,8 @@ class BlockingOverview(Struct):
     canary_domains: bool
     everybody: BlockingGroup
     views: list[BlockingGroup]
+    blocking_mode: str
+    blocking_addresses: list[str]
 
 
 def describe_blocking(settings: Settings, now_s: float) -> BlockingOverview:
@@ -70,6 +82,8 @@ def describe_blocking(settings: Settings, now_s: float) -> BlockingOverview:
         policy.canary_domains,
         _group(policy, None, now_s),
         [_group(policy, view, now_s) for view in views],
+        policy.blocking_mode,
+        list(policy.blocking_addresses),
     )
 
 
@@ -77,7 +91,15 @@ def _group(policy: PolicySection, view: ViewSection | None, now_s: float) -> Blo
     section, active = view or policy, blocking_state(policy, view, now_s).periods
     schedule = [
         ScheduledPeriod(
-            SchedulePeriod(one.start, one.end, list(one.days), one.block_all, [*one.block_lists]),
+            SchedulePeriod(
+                one.start,
+                one.end,
+                list(one.days),
+                one.block_all,
+                [*one.block_lists],
+                [*one.blocked_names],
+                [*one.blocked_services],
+            ),
             one in active,
         )
         for one in (view.schedule if view else ())
@@ -92,6 +114,11 @@ def _group(policy: PolicySection, view: ViewSection | None, now_s: float) -> Blo
         allowed_names=_names(section.allowed_names, now_s),
         safe_search=section.safe_search,
         schedule=schedule,
+        devices=list(view.devices) if view else [],
+        blocked_services=list(section.blocked_services),
+        disabled_lists=list(section.disabled_lists),
+        safe_search_youtube=section.safe_search_youtube,
+        bedtime_lifted_until=_instant(bedtime_lifted_until_s(view, now_s)) if view else None,
     )
 
 

@@ -1,11 +1,13 @@
 """Runs the process that loads block lists and policy zones."""
 
 from contextlib import suppress
+from hashlib import sha256
 from typing import Any, Final
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS
 from dns_node.config.list_passwords import HIDDEN, has_password, take_list_passwords
 from dns_node.diagnostics.errors import StoreError
+from dns_node.features.blocking.catalog import mirror_of
 from dns_node.resolver.feeds.policy_process import PolicyProcess
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.service.alarms import (
@@ -23,6 +25,11 @@ from dns_node.service.scheduler import task
 POLICY: Final = AlarmKind("policy", place=Place("block_lists"))
 
 
+def update_row(url: str) -> str:
+    """Return the name of the settings row that holds the last request to update the list *url*."""
+    return f"{UPDATE_LISTS} {sha256(url.encode()).hexdigest()[:16]}"
+
+
 class PolicyFeeds:
     """Manages the helper process that loads block lists and policy zones on this node. It runs only
     while the settings name any policy zones."""
@@ -38,13 +45,16 @@ class PolicyFeeds:
         settings = self._api.settings
         zones = feed_zones(settings.recursion, settings.limits.mass_delete_percent, settings.views)
         lists = [zone for zone in zones if "url" in zone]
+        for zone in lists:
+            zone["mirror"] = mirror_of(zone["url"])
         in_file: dict[str, str] = {}
         take_list_passwords("", settings.written, in_file)
         passwords = {url: each for url, each in in_file.items() if each != HIDDEN}
         wanted = {zone["url"] for zone in lists if has_password(zone["url"])}
         with suppress(StoreError), self._api.store.snapshot() as snapshot:
             for zone in lists:
-                zone["update_request"] = snapshot.setting(UPDATE_LISTS) or ""
+                rows = map(snapshot.setting, (UPDATE_LISTS, update_row(zone["url"])))
+                zone["update_request"] = " ".join(filter(None, rows))
             for url in wanted - passwords.keys():
                 if (found := find_list_password(snapshot, url, self._api.store.keys())) is not None:
                     passwords[url] = found

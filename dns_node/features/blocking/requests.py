@@ -1,15 +1,44 @@
 """The bodies of the requests that change what is blocked."""
 
-from typing import Annotated, Final
+from typing import Annotated, Final, Literal
 
 from msgspec import Meta, Struct, field
 
+from dns_node.service.actions.messages import ChangeOptions
+
 PAUSE_S: Final = 300
+MORE_TIME_S: Final = 1800
 DURATION_S_MAX: Final = 366 * 86_400
 
 Duration = Annotated[int, Meta(ge=1, le=DURATION_S_MAX)]
 Names = Annotated[list[str], Meta(min_length=1, max_length=5000)]
 Lists = Annotated[list[str], Meta(max_length=100)]
+Services = Annotated[list[str], Meta(max_length=500)]
+Label = Annotated[str, Meta(min_length=1, max_length=64)]
+Mode = Literal["nxdomain", "nodata", "null", "refused", "address"]
+
+
+class ClientOptions(ChangeOptions, kw_only=True):
+    """Options for a change, which is for all clients unless it names a *view* or a *device*.
+
+    A device stands for the view that lists it; if there is none, one is made. With both, the device
+    is put into that view, which is made if it is new.
+    """
+
+    view: Label | None = None
+    device: Label | None = None
+
+
+class DeviceFilter(Struct, forbid_unknown_fields=True):
+    """With *device*, only the view that this device is in is shown."""
+
+    device: Label | None = None
+
+
+class MoreTime(Struct, forbid_unknown_fields=True):
+    """The time by which a bedtime is put off."""
+
+    duration_s: Duration = MORE_TIME_S
 
 
 class BlockingPause(Struct, forbid_unknown_fields=True):
@@ -39,11 +68,20 @@ class NameRemoval(Struct, forbid_unknown_fields=True):
 
 class ListChange(Struct, forbid_unknown_fields=True):
     """The lists to *add* and to *remove*: URLs, zones of the cluster, or ids from the catalog. They
-    are block lists, unless *is_allow_list* is set."""
+    are block lists, unless *is_allow_list* is set. Lists of both kinds are switched on with
+    *enable*, and off with *disable*."""
 
     add: Lists = []
     remove: Lists = []
     is_allow_list: bool = False
+    enable: Lists = []
+    disable: Lists = []
+
+
+class ListUpdate(Struct, forbid_unknown_fields=True):
+    """The *lists* to download again: URLs, or ids from the catalog."""
+
+    lists: Annotated[list[str], Meta(min_length=1, max_length=100)]
 
 
 class NewLists(ListChange):
@@ -52,13 +90,15 @@ class NewLists(ListChange):
 
 class SchedulePeriod(Struct, forbid_unknown_fields=True):
     """A period that begins on each of *days* (none: every day) at the time `from`, and lasts until
-    `to`. Meanwhile its *block_lists* apply, or with *block_all*, all names are blocked."""
+    `to`. Meanwhile its lists, names and services are blocked, or with *block_all*, all names."""
 
     start: str = field(name="from")
     end: str = field(name="to")
     days: list[str] = []
     block_all: bool = False
     block_lists: Lists = []
+    blocked_names: Annotated[list[str], Meta(max_length=5000)] = []
+    blocked_services: Services = []
 
 
 class ScheduleChange(Struct, forbid_unknown_fields=True):
@@ -71,6 +111,28 @@ class ScheduleChange(Struct, forbid_unknown_fields=True):
 
 
 class SafeSearch(Struct, forbid_unknown_fields=True):
-    """Whether safe search is *enabled*. With null, a view follows the cluster."""
+    """Whether safe search is *enabled*. With null, a view follows the cluster. *youtube* says
+    whether it includes YouTube's restricted mode; null leaves that as it is."""
 
     enabled: bool | None
+    youtube: bool | None = None
+
+
+class BlockingMode(Struct, forbid_unknown_fields=True):
+    """The answer for blocked names. Only the *mode* `address` has *addresses*."""
+
+    mode: Mode
+    addresses: Annotated[list[str], Meta(max_length=16)] = []
+
+
+class ServiceChange(Struct, forbid_unknown_fields=True):
+    """The ids of the services to *add* to the blocked ones, and to *remove* from them."""
+
+    add: Services = []
+    remove: Services = []
+
+
+class ServiceSource(Struct, forbid_unknown_fields=True):
+    """The *url* of the definitions of services; null: AdGuard's."""
+
+    url: str | None = None

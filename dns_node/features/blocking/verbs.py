@@ -12,7 +12,6 @@ from dns_node.features.blocking.overview import BlockingGroup, BlockingOverview,
 from dns_node.service.actions.arguments import View
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import form
-from dns_node.service.actions.messages import ViewOptions
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 
@@ -22,20 +21,27 @@ _SWITCHES: Final = {"on": True, "off": False, "default": None}
 BLOCKING: Final = Verb(
     "BLOCKING",
     "pause blocking, or set schedules and safe search",
-    "A change is for all clients, unless it names a view. In a schedule, such as a bedtime, "
-    "HOURS are like "
-    "21:00-07:00, and DAYS like sun-thu or sat,sun. In place of lists, all blocks every name.\n\n"
-    "BLOCK and ALLOW are for single names, and LIST is for lists of names.",
+    "A change is for all clients, unless it names a view or a device. A device that no view lists "
+    "gets a view of its own. In a schedule, such as a bedtime, HOURS are like "
+    "21:00-07:00, and DAYS like sun-thu or sat,sun. A period takes lists, domains and services, "
+    "or all, which blocks every name.\n\n"
+    "BLOCK and ALLOW are for single names, LIST for lists, and SERVICE for whole services.",
     rank=326,
     topic=Topic.BLOCKING,
 )
 
 
 def change(
-    subject: str, action: Callable[..., Awaitable[object]], view: str | None, body: object = None
+    subject: str,
+    action: Callable[..., Awaitable[object]],
+    view: str | None,
+    device: str | None,
+    body: object = None,
 ) -> Invocation:
-    """Return the invocation of *action* for the clients of *view*, or for all clients."""
-    return Invocation(action, query=ViewOptions(view=view), body=body, subject=subject)
+    """Return the invocation of *action* for *view* or *device*, or else for all clients."""
+    return Invocation(
+        action, query=requests.ClientOptions(view=view, device=device), body=body, subject=subject
+    )
 
 
 def groups_for(found: BlockingOverview, view: str | None) -> Iterator[tuple[str, BlockingGroup]]:
@@ -55,8 +61,12 @@ def groups_for(found: BlockingOverview, view: str | None) -> Iterator[tuple[str,
     example="BLOCKING",
     also=("show|list|status", "schedule [list]"),
 )
-def show_blocking(*, view: View | None = None) -> Invocation:
-    return Invocation(controls.show_blocking, render=partial(_render, view))
+def show_blocking(
+    *, view: View | None = None, device: arguments.Device | None = None
+) -> Invocation:
+    return Invocation(
+        controls.show_blocking, query=requests.DeviceFilter(device), render=partial(_render, view)
+    )
 
 
 @form(
@@ -67,13 +77,52 @@ def show_blocking(*, view: View | None = None) -> Invocation:
     also=("pause TIME",),
     writes=NAMES,
 )
-def pause(time: arguments.Duration = requests.PAUSE_S, *, view: View | None = None) -> Invocation:
-    return change("BLOCKING pause", controls.pause_blocking, view, requests.BlockingPause(time))
+def pause(
+    time: arguments.Duration = requests.PAUSE_S,
+    *,
+    view: View | None = None,
+    device: arguments.Device | None = None,
+) -> Invocation:
+    return change(
+        "BLOCKING pause", controls.pause_blocking, view, device, requests.BlockingPause(time)
+    )
 
 
-@form(BLOCKING, "resume", "end the pause", example="BLOCKING resume", writes=NAMES)
-def resume(*, view: View | None = None) -> Invocation:
-    return change("BLOCKING resume", controls.resume_blocking, view)
+@form(
+    BLOCKING,
+    "more-time [for TIME]",
+    "put off only the bedtime, by default by 30 minutes",
+    example="BLOCKING more-time device=Tablet",
+    also=("more-time TIME",),
+    writes=NAMES,
+)
+def give_more_time(
+    time: arguments.Duration = requests.MORE_TIME_S,
+    *,
+    view: View | None = None,
+    device: arguments.Device | None = None,
+) -> Invocation:
+    wanted = requests.MoreTime(time)
+    return change("BLOCKING more-time", controls.give_more_time, view, device, wanted)
+
+
+@form(
+    BLOCKING,
+    "mode ANSWER [ADDRESS...]",
+    "choose the answer for blocked names",
+    example=("BLOCKING mode null", "BLOCKING mode address 192.0.2.80"),
+    writes=NAMES,
+)
+def set_mode(answer: requests.Mode, address: Sequence[arguments.Address] = ()) -> Invocation:
+    wanted = requests.BlockingMode(answer, list(address))
+    return Invocation(controls.set_blocking_mode, body=wanted, subject="BLOCKING mode")
+
+
+@form(
+    BLOCKING, "resume", "end the pause or the extra time", example="BLOCKING resume", writes=NAMES
+)
+def resume(*, view: View | None = None, device: arguments.Device | None = None) -> Invocation:
+    return change("BLOCKING resume", controls.resume_blocking, view, device)
 
 
 @form(
@@ -84,10 +133,14 @@ def resume(*, view: View | None = None) -> Invocation:
     writes=NAMES,
 )
 def set_safe_search(
-    switch: Literal["on", "off", "default"], *, view: View | None = None
+    switch: Literal["on", "off", "default"],
+    *,
+    youtube: Literal["on", "off"] | None = None,
+    view: View | None = None,
+    device: arguments.Device | None = None,
 ) -> Invocation:
-    wanted = requests.SafeSearch(_SWITCHES[switch])
-    return change("BLOCKING safe-search", controls.set_safe_search, view, wanted)
+    wanted = requests.SafeSearch(_SWITCHES[switch], _SWITCHES[youtube or "default"])
+    return change("BLOCKING safe-search", controls.set_safe_search, view, device, wanted)
 
 
 @form(
@@ -101,7 +154,7 @@ def set_safe_search(
 @form(
     BLOCKING,
     "schedule add HOURS [DAYS...] LIST...",
-    "block all names, or those on some lists, at certain hours",
+    "block all names, or lists, domains and services, at certain hours",
     example="BLOCKING schedule add 21:00-07:00 sun-thu all view=kids",
     also=("schedule add HOURS [DAYS...]",),
     writes=NAMES,
@@ -112,36 +165,49 @@ def change_schedule(
     list_: Sequence[arguments.ScheduledList] = (),
     add: bool = False,
     *,
-    view: View,
+    name: Sequence[arguments.Names] = (),
+    service: Sequence[arguments.ServiceId] = (),
+    view: View | None = None,
+    device: arguments.Device | None = None,
 ) -> Invocation:
     lists = [each for each in list_ if each != arguments.ALL]
     each_day = list(dict.fromkeys(chain(*days)))
-    periods = [requests.SchedulePeriod(*hours, each_day, arguments.ALL in list_, lists)]
+    names, is_all = list(chain(*name)), arguments.ALL in list_
+    periods = [requests.SchedulePeriod(*hours, each_day, is_all, lists, names, list(service))]
     wanted = requests.ScheduleChange(periods) if add else requests.ScheduleChange(remove=periods)
-    return change("BLOCKING schedule", controls.change_schedule, view, wanted)
+    return change("BLOCKING schedule", controls.change_schedule, view, device, wanted)
 
 
 def _render(view: str | None, found: BlockingOverview, call: Call) -> Iterator[str]:
     for label, group in groups_for(found, view):
         yield label
         lines = list(_group_lines(group, found.time_zone or "UTC"))
+        if group.view is None and found.blocking_mode != "nxdomain":
+            lines.append(" ".join(["mode:", found.blocking_mode, *found.blocking_addresses]))
         yield from (f"  {line}" for line in lines or ["nothing is set"])
 
 
 def _group_lines(group: BlockingGroup, time_zone: str) -> Iterator[str]:
     if group.paused_until:
         yield f"paused until {group.paused_until}"
+    if group.bedtime_lifted_until:
+        yield f"no bedtime until {group.bedtime_lifted_until}"
     if group.view is not None and not group.follows_lists:
         yield "does not use the block lists of all clients"
     yield from (f"block list: {list_label(entry)}" for entry in group.block_lists)
     yield from (f"allow list: {entry}" for entry in group.allow_lists)
+    yield from (f"switched off: {list_label(entry)}" for entry in group.disabled_lists)
+    yield from (f"blocked service: {each}" for each in group.blocked_services)
     yield from _name_lines("blocked", group.blocked_names)
     yield from _name_lines("allowed", group.allowed_names)
     if group.safe_search or (group.view is not None and group.safe_search is not None):
         yield f"safe search: {'on' if group.safe_search else 'off'}"
+    if group.safe_search_youtube is False or (group.view and group.safe_search_youtube):
+        yield f"safe search includes YouTube: {'yes' if group.safe_search_youtube else 'no'}"
     for each in group.schedule:
         period = each.period
-        lists = " ".join(list_label(entry) for entry in period.block_lists)
+        services = (f"service={one}" for one in period.blocked_services)
+        lists = " ".join([*map(list_label, period.block_lists), *period.blocked_names, *services])
         state = ", in effect now" * each.is_active
         when = f"{period.start}-{period.end} {','.join(period.days)}"
         yield f"schedule: {when} {lists or 'all'} ({time_zone}{state})"

@@ -177,6 +177,9 @@ def _resolver_order_in_words(order: KeyDiff) -> Iterator[str]:
         yield f"{verb} the negative trust anchor for {order.key.removeprefix(ANCHOR)}"
     elif order.key == UPDATE_LISTS:
         yield "Asked all nodes to update their lists"
+    elif order.key.startswith(UPDATE_LISTS):
+        if order.after:
+            yield "Asked all nodes to update a list"
     elif order.after:  # Dropping the row of an old flush changes nothing for users.
         yield f"Flushed the resolver's caches: {order.key.removeprefix(FLUSH)}"
 

@@ -30,6 +30,7 @@ def web():
         def do_GET(self):  # noqa: N802
             is_same = self.headers["If-Modified-Since"] == DATE
             status = 302 if self.path.startswith("/to/") else 304 if is_same else 200
+            status = 404 if self.path == "/gone" else status
             server.seen.append((self.headers["Authorization"], status))
             self.send_response(status)
             self.send_header("Location", self.path[4:])
@@ -71,6 +72,17 @@ def test_a_password_follows_a_redirect_only_to_the_same_server(tmp_path, web, ho
     url = f"http://me:***@127.0.0.1:{port}/to/http://{host}:{port}/list"
     assert feed_of(tmp_path, url, password="a%2Fb").turn() == 3600
     assert web.seen == [("Basic bWU6YS9i", 302), ("Basic bWU6YS9i" if is_sent else None, 200)]
+
+
+def test_the_mirror_is_used_only_when_the_list_fails(tmp_path, web):
+    good = f"http://127.0.0.1:{web.server_port}/list"
+    gone = good.replace("/list", "/gone")
+    for url, mirror, has_problem in ((good, gone, False), (gone, good, False), (gone, gone, True)):
+        feed = feed_of(tmp_path, url, mirror=mirror)
+        feed.turn()
+        loaded_s, problem = read_state(feed.directory, feed.apex)
+        assert loaded_s and bool(problem) == has_problem
+    assert [status for _, status in web.seen] == [200, 404, 200, 404, 404]
 
 
 def test_a_local_file_must_be_public_and_is_not_quoted(tmp_path):

@@ -1,0 +1,155 @@
+"""Finds the view of a device, and makes one when the device gets its first rule."""
+
+import re
+import unicodedata
+from collections.abc import Iterator
+from contextlib import suppress
+from copy import deepcopy
+from dataclasses import dataclass
+from itertools import chain, count
+from typing import Any, Final
+
+from twisted.internet.threads import deferToThread
+
+from dns_node.cluster.operations.overlays import PutInOverlay
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.devices_section import Devices, parse_address, parse_mac
+from dns_node.config.local_names import LOCAL_NAMES
+from dns_node.config.schema import Settings
+from dns_node.config.views_section import ViewSection
+from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.suggestions import did_you_mean
+from dns_node.dns.answer.views import Views
+from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.settings_draft import SettingsDraft
+from dns_node.store.rows import StoreSnapshot
+from dns_node.system.lan import read_neighbours
+
+CLIENTS_NOTED: Final = 5
+_CLIENT_KEYS: Final = ("devices", "networks", "countries", "continents", "keys")
+
+
+@dataclass(frozen=True, slots=True)
+class PlacedDevice:
+    """A device and its *view*, which either lists it (*is_listed*) or has its network. Unless
+    *is_certain*, the device may also be in another view, depending on its address."""
+
+    name: str
+    identifiers: frozenset[str]
+    view: ViewSection | None
+    is_listed: bool
+    is_certain: bool = True
+
+
+async def locate_device(settings: Settings, text: str, *, may_read: bool) -> PlacedDevice:
+    """Return the device with the name, address or id *text*. Raises ActionError, whose hint names
+    other devices only if the caller *may_read* the settings."""
+    devices = Devices(settings.devices)
+    views, known = Views(settings.views, devices=devices), devices.named(text)
+    name = known.name if known else parse_address(text) or parse_mac(text)
+    if not name and (name := text.lower()) not in views.by_identifier:
+        near = did_you_mean(text, [each.name for each in devices.sections if may_read])
+        hint = near or "Give its address, or name it first with DEVICE add NAME ADDRESS."
+        raise ActionError.of(Code.NOT_FOUND, f"There is no device {text[:64]}.", hint)
+    identifiers = devices.identifiers_of(name)
+    if listing := next(filter(None, map(views.by_identifier.get, identifiers)), None):
+        return PlacedDevice(name, frozenset(identifiers), views.section(listing), True)
+    has_networks = any(view.networks for view in settings.views)
+    names = list(map(views.name_of, await _addresses(identifiers))) if has_networks else [""]
+    catch_all = (view.name for view in settings.views if "any" in view.networks)
+    view = views.section(next(filter(None, names or catch_all), ""))
+    is_by_place = any(each.countries or each.continents for each in settings.views)
+    is_certain = bool(names) and len(set(names) - {""}) < 2 and not is_by_place
+    return PlacedDevice(name, frozenset(identifiers), view, False, is_certain)
+
+
+async def _addresses(identifiers: tuple[str, ...]) -> list[str]:
+    """Return the IP addresses among *identifiers*, or else those of its MAC addresses."""
+    addresses = list(filter(parse_address, identifiers))
+    if not addresses and any(map(parse_mac, identifiers)):
+        with suppress(OSError):
+            neighbours = await deferToThread(read_neighbours)
+            return sorted(each.address for each in neighbours if each.mac in identifiers)
+    return addresses
+
+
+def view_name_for(label: str) -> str:
+    """Return *label*, such as "Zoë's iPad", in the form of a view's name; '' if nothing is left."""
+    letters = unicodedata.normalize("NFKD", label.casefold()).encode("ascii", "ignore").decode()
+    return "-".join(re.findall("[a-z0-9_-]+", letters.replace("'", ""))).lstrip("-")[:63]
+
+
+def give_view(
+    draft: SettingsDraft, device: PlacedDevice, wanted: str | None, *, may_read: bool
+) -> tuple[str, list[PutInOverlay]]:
+    """Make a view list *device*: the *wanted* one, else the one that does, else a new one. Return
+    its name, and the operations that give a new view its records. Raises ActionError."""
+    draft.require_stored(VIEWS)
+    views = {view.name: view for view in draft.settings.views}
+    listing = device.view.name if device.view and device.is_listed else None
+    stem = view_name_for(device.name)[:59] or "device"
+    free = (each for each in chain([stem], (f"{stem}-{n}" for n in count(2))) if each not in views)
+    name, records = wanted or listing or next(free), []
+    if name not in views:
+        records = _make_view(draft, device, name)
+    elif name != listing:
+        draft.notes.append(f"{device.name} is now in the view {name}, and follows its rules")
+    if name != listing:
+        _move(draft, device, name)
+    clients = (item for key in _CLIENT_KEYS if name in views for item in getattr(views[name], key))
+    if others := _without(draft, device, list(clients)):
+        shown = ", ".join(others[:CLIENTS_NOTED]) + " and others" * (len(others) > CLIENTS_NOTED)
+        whom = shown if may_read else "other clients"
+        draft.notes.append(f"warning: the view {name} is shared, so this also applies to {whom}")
+    return name, records
+
+
+def _without(draft: SettingsDraft, device: PlacedDevice, items: list[str]) -> list[str]:
+    """Return the *items* of a view's clients that don't stand for *device*."""
+    devices = Devices(draft.settings.devices)
+    return [
+        item
+        for item in items
+        if device.identifiers.isdisjoint(
+            devices.identifiers_of(parse_address(item) or parse_mac(item) or item)
+        )
+    ]
+
+
+def _move(draft: SettingsDraft, device: PlacedDevice, name: str) -> None:
+    for view in (views := draft[VIEWS]):
+        if view["name"] == name:
+            view["devices"] = [*view.get("devices", ()), device.name]
+        elif "devices" in view:
+            view["devices"] = _without(draft, device, view["devices"])
+    draft[VIEWS] = views
+
+
+def _make_view(draft: SettingsDraft, device: PlacedDevice, name: str) -> list[PutInOverlay]:
+    """Add the view *name*, with all that the present view of *device* has except its clients."""
+    source = device.view.name if device.view else None
+    stored: dict[str, Any] = next((each for each in draft[VIEWS] if each["name"] == source), {})
+    kept = {key: deepcopy(value) for key, value in stored.items() if key not in _CLIENT_KEYS}
+    draft[VIEWS] = [*draft[VIEWS], kept | {"name": name}]
+    draft.notes.append(f"made the view {name} for {device.name}")
+    if not device.is_certain:
+        draft.notes.append(
+            f"warning: this node can't tell which view {device.name} was in by its address. "
+            f"From now on, only the view {name} applies to it; check it with VIEW show {name}"
+        )
+    if source is None:
+        return []
+    draft.notes.append(f"it is a copy of the view {source}, and won't follow later changes there")
+    if any(each.view == source for each in draft.settings.local_names):
+        draft.require_stored(LOCAL_NAMES)
+        own = [each for each in draft[LOCAL_NAMES] if each.get("view") == source]
+        draft[LOCAL_NAMES] = [*draft[LOCAL_NAMES], *(each | {"view": name} for each in own)]
+    return list(_copy_records(draft.snapshot, source, name))
+
+
+def _copy_records(snapshot: StoreSnapshot, source: str, name: str) -> Iterator[PutInOverlay]:
+    for apex, header in snapshot.zones():
+        if overlay := header.overlay(source):
+            rows = snapshot.walk(overlay.zone_id)
+            rrsets = ((owner, each.rrtype, each) for owner, node in rows for each in node.values())
+            yield PutInOverlay(apex, name, tuple(rrsets))
