@@ -19,7 +19,7 @@ class Topic:
 TOPICS: Final = (
     Topic("Create zones and records", "default_ttl_s auto_zones zone_templates reverse_records"),
     Topic("Choose who gets answers", "access views devices"),
-    Topic("Resolve other names", "recursion encrypted_dns"),
+    Topic("Resolve other names", "recursion local_names encrypted_dns"),
     Topic("Block and filter names", "recursion.policy"),
     Topic("Tune the cache", "recursion.cache"),
     Topic("Work with other servers", "transfers backends directadmin quiet"),
@@ -38,6 +38,7 @@ SCREENS: Final = {
     "recursion.mode": "resolver",
     "recursion.upstreams": "resolver",
     "recursion.routes": "resolver",
+    "local_names": "resolver",
     "recursion.policy.block_lists": "blocking",
     "recursion.policy.allow_lists": "blocking",
     "recursion.policy.allowed_names": "blocking",

@@ -11,6 +11,7 @@ from typing import Annotated, Any, NewType
 from dns_node.config.devices_section import DeviceSection, network_or_device, parse_mac
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.limits_section import ResourceLimits
+from dns_node.config.local_names import LocalNameSection
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.protection import Cookies, RateLimit
 from dns_node.config.recursion import RecursionSection
@@ -235,6 +236,7 @@ class WorkerSettings:
     identity: Identity = field(default_factory=Identity)
     views: Annotated[tuple[ViewSection, ...], "Views"] = ()
     devices: Annotated[tuple[DeviceSection, ...], "Devices"] = ()
+    local_names: tuple[LocalNameSection, ...] = ()
     geo_database: str | None = None
     http_proxies: tuple[str, ...] = ()
     ports: dict[str, tuple[tuple[str, int], ...]] = field(default_factory=dict)

@@ -43,6 +43,10 @@ LEFT_OUT = {
         "GET /v1/setup", "GET /v1/setup/refused", "POST /v1/setup/ads", "POST /v1/setup/allow",
         "POST /v1/setup/ignore",
     ),
+    "Only the resolver uses local names; no zone publishes them.": (
+        "GET /v1/local-names", "show_local_name", "POST /v1/local-names",
+        "DELETE /v1/local-names/{name}",
+    ),
     "Nothing is derived from the key-value store.": (
         "change_key", "GET /v1/keys/{key}", "PUT /v1/keys/{key}", "DELETE /v1/keys/{key}",
     ),

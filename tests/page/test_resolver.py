@@ -96,6 +96,17 @@ def test_servers_are_tried_before_they_are_saved(person: Person, upstreams: list
     assert upstreams[2] in person.cluster.done(0, "SETTINGS", "recursion.upstreams").out
 
 
+def test_a_local_name_is_added_and_removed(person: Person) -> None:
+    person.open("resolver")
+    part = person.page.get_by_role("region", name="Local names")
+    part.get_by_label("Local name").fill("*.apps.example.net")
+    part.get_by_label("Value").fill("10.0.0.9")
+    person.click("Add local name")
+    wait_answer(person, "tv.apps.example.net", "10.0.0.9")
+    person.click(part.get_by_role("button", name="Remove"))
+    wait_answer(person, "tv.apps.example.net", "127.0.0.1")
+
+
 def test_a_past_query_is_found_blocked_and_allowed_again(person: Person, api: Ask) -> None:
     def open_newest(filters: str) -> None:
         eventually(lambda: api("GET", f"/v1/queries?{filters}")["queries"], 20, "the line")

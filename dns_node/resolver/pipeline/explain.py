@@ -11,6 +11,7 @@ import dns.rcode
 from msgspec.structs import replace
 
 from dns_node.config.block_lists import is_zone
+from dns_node.config.local_names import entries_for
 from dns_node.config.schedules import compose_instant
 from dns_node.config.views_section import all_block_lists
 from dns_node.config.worker_settings import WorkerSettings
@@ -61,6 +62,7 @@ def explain(
 
     - ``lines``: the explanation.
     - ``rrsets``: the name and type of each RRset that the answer uses or found missing.
+    - ``is_local``: present if a local name matches the question.
     - ``blocked_by``: the block list or policy zone that matched, or None.
     - ``failure``: the rcode and the extended errors if the question failed, or None.
     - ``view``, ``view_reason``: the client's view and why it was chosen, if views are configured.
@@ -85,7 +87,7 @@ def explain(
     else:
         asking = simulate_client_in(settings, view_name or "")
     client = asking.client
-    about = (
+    about: dict[str, Any] = (
         {"view": client.view_name or None, "view_reason": asking.reason} if settings.views else {}
     )
     resolving.check_zone_changes()
@@ -108,7 +110,25 @@ def explain(
         return
     assert resolving.pipelines is not None, "the client may have names resolved"
     pipeline, question = resolving.pipelines.by_view[client.view_name], Question(ours.name, qtype)
+    if local_lines := list(_local_lines(pipeline, question, settings.config, client.view_name)):
+        lines += local_lines
+        about["is_local"] = True
     _Explanation(pipeline, question, asking, lines, used, request.is_fresh, on_done).begin()
+
+
+def _local_lines(
+    pipeline: Pipeline, question: Question, config: WorkerSettings, view_name: str
+) -> Iterator[str]:
+    """Yield a line for each entry of the local names that matches the name in *question*."""
+    entries = entries_for(config.local_names, view_name)
+    for owner, _ in pipeline.policy.local_names.matches(question.qname):
+        name = name_text(owner)
+        own = [each for each in entries if each.name == name]
+        for each in own:
+            clients = f"the view {each.view}" if each.view else "all clients"
+            yield f"local name for {clients}: {name} {each.type} {each.value or ''}".rstrip()
+        if not own:
+            yield f"{name} is the reverse name of a local name"
 
 
 def _own_rrsets(ours: Reply | Recurse, qtype: int) -> Iterator[tuple[bytes, int]]:
@@ -204,7 +224,8 @@ class _Explanation:
         name of the matching block list and the failure; either may be None."""
         step = self._policy_check.begin()
         apex = self._pipeline.policy.find_special(self._question)
-        if apex and not isinstance(step, Resolve):
+        is_local = any(self._pipeline.policy.local_names.matches(self._question.qname))
+        if apex and not is_local and not isinstance(step, Resolve):
             self._lines += (
                 f"{name_text(apex)} is a special name: the resolver answers it itself, before any "
                 "block list",

@@ -37,6 +37,7 @@ def native_policy(native: Any, policy: Policy, counts: PolicyCounts) -> Any:
         "safe_search": _loaded_zones(safe_search),
         "without_safe_search": policy.settings.without_safe_search,
         "breaks_dnssec": policy.settings.rpz_breaks_dnssec,
+        "local": (policy.local_names.names, policy.local_names.domains),
         "special": _special_zones(policy),
         "dns64": list(map(_dns64_prefix, policy.settings.dns64_prefixes)),
         "rebinding": policy.rebinding and (networks, policy.rebinding.allowed),

@@ -9,6 +9,7 @@ from math import inf
 from pathlib import Path
 from typing import Any, Final
 
+from dns_node.config.local_names import entries_for
 from dns_node.config.recursion import QuestionLimitsSection as LimitsSection
 from dns_node.config.recursion import RecursionSection as Section
 from dns_node.config.views_section import is_resolving
@@ -48,6 +49,7 @@ from dns_node.resolver.pipeline.view_settings import (
 )
 from dns_node.resolver.policy.decision import ZoneServers
 from dns_node.resolver.policy.known_name_servers import find_name_servers
+from dns_node.resolver.policy.local_names import build_local_names
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.question import Outcome
@@ -146,8 +148,10 @@ class Resolving:
         sections = {"": section} | {view.name: section_for(section, view) for view in views}
         settings = {name: resolver_settings(each) for name, each in sections.items()}
         own = {view.name: own_rules(view) for view in views}
+        local_names = self.answering.settings.config.local_names
         rules: dict[str, object] = {
-            name: (each.policy, each.routes, own.get(name)) for name, each in sections.items()
+            name: (each.policy, each.routes, own.get(name), entries_for(local_names, name))
+            for name, each in sections.items()
         }
         try:
             self._configure(clients, settings, section.limits)
@@ -382,9 +386,11 @@ class Resolving:
         for name, pipeline in pipelines.by_view.items():
             view = views.section(name)
             own = section if view is None else section_for(section, view)
-            policies[pipeline] = make_policy(
+            policy = policies[pipeline] = make_policy(
                 own, partial(name_servers, pipeline), time.time, view, zones
             )
+            entries = entries_for(self.answering.settings.config.local_names, name)
+            policy.local_names = build_local_names(entries, policy.settings.routes)
         ends_s = (policy.expiry.at_s for policy in policies.values() if policy.expiry)
         self._policy_section = section
         self._policy_span_s = began_s - CLOCK_STEP_S, min(ends_s, default=inf)

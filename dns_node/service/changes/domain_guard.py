@@ -141,7 +141,7 @@ def _why(apex: WireName) -> str:
     name = name_text(apex)
     return (
         f"{name} resolves at present. A zone for it here would hide its other names from the "
-        "clients of the resolver."
+        "clients of the resolver; LOCAL add gives them a name without a zone."
     )
 
 

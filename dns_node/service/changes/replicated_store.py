@@ -536,7 +536,8 @@ class ReplicatedStore:
     ) -> tuple[Consequence, ...]:
         """Return the side effects of *command* to report to the user; *done* is its outcome."""
         has_settings = PutSetting in map(type, command.operations)
-        has_zones = command.candidates or (done.zones and min(map(_serial_of, done.zones)) < 0)
+        has_dropped = done.zones and min(map(_serial_of, done.zones)) < 0
+        has_zones = has_dropped or may_make_zones(command)
         settings = self._settings()
         has_private = settings.views and any(each.zones for each in settings.views)
         if not has_settings and not has_zones and not has_private:

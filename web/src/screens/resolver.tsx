@@ -1,6 +1,7 @@
 import { get, readsAll, type Upstream } from "../api";
 import { Cache } from "../parts/cache";
 import { Contents, useLoad } from "../parts/loading";
+import { LocalNames } from "../parts/local_names";
 import { TrustAnchors } from "../parts/trust_anchors";
 import { Upstreams } from "../parts/upstreams";
 import { t } from "../texts";
@@ -13,6 +14,7 @@ export function Resolver() {
         <h1>{t.resolver.title}</h1>
       </header>
       {readsAll() && <Upstreams />}
+      {readsAll() && <LocalNames />}
       <Cache />
       <h2>{t.resolver.servers}</h2>
       <Contents of={servers}>

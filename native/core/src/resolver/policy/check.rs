@@ -12,6 +12,7 @@ use crate::resolver::policy::compact_denial::is_compact_nxdomain;
 use crate::resolver::policy::decision::Match;
 pub use crate::resolver::policy::decision::{Answered, PolicyRequest};
 use crate::resolver::policy::dns64::Dns64;
+use crate::resolver::policy::local_names::LocalNames;
 use crate::resolver::policy::rebinding::RebindingProtection;
 use crate::resolver::policy::rpz::Rpz;
 use crate::resolver::policy::rpz_match::{PolicyZone, ZoneSettings};
@@ -29,6 +30,7 @@ struct Settings {
     #[serde(default)]
     without_safe_search: Vec<Name>,
     breaks_dnssec: bool,
+    local: LocalNames,
     special: SpecialNames,
     dns64: Dns64,
     rebinding: Option<RebindingProtection>,
@@ -80,7 +82,7 @@ impl Policy {
         now_s: &Cell<f64>,
         resolve: impl AsyncFn(Question) -> Result<Outcome>,
     ) -> Result<Answered> {
-        if self.is_incomplete {
+        if self.is_incomplete || self.settings.local.covers(&request.question.qname) {
             return Err(Fallback::Policy);
         }
         let mut matches = Vec::new();

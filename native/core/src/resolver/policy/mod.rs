@@ -5,6 +5,7 @@ mod compact_denial;
 mod decision;
 mod dns64;
 mod filters;
+mod local_names;
 mod network;
 mod rebinding;
 mod rpz;

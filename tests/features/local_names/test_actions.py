@@ -1,0 +1,110 @@
+"""Local names on the console and over HTTP, and what happens to them in other changes."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from dns_node.config.devices_section import Sender
+from dns_node.config.shared_settings import in_force
+from dns_node.features.devices.names import DeviceNames
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.settings_draft import stored_value
+from tests.interfaces.fake_node import ME, ask, session_at
+from tests.interfaces.http.conftest import Client
+
+NAS = {"name": "nas.lan", "type": "A", "value": "10.0.0.9"}
+ADD, KIDS = "LOCAL add nas.lan 10.0.0.9", "VIEW add kids 127.0.0.2"
+
+
+def do(node, *lines):
+    for line in lines:
+        reply = ask(session_at(node), line)
+        assert reply.exit_status == 0, reply
+    return "\n".join(reply.lines)
+
+
+def undo(node):
+    do(node, f"UNDO {node.store.shared_snapshot().revision()}")
+
+
+def stored(node):
+    with node.store.snapshot() as snapshot:
+        return stored_value(snapshot, "local_names")
+
+
+def test_records_are_added_once_removed_singly_and_restored_by_undo(node):
+    do(node, ADD, "LOCAL add NAS.lan. a 10.0.0.9", "LOCAL add nas.lan FD00:0::9 ttl=5m no-reverse")
+    ipv6 = NAS | {"type": "AAAA", "value": "fd00::9", "ttl_s": 300, "reverse": False}
+    assert stored(node) == [NAS, ipv6]
+    do(node, "LOCAL remove nas.lan fd00::0:9")
+    assert stored(node) == [NAS]
+    undo(node)
+    do(node, "LOCAL remove nas.lan A")
+    assert stored(node) == [ipv6] and "fd00::9" in do(node, "LOCAL show nas.lan")
+
+
+def test_mistakes_are_refused(node):
+    do(node, ADD, "LOCAL add a.lan b.lan")
+    for words in (
+        "add x 10.0.0.300", "add x 10.0.0.1O", "add 10.0.0.1 x", "add x A", "add x NS y",
+        "add x*.lan ::2", "add x PASS y", "add nas.lan x", "add b.lan a.lan", "add x ::2 view=no",
+        "add x CNAME 10.0.0.1", "add x ::2 ::3", "add x ::2 ttl=x", "remove nas.lan AAAA", "show x",
+    ):  # fmt: skip
+        reply = ask(session_at(node), f"LOCAL {words}")
+        assert reply.exit_status and not reply.lines[-1].startswith("ERROR"), words
+    assert len(stored(node)) == 2
+
+
+def test_entries_follow_their_view_and_never_become_common(node):
+    do(node, KIDS, ADD, f"{ADD} view=kids", "LOCAL remove nas.lan", "VIEW rename kids teens")
+    assert stored(node) == [NAS | {"view": "teens"}]
+    undo(node)
+    do(node, "VIEW remove kids")
+    assert stored(node) == [NAS | {"view": "kids"}]
+    do(node, "LOCAL remove nas.lan view=kids")
+    assert stored(node) == []
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        ("ADD: www.nas.lan A 10.0.0.1", ADD),
+        (ADD, "ADD: www.nas.lan A 10.0.0.1"),
+        (ADD, "ZONE add lan force"),
+        ("SETTINGS access.recursion []", ADD),
+        (ADD, "SETTINGS access.recursion []"),
+        (KIDS, f"{ADD} view=kids", "VIEW remove kids"),
+    ],
+)
+def test_a_name_without_effect_is_reported(node, client, no_threads, lines):
+    assert "local names" not in do(node, *lines[:-1])
+    assert "local names" in do(node, lines[-1])
+    assert client.ask("GET", "/v1/local-names")[1]["names"][0]["problem"]
+
+
+def test_thousands_of_names_are_one_change(node, client):
+    names = [{"name": f"host{n}.lan", "value": f"10.0.{n >> 8}.{n & 255}"} for n in range(2000)]
+    assert client.ask("POST", "/v1/local-names", {"names": names})[0] == 200
+    assert client.ask("DELETE", "/v1/local-names/host7.lan")[0] == 200
+    assert len(stored(node)) == 1999
+    undo(node)
+    [found] = client.ask("GET", "/v1/local-names?name=host7.lan")[1]["names"]
+    assert (found["value"], found["problem"]) == ("10.0.0.7", None)
+
+
+def test_why_hides_local_names_from_an_account_that_may_not_read_settings(node, client):
+    node.workers.replies = {0: {"lines": ["question nas.lan. A", "10.0.0.9"], "is_local": True}}
+    tenant = Client(node, "allow read on shop.example", "allow resolver", name="tenant")
+    replies = [each.raw("GET", "/v1/resolver/explain?name=nas.lan") for each in (client, tenant)]
+    assert [(r.status, b"10.0.0.9" in r.octets) for r in replies] == [(200, True), (200, False)]
+
+
+def test_the_first_name_of_an_address_names_the_client(node):
+    do(node, "LOCAL add *.lan 10.0.0.9", ADD, "LOCAL add files.lan 10.0.0.9")
+    with node.store.snapshot() as snapshot:
+        settings = in_force(node.settings, dict(snapshot.settings()))
+    node.launch = replace(node.launch, settings=settings)
+    names, call, sender = DeviceNames(node), Call(node, ME), Sender("10.0.0.9")
+    assert asyncio.run(names.find(call, [sender])) == {sender: "nas.lan"}
+    assert names.search(call, "nas") == {"10.0.0.9"}

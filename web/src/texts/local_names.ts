@@ -1,0 +1,26 @@
+// The texts about local names.
+
+export const texts = {
+  title: "Local names",
+  help:
+    "Names for the machines in your network. Only clients of the resolver get them, and they are " +
+    "never blocked. *.example.com matches all names below example.com.",
+  name: "Local name",
+  type: "Type",
+  types: {
+    "": "Address or alias",
+    MX: "MX",
+    PTR: "PTR",
+    SRV: "SRV",
+    TXT: "TXT",
+    PASS: "Resolve normally",
+    NXDOMAIN: "Does not exist",
+  },
+  value: "Value",
+  clients: "For",
+  everybody: "All clients",
+  add: "Add local name",
+  filter: "Search local names",
+  problem: (reason: string) => `Warning: ${reason}`,
+  more: (count: number) => `And ${count} more. Search to find them.`,
+};
