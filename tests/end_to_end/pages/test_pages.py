@@ -177,15 +177,10 @@ PLANS = {
             "install -m640": "add_the_user",
         },
     ),
-    "family.md": Plan(
+    "home.md": Plan(
         needs=INTERNET,
-        before={
-            "ctl VIEW add": "resolve_for_the_office",
-            "$ ctl WHY": """
-                clock() { TZ=Europe/Oslo date -d "$1" +%H:%M; }
-                ctl BLOCKING view=kids schedule add "$(clock '1 hour ago')-$(clock '1 hour')" all
-            """,
-        },
+        before={"ctl LOCAL add": "resolve_for_the_office"},
+        left_out=dict.fromkeys(("ctl SETUP", "dhcp-range", "ctl ROUTE"), "test_home.py has it"),
     ),
     "console.md": Plan(
         needs=("ipv6", "jq", "nc"),
