@@ -22,9 +22,9 @@ SOURCES: str
 FallbackQuery = tuple[
     bytes, tuple[str, int] | tuple[str, int, int, int], list[tuple[int, int, bytes]]
 ]
-AnsweredQuery = tuple[bytes, bytes, str, int]
+AnsweredQuery = tuple[bytes, bytes, str, int, str]
 Key = tuple[bytes, int, int, bool, bool, int]
-ResolvedQuery = tuple[int, float, AnsweredQuery]
+ResolvedQuery = tuple[int, float, str | None, AnsweredQuery]
 
 class Core:
     def __init__(
@@ -405,6 +405,7 @@ class Resolution:
     def advance(self, now_s: float, is_ours: Callable[[bytes], bool]) -> list[Action] | str: ...
     def feed(self, number: int, octets: bytes, rtt_s: float) -> None: ...
     def deadline_s(self) -> float: ...
+    def take_upstream(self) -> name_servers.NameServer | None: ...
     def handover(self, reason: str, now_s: float) -> Handover: ...
     def close(self) -> Spent: ...
 

@@ -20,11 +20,9 @@ from dns_node.system.local_addresses import location, reachable_here
 from dns_node.system.running_nodes import listening
 from dns_node.transports.dns_client import Stream, ask_udp
 from dns_node.wire.codes import SERVFAIL
+from dns_node.wire.health_probe import PROBE
 
 EXIT_HEALTHY, EXIT_UNHEALTHY = 0, 1
-
-QUESTION: Final = b"\2id\6server\0\0\x10\0\3"
-"""id.server. CH TXT (RFC 4892): answered by the node itself, with or without zones and Internet."""
 
 TRIES: Final = ("udp", "udp", "tcp")
 """The transport of each attempt. The last uses TCP, because a flood may fill the UDP sockets, and
@@ -76,12 +74,14 @@ def run(data_dir: str) -> int:
 def answers(host: str, port: int, transport: str) -> bool:
     """Return whether a nameserver answers at *host* and *port*. SERVFAIL counts as a failure: a
     node returns it if it can't read its store."""
-    query = os.urandom(2) + b"\0\0\0\1\0\0\0\0\0\0" + QUESTION
+    query = os.urandom(2) + PROBE
+    # Only probes from the loopback address stay out of the query log.
+    source = next(iter(reachable_here([("::1" if ":" in host else "127.0.0.1", 0)])), None)
     with suppress(OSError):
         if transport == "udp":
-            reply = ask_udp((host, port), [query], REPLY_S).get(0)
+            reply = ask_udp((host, port), [query], REPLY_S, source=source).get(0)
         else:
-            with Stream((host, port), REPLY_S) as stream:
+            with Stream((host, port), REPLY_S, source=source) as stream:
                 reply = stream.ask(query, time.monotonic() + REPLY_S)
         return reply is not None and reply[3] & 15 != SERVFAIL
     return False

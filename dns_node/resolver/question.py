@@ -32,6 +32,12 @@ class Server(msgspec.Struct, frozen=True, gc=False):
         """The server's URL if it has one, or else its address."""
         return self.address
 
+    @property
+    def endpoint(self) -> str:
+        """The server's URL if it has one, or else its address and port."""
+        host = f"[{self.address}]" if ":" in self.address else self.address
+        return f"{host}:{self.port}"
+
     def transport_for(self, configured: Transport) -> Transport:
         """Return the transport to use for this server: the *configured* one, except that TLS
         replaces UDP if the server has a TLS name or the DNS over TLS port (RFC 7858 section
@@ -60,6 +66,11 @@ class UrlServer(Server, frozen=True, gc=False, kw_only=True):
 
     @property
     def label(self) -> str:
+        """The server's URL."""
+        return self.url
+
+    @property
+    def endpoint(self) -> str:
         """The server's URL."""
         return self.url
 

@@ -34,7 +34,7 @@ from dns_node.dns.answer.respond import (
 )
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.transports.events import Event, EventRing, Lines, Sink, count_queries
+from dns_node.transports.events import Event, EventRing, Lines, Sink, Source, count_queries
 from dns_node.transports.ignored_queries import Ignored
 from dns_node.transports.native import (
     NativeFaultError,
@@ -44,7 +44,7 @@ from dns_node.transports.native import (
 )
 from dns_node.transports.refused_clients import RefusedClients
 from dns_node.transports.relaying import SIZE_OCTETS, Relaying, RelayLink
-from dns_node.transports.reply_counts import count_reply
+from dns_node.transports.reply_counts import count_block, count_reply
 from dns_node.transports.top_sample import Sampler, compute_top
 from dns_node.wire.codes import FORMERR, NOTAUTH, REFUSED, SERVFAIL
 from dns_node.wire.rrset import WireName
@@ -52,7 +52,7 @@ from dns_node.wire.transport import TCP, UDP, Transport
 from dns_node.wire.tsig import find_tsig
 
 if TYPE_CHECKING:
-    from dns_node._native import AnsweredQuery, Core, FallbackQuery
+    from dns_node._native import AnsweredQuery, Core, FallbackQuery, ResolvedQuery
 
 
 class StoreReader(ZoneSnapshot, Protocol):
@@ -79,7 +79,6 @@ _DROPPED: Final = INDEX["dropped"]
 _QUERIES_IPV6: Final = INDEX["queries_ipv6"]
 _FAULTS: Final = INDEX["answer_faults"]
 _LOG_DROPPED: Final = INDEX["log_dropped"]
-_BLOCKED: Final = INDEX["recursion_blocked"]
 _RECEIVED: Final = INDEX["received_octets"]
 _RATE_DROPPED: Final = INDEX["rate_dropped"]
 _RATE_SLIPPED: Final = INDEX["rate_slipped"]
@@ -387,14 +386,23 @@ class Answering:
             self._asked.note(octets, client.address)
         return self._decide(octets, client, local)
 
+    def answer_probe(self, octets: bytes, client: Client) -> bytes | None:
+        """Answer a health probe, without limiting, counting or logging it."""
+        reply = (
+            self.servfail(octets, client)
+            if self._has_store_fault
+            else respond(octets, self._snapshot, client, self._now_s, self.settings)
+        )
+        return reply.octets if isinstance(reply, Reply) else None
+
     def is_native_for(self, client: Client) -> bool:
         """Return whether the native core is there and may answer the queries of *client*."""
         has_listed_id = client.claimed_id and self.settings.views.has_id(client.claimed_id)
         return self.native is not None and not has_listed_id
 
-    def count_blocked(self, octets: bytes, client: Client) -> None:
-        """Count a query whose answer a policy has replaced or dropped."""
-        self.counters.add(_BLOCKED)
+    def count_blocked(self, octets: bytes, client: Client, rcode: int | None) -> None:
+        """Count a query whose answer a policy has replaced by one with *rcode*, or dropped."""
+        count_block(self.counters, rcode)
         self._note(self._blocked, octets, client)
 
     def _note(self, sampler: Sampler, octets: bytes, client: Client) -> None:
@@ -478,10 +486,12 @@ class Answering:
         local: Local,
         reply: Reply | None,
         resolving_s: float | None = None,
+        source: Source = Source.ZONE,
+        upstream: str | None = None,
     ) -> bytes | None:
         """Rate-limit, count and log the deferred *reply* to the query *octets*. Return the octets
         to send, or None if nothing is to be sent. *resolving_s* is how long the client waited for
-        the resolver, or None if it did not wait."""
+        the resolver, or None if it did not wait. *source* and *upstream* are for the log."""
         now_s = time.time()
         if reply is not None and not _is_client_proven(client, reply):
             # Recursion clients are trusted to repeat a name without limit. But their addresses can
@@ -494,7 +504,7 @@ class Answering:
         if reply is None:
             self.counters.add(_DROPPED)
             return None
-        return self._finish(octets, client, local, reply, now_s, resolving_s)
+        return self._finish(octets, client, local, reply, now_s, resolving_s, source, upstream)
 
     def _finish(
         self,
@@ -504,6 +514,8 @@ class Answering:
         reply: Reply,
         now_s: float,
         resolving_s: float | None = None,
+        source: Source = Source.ZONE,
+        upstream: str | None = None,
     ) -> bytes:
         """Pad, count and log *reply*; return what is sent."""
         if client.is_own:
@@ -515,7 +527,7 @@ class Answering:
         count_reply(self.counters, octets, reply)
         if self.sinks or self._logs:
             self._log_event(
-                Event(now_s, client, local, octets, reply.octets, resolving_s=resolving_s)
+                Event(now_s, client, local, octets, reply.octets, "", resolving_s, source, upstream)
             )
         return reply.octets
 
@@ -616,18 +628,21 @@ class Answering:
         local: Local,
         transport: Transport,
         resolving_s: float | None = None,
+        upstream: str | None = None,
     ) -> None:
         now_s = time.time()
-        for query, reply, address, port in answers:
+        for query, reply, address, port, source in answers:
             client = Client(address, port, transport)
-            self._log_event(Event(now_s, client, local, query, reply, resolving_s=resolving_s))
+            self._log_event(
+                Event(now_s, client, local, query, reply, "", resolving_s, Source(source), upstream)
+            )
 
-    def log_resolved(self, answers: "list[tuple[int, float, AnsweredQuery]] | None") -> None:
+    def log_resolved(self, answers: "list[ResolvedQuery] | None") -> None:
         """Log queries that the native core answered after resolving them. Each item has the
-        socket's descriptor, the seconds that the client waited, and the query with its reply."""
+        socket's descriptor, the seconds that the client waited, the upstream, and the query."""
         self._take_lines()
-        for socket, waited_s, answer in answers or ():
-            self._log_answers([answer], self.readers[socket].local, UDP, waited_s)
+        for socket, waited_s, upstream, answer in answers or ():
+            self._log_answers([answer], self.readers[socket].local, UDP, waited_s, upstream)
 
     def _log_event(self, event: Event) -> None:
         if self.settings.may_be_named(event.client):
@@ -639,6 +654,8 @@ class Answering:
                 event.query, _with_key(event), self.settings, is_from_zones=is_from_zones
             )
             event = msgspec.structs.replace(event, view_name=view_name)
+        if self.ignored.names:
+            event = msgspec.structs.replace(event, is_ignored=self.ignored.has_name)
         for sink in self.sinks:
             if not sink.put(event):
                 self.counters.add(_LOG_DROPPED)

@@ -3,7 +3,8 @@
 import threading
 import time
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from enum import StrEnum
 from typing import Generic, Protocol, TypeVar
 
 import msgspec
@@ -23,11 +24,22 @@ LINES_PER_PLACE = 8
 _RESOLVED_RCODES = (NOERROR, SERVFAIL, NXDOMAIN, YXDOMAIN)
 
 
+class Source(StrEnum):
+    """The part of the node that supplied an answer."""
+
+    ZONE = "zone"
+    LOCAL = "local"
+    """The resolver's policy alone, as for local and special-use names."""
+    CACHE = "cache"
+    UPSTREAM = "upstream"
+
+
 class Event(msgspec.Struct, frozen=True, gc=False):
     """One query that was answered at *at_s*.
 
     *view_name* is the view that decided the answer.  *resolving_s* is how long the client waited
     for the resolver; None if the query was answered at once, from our zones or the message cache.
+    *upstream* is the server that answered. *is_ignored* tells which names must not be logged.
     """
 
     at_s: float
@@ -37,13 +49,16 @@ class Event(msgspec.Struct, frozen=True, gc=False):
     reply: bytes
     view_name: str = ""
     resolving_s: float | None = None
+    source: Source = Source.ZONE
+    upstream: str | None = None
+    is_ignored: Callable[[str], bool] | None = None
 
     @property
     def is_resolved(self) -> bool:
         """Whether the answer comes from the resolver or its cache, at least in part."""
         flags = int.from_bytes(self.reply[2:4])
         is_cached = flags & (AA | RD | RA) == RD | RA and flags & 15 in _RESOLVED_RCODES
-        return is_cached or self.resolving_s is not None
+        return is_cached or self.resolving_s is not None or self.source is not Source.ZONE
 
 
 class Lines(msgspec.Struct, frozen=True, gc=False):

@@ -32,6 +32,10 @@ class LoggedQuery(Struct, gc=False):
     extended_error: str | None = None
     mac: str = ""
     device_id: str = ""
+    answer: list[str] | None = None
+    source: str | None = None
+    upstream: str | None = None
+    duration_us: int | None = None
 
     @property
     def sender(self) -> Sender:

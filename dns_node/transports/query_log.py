@@ -14,7 +14,9 @@ import dns.rcode
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.query import parse
 from dns_node.transports.events import Event, Lines
-from dns_node.wire.codes import AA, REFUSED, SERVFAIL
+from dns_node.transports.logged_answer import summarize_answer, until_ignored
+from dns_node.transports.query_filter import BLOCKED, REDIRECTING_ZONE
+from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, REFUSED, SERVFAIL
 from dns_node.wire.messages import parse as parse_message
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text
@@ -158,8 +160,15 @@ def _policy_zone(event: Event, *, has_opt: bool) -> str | None:
     return next((name_text(record.owner) for record in records if record.rrtype == SOA), None)
 
 
+def _source(event: Event, blocked_by: str | None) -> str | None:
+    """Return where the answer of *event* came from, or None if the client got an error."""
+    if blocked_by not in (None, REDIRECTING_ZONE):
+        return BLOCKED
+    return event.source if event.reply[3] & 15 in (NOERROR, NXDOMAIN) else None
+
+
 def line_of(event: Event, node: str, worker: int) -> str:
-    """Format *event* as a JSON log line: time, client, question, rcode, sizes and flags.
+    """Format *event* as a JSON log line: time, client, question, answer, source and sizes.
     `native/core/src/query_lines.rs` composes the same line for common answers."""
     try:
         query = parse(event.query, event.client.transport.has_keepalive)
@@ -168,6 +177,7 @@ def line_of(event: Event, node: str, worker: int) -> str:
     except WireError:
         name, qtype, qclass, blocked_by = None, None, None, None
     rcode = event.reply[3] & 15
+    answer, source = summarize_answer(event.reply), _source(event, blocked_by)
     values = {
         "time": datetime.fromtimestamp(event.at_s, UTC).isoformat(timespec="milliseconds"),
         "node": node,
@@ -182,12 +192,19 @@ def line_of(event: Event, node: str, worker: int) -> str:
         "rcode": dns.rcode.to_text(dns.rcode.Rcode.make(rcode)),
         "blocked_by": blocked_by,
         "authoritative": bool(int.from_bytes(event.reply[2:4]) & AA),
-        "extended_error": _extended_error(event.reply),
+        "extended_error": None
+        if (source, rcode) == (BLOCKED, REFUSED)
+        else _extended_error(event.reply),
         "answers": event.reply[6] << 8 | event.reply[7],
         "truncated": bool(event.reply[2] & 2),
         "query_octets": len(event.query),
         "reply_octets": len(event.reply),
+        "answer": until_ignored(answer, event.is_ignored) if event.is_ignored else answer,
+        "source": source,
+        "duration_us": int((event.resolving_s or 0) * 1_000_000),
     }
+    if event.upstream:
+        values["upstream"] = event.upstream
     if event.client.mac:
         values["mac"] = event.client.mac
     if event.client.device_id:

@@ -14,11 +14,12 @@ from typing import Annotated, Final
 import msgspec
 
 from dns_node.transports.ignored_queries import Ignored
+from dns_node.transports.logged_answer import until_ignored
 from dns_node.transports.query_filter import LoggedQuery, QueryFilter
 
 QUERIES_MAX: Final = 200
 READ_OCTETS_MAX: Final = 16 << 20
-"""Maximum number of octets that one search reads, about 50,000 lines."""
+"""Maximum number of octets that one search reads, about 40,000 lines."""
 SEARCH_S: Final = 1.0
 """A search also ends after this time, because the node that asked for it does not wait long."""
 FOUND_OCTETS_MAX: Final = 700_000
@@ -130,7 +131,7 @@ def search_log(
                 is_within = since <= query.time <= until and query.node == search.node
                 is_match = is_within and search.wanted.matches(query)
                 if is_match and not (ignored and ignored.has_logged(query)):
-                    found.queries.append(query)
+                    found.queries.append(_without_ignored(query, ignored))
                     found.positions.append(f"{file.mark}-{offset + len(line)}")
                     found_octets += len(line)
             is_full = len(found.queries) >= search.limit or found_octets >= FOUND_OCTETS_MAX
@@ -140,6 +141,13 @@ def search_log(
     if found.next is None:
         found.reached = None
     return found
+
+
+def _without_ignored(query: LoggedQuery, ignored: Ignored | None) -> LoggedQuery:
+    """Remove from the answer of *query* the names that have been ignored since it was logged."""
+    if ignored and query.answer:
+        query.answer = until_ignored(query.answer, ignored.has_name)
+    return query
 
 
 def _lines(files: list[_File], search: Search) -> Iterator[tuple[_File, int, bytes]]:

@@ -5,6 +5,7 @@ from typing import Final
 
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.respond import Reply
+from dns_node.wire.codes import NOERROR, NXDOMAIN, REFUSED
 
 _OTHER_RCODES: Final = INDEX["other_rcodes"]
 _BY_RCODE: Final = [
@@ -17,6 +18,12 @@ _EDNS: Final = INDEX["edns_queries"]
 _SENT: Final = INDEX["sent_octets"]
 _COOKIE_QUERIES: Final = INDEX["cookie_queries"]
 _COOKIE_GOOD: Final = INDEX["cookie_good"]
+_BLOCKED: Final = INDEX["recursion_blocked"]
+_BLOCKED_OTHER: Final = INDEX["blocked_other"]
+_BLOCKED_BY_RCODE: Final[dict[int | None, int]] = {
+    NOERROR: INDEX["blocked_noerror"],
+    REFUSED: INDEX["blocked_refused"],
+}
 
 
 def count_reply(counters: Counters, octets: bytes, answer: Reply) -> None:
@@ -35,3 +42,11 @@ def count_reply(counters: Counters, octets: bytes, answer: Reply) -> None:
     elif not rcode and reply[6:8] == b"\0\0":
         counters.add(_NODATA)
     counters.add(_SENT, len(reply))
+
+
+def count_block(counters: Counters, rcode: int | None) -> None:
+    """Count a blocked query that got *rcode*, or no reply. NXDOMAIN has no counter of its own: it
+    is the remainder, which also suits the statistics that older releases have recorded."""
+    counters.add(_BLOCKED)
+    if rcode != NXDOMAIN:
+        counters.add(_BLOCKED_BY_RCODE.get(rcode, _BLOCKED_OTHER))

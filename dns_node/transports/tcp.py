@@ -21,6 +21,7 @@ from dns_node.transports.relaying import RelayedReply
 from dns_node.transports.sending import has_unsent, write_now
 from dns_node.transports.server_name import find_device_id
 from dns_node.transports.tcp_fast_path import TcpFastPath
+from dns_node.wire.health_probe import is_probe
 from dns_node.wire.transport import TCP, Transport
 
 QUERIES_PER_BATCH_MAX: Final = 64
@@ -216,7 +217,6 @@ class TcpConnection(Protocol):
         elif end == "closed":
             self._batches = 0  # The reactor reads again, and finds the reason.
         elif end == "punt" and self._answer_in_python(1, time.perf_counter()):
-            self.factory.answering.counters.add(_QUERIES_TCP)
             done += 1
         self._end_batch(done, is_batch_full=end != "empty" and bool(self._buffer))
 
@@ -244,7 +244,6 @@ class TcpConnection(Protocol):
         if answering.is_native_for(self._client):
             return self._answer_natively(began_s)
         done = self._answer_in_python(QUERIES_PER_BATCH_MAX, began_s)
-        answering.counters.add(_QUERIES_TCP, done)
         answering.counters.add(_BATCHES, 1 if done else 0)
         return done, done == QUERIES_PER_BATCH_MAX
 
@@ -285,15 +284,19 @@ class TcpConnection(Protocol):
             if replies:
                 write_now(self.transport, replies)
             if end == "punt" and self._answer_in_python(1, began_s):
-                answering.counters.add(_QUERIES_TCP)
                 done += 1
         if end == "drop":
             self.finish()
         return done, end in ("share", "lost")
 
     def _answer(self, query: bytes) -> int:
-        """Answer one query. Return 1 if the reply was written at once, and 0 if it is deferred or
-        there is none."""
+        """Answer one query. Return 1 if the reply was written at once, and 0 if it is deferred,
+        if there is none, or if the query is a health probe."""
+        if is_probe(query, self._client.address) and self._client.transport is TCP:
+            if probe_reply := self.factory.answering.answer_probe(query, self._client):
+                write_now(self.transport, frame(probe_reply))
+            return 0
+        self.factory.answering.counters.add(_QUERIES_TCP)
         reply = self.factory.answering.answer(query, self._client, self._local)
         if reply is None:
             # No DNS client sends this; over TCP silence would only hold the connection.

@@ -18,6 +18,7 @@ from dns_node.transports.clients import NO_PROXIES, Place, Problem
 from dns_node.transports.proxy import SIGNATURES, ProxyHeaderError, read_header
 from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.stage_times import Stage
+from dns_node.wire.health_probe import is_probe
 
 BATCH_SIZE_MAX: Final = 64
 """Maximum number of datagrams that Python reads per wake-up, so that other sockets are not
@@ -148,7 +149,8 @@ class UdpReader:
         else:
             batch = self._receive_with_address() if self._is_wildcard else self._receive()
             received = len(batch)
-            answering.counters.add(_QUERIES_UDP, received)
+            probes = sum(is_probe(octets, peer[0]) for octets, peer, _ in batch)
+            answering.counters.add(_QUERIES_UDP, received - probes)
             answering.counters.add(_BATCHES, 1 if received else 0)
             if received:
                 self._listener.done(time.perf_counter() - began_s, received)
@@ -206,6 +208,10 @@ class UdpReader:
         self, octets: bytes, peer: Peer, ancillary: Ancillary, waited_s: float, handover: object
     ) -> int:
         source = (peer[0], peer[1])
+        if is_probe(octets, peer[0]):
+            if probe_reply := self._answering.answer_probe(octets, Client(*source)):
+                self._send(probe_reply, peer, ancillary)
+            return 0
         # A refused header stays, and makes the datagram a message with an unknown opcode.
         if octets.startswith(SIGNATURES) and (found := self._read_header(octets, source)):
             size_octets, source = found

@@ -1,5 +1,6 @@
 """Searches in the files of the query log, and filters for the queries of the moment."""
 
+import json
 import os
 from datetime import UTC, datetime
 
@@ -47,7 +48,7 @@ def numbers(found) -> list[int]:
 @pytest.fixture
 def path(tmp_path) -> str:
     """A log in three files, with one query a second."""
-    log = QueryLog(str(tmp_path / "q"), "0", 1, 5 * 120_000)
+    log = QueryLog(str(tmp_path / "q"), "0", 1, 5 * 140_000)
     for first in range(0, 1000, 50):
         log.write([event(f"{n}.example", n) for n in range(first, first + 50)])
     log.close()
@@ -117,3 +118,11 @@ def test_file_and_sample_find_the_same_among_many_others(tmp_path, wanted, expec
         sample.put(each)
     clock.advance(1)
     assert [int(row["name"][0]) for row in rows] == expected
+
+
+def test_a_logged_answer_ends_before_a_name_that_was_ignored_later(tmp_path):
+    answer = ["CNAME cdn.example.", "CNAME www.bank.example.", "A 192.0.2.1"]
+    line = json.loads(line_of(event("a.example"), "0", 0)) | {"answer": answer}
+    (tmp_path / "q").write_text(json.dumps(line))
+    ignored = Ignored(Logging(ignored_names=("bank.example.",)))
+    assert search_log([tmp_path / "q"], Search("0", ALL), ignored).queries[0].answer == answer[:1]

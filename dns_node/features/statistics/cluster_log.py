@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import msgspec
-from twisted.internet.defer import ensureDeferred
+from twisted.internet.defer import DeferredLock, ensureDeferred
 from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.members.local_member import LocalMember
@@ -14,7 +14,7 @@ from dns_node.config.typed_values import for_node
 from dns_node.diagnostics.errors import WireError
 from dns_node.features.statistics.actions import NOT_CONNECTED
 from dns_node.features.statistics.cluster_statistics import MemberStatistics
-from dns_node.features.statistics.log_pages import Cursor, Page, merge_results
+from dns_node.features.statistics.log_pages import Cursor, Page, merge_results, parse_cursor
 from dns_node.features.statistics.messages import parse_message
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import never, task
@@ -40,6 +40,7 @@ class ClusterLog:
         self._reactor, self._api = reactor, api
         self._directory = Path(api.launch.node.data_dir) / DIRECTORY
         self._exchange = member.serve_questions("queries", self._answer)
+        self._continuing = DeferredLock()
 
     @task("deleting old queries", interval_s=10.0, has_work=never, follows_settings=True)
     async def limit(self) -> None:
@@ -75,6 +76,12 @@ class ClusterLog:
         if own in cursor:
             answers[own] = await self._search_here(searches[own])
         return merge_results(answers | await others, cursor, search.limit)
+
+    async def continue_search(self, search: Search, after: str) -> Page:
+        """Return the page at the cursor *after*. Long searches take turns page by page, so that
+        together they occupy only one thread of each node."""
+        async with self._continuing:
+            return await self.search(search, parse_cursor(after, self._api.node_id))
 
     async def _search_here(self, search: Search) -> Found | str:
         settings = self._api.settings.logging

@@ -37,7 +37,8 @@ LATENCIES: Final = (*(f"latency_{bound_us}us" for bound_us in LATENCY_BOUNDS_US)
 KEPT: Final = (
     "queries_udp", "queries_tcp", "noerror", "nxdomain", "servfail", "refused", "formerr", "notimp",
     "badcookie", "other_rcodes", "message_cache_hits", "message_cache_misses", "recursion_blocked",
-    "rrset_cache_hits", "shared_cache_hits", "shared_cache_misses", "shared_cache_late", *LATENCIES,
+    "rrset_cache_hits", "shared_cache_hits", "shared_cache_misses", "shared_cache_late",
+    "blocked_noerror", "blocked_refused", "blocked_other", *LATENCIES,
 )  # fmt: skip
 """The counters that are recorded in the history."""
 

@@ -7,6 +7,7 @@ from dns_node.features.statistics.query_log import (
     NAME_LENGTH_MAX,
     Filter,
     Queries,
+    Query,
     QueryActions,
     missing_text,
 )
@@ -18,6 +19,12 @@ from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 
 _RESULTS: Final = ("blocked", "noerror", "nxdomain", "servfail", "refused")
+_SOURCES: Final = {
+    "zone": "a zone",
+    "local": "a local name",
+    "cache": "the cache",
+    "upstream": "an upstream",
+}
 
 
 def _node_ids(context: Completing) -> list[str]:
@@ -84,6 +91,7 @@ def _render(found: Queries, call: Call) -> Iterator[str]:
         yield printable(
             f"{query.time[:19]}Z node {query.node} {query.client}{device}{view} "
             f"{query.name or '-'} {query.type or '-'} {query.result}: {query.reason}"
+            f"{_details(query)}"
         )
     if not found.queries and not found.next:
         yield "no queries match"
@@ -92,3 +100,14 @@ def _render(found: Queries, call: Call) -> Iterator[str]:
             yield printable(f"WARNING {missing_text(node.id, node.problem)}")
     if found.next:
         yield f"there may be older queries; to continue, repeat this with after={found.next}"
+
+
+def _details(query: Query) -> str:
+    """Return the records of the answer, their source and the time taken, if they are known."""
+    source = query.upstream or _SOURCES.get(query.source or "")
+    parts = [", ".join(query.answer or ()), f"from {source}" if source else ""]
+    if query.duration_us is not None:
+        parts.append(
+            f"{query.duration_us / 1000:.1f} ms" if query.duration_us >= 100 else "at once"
+        )
+    return f" [{'; '.join(filter(None, parts))}]" if any(parts) else ""

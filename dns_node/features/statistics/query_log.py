@@ -27,6 +27,8 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Stream, Text, WithHeaders
 from dns_node.service.actions.errors import ActionError
+from dns_node.transports.events import Source
+from dns_node.transports.logged_answer import readable_record
 from dns_node.transports.query_filter import BLOCKED, REDIRECTING_ZONE, LoggedQuery, QueryFilter
 from dns_node.transports.query_search import Search
 from dns_node.transports.worker_requests import SampleQueries
@@ -40,7 +42,7 @@ IDENTIFIERS_MAX: Final = 1000
 
 _COLUMNS: Final = (
     "time", "node", "client", "device", "mac", "view", "transport", "name", "type", "result",
-    "rcode", "answers", "blocked_by", "reason",
+    "rcode", "answers", "blocked_by", "reason", "answer", "source", "upstream", "duration_us",
 )  # fmt: skip
 NAME_LENGTH_MAX: Final = 1024
 _UNITS_S: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
@@ -61,7 +63,12 @@ class Query(Struct):
 
     *device* is the client's present name, and *is_named* says that it comes from the setting
     `devices`. *mac* is the MAC address that a listed router has added, and *device_id* the listed
-    id that the client has sent."""
+    id that the client has sent.
+
+    *answer* has the type and data of the first records. *source* is `zone`, `local`, `cache`,
+    `upstream` or `blocked`, or null after an error. *upstream* is the server that answered, and
+    *duration_us* how long the client waited for the resolver. These four are null if an older
+    release logged the query. *upstream*, and answers of the resolver, need the right `resolver`."""
 
     time: str
     client: str
@@ -79,6 +86,10 @@ class Query(Struct):
     is_named: bool = False
     mac: str | None = None
     device_id: str | None = None
+    answer: list[str] | None = None
+    source: str | None = None
+    upstream: str | None = None
+    duration_us: int | None = None
 
 
 class Queries(Struct):
@@ -129,7 +140,7 @@ class QueryActions:
         if given.stored or given.since or given.until or given.node or given.after:
             # Like the caches, the log reveals past client queries, so the same right applies.
             call.require(Need("resolver"))
-            return await self._search(call, await self._read_search(call), given.after)
+            return await self._search_until_found(call, await self._read_search(call))
         wanted = await self._read_filter(call)
         request = SampleQueries(**msgspec.structs.asdict(wanted), seconds=SAMPLED_S)
         replies = await call.api.ask_workers(request, TIMEOUT_S)
@@ -174,7 +185,7 @@ class QueryActions:
             missing |= {node.id: node.problem for node in found.nodes if node.problem}
             if found.next is None:
                 break
-            page = await self._log.search(search, parse_cursor(found.next, call.api.node_id))
+            page = await self._log.continue_search(search, found.next)
             found = await self._present(call, search, page)
         for node, problem in missing.items():
             row = {"node": node, "result": "MISSING", "reason": missing_text(node, problem)}
@@ -208,18 +219,28 @@ class QueryActions:
         since, until = _time(call.query.since, now_s), _time(call.query.until, now_s)
         return Search("", await self._read_filter(call), since, until)
 
+    async def _search_until_found(self, call: Call[Filter], search: Search) -> Queries:
+        """Return the first page that has queries, or an empty one at the end of the logs."""
+        found = await self._search(call, search, call.query.after)
+        nodes = {node.id: node for node in found.nodes}
+        after = None
+        while not found.queries and found.next and found.next != after:
+            after = found.next
+            page = await self._log.continue_search(search, after)
+            # A later page leaves out the nodes that have been searched to the end.
+            nodes |= {node.id: node for node in page.nodes}
+            page.nodes = list(nodes.values())
+            found = await self._present(call, search, page)
+        return found
+
     async def _search(self, call: Call[Filter], search: Search, after: str | None) -> Queries:
         own, node = call.api.node_id, call.query.node
         cursor: Cursor = dict.fromkeys([own, *(member.node for member in call.api.members())])
         if node is not None and node not in cursor:
             raise ActionError.of(Code.NOT_FOUND, f"There is no node {node[:64]!r} in this cluster.")
-        is_local = node == own or len(cursor) == 1
         if after:
             cursor = parse_cursor(after, node or own)
         page = await self._log.search(search, {node: cursor.get(node)} if node else cursor)
-        if is_local and page.next:
-            # Programs that were written for the log of a single node may check this form.
-            page.next = page.next.removeprefix(f"{own}:")
         problems = {one.id: one.problem for one in page.nodes}
         if not after and own in problems and all(problems.values()):
             what = " ".join(missing_text(*problem) for problem in problems.items())
@@ -228,6 +249,11 @@ class QueryActions:
         return await self._present(call, search, page)
 
     async def _present(self, call: Call, search: Search, page: Page) -> Queries:
+        own = call.api.node_id
+        is_local = call.query.node == own or all(one.node == own for one in call.api.members())
+        if is_local and page.next:
+            # Programs that were written for the log of a single node may check this form.
+            page.next = page.next.removeprefix(f"{own}:")
         return Queries(
             await self._describe(call, search.wanted, page.queries), call.api.node_id,
             min((node.oldest for node in page.nodes if node.oldest), default=None), page.reached,
@@ -241,18 +267,26 @@ class QueryActions:
         devices = Devices(settings.devices)
         rows = [row for row in rows if not _is_of_other_device(row, wanted, devices)]
         names = await self._names.find(call, (row.sender for row in rows))
-        may_see_lists = call.may(Need("resolver"))
-        urls = all_block_lists(settings.recursion, settings.views) if may_see_lists else ()
+        may_see_all = call.read_filter().may_read_all and call.may(Need("resolver"))
+        urls = all_block_lists(settings.recursion, settings.views) if may_see_all else ()
         lists = {list_name(url): url for url in urls}
         return [
             Query(
                 row.time, row.client, row.transport, row.name, row.type, row.rcode, row.answers,
                 row.view, row.blocked_by, _reason(row, lists), row.node, row.result,
                 names.get(row.sender), bool(devices.find(row.sender)), row.mac or None,
-                row.device_id or None,
+                row.device_id or None, _answer(row, may_see_all), row.source,
+                row.upstream if may_see_all else None, row.duration_us,
             )
             for row in rows
         ]  # fmt: skip
+
+
+def _answer(row: LoggedQuery, may_see_cache: bool) -> list[str] | None:
+    """Return the records of *row* for an account that may read all zones."""
+    if row.answer is None or not (may_see_cache or row.source == Source.ZONE):
+        return None
+    return list(map(readable_record, row.answer))
 
 
 def _is_of_other_device(row: LoggedQuery, wanted: QueryFilter, devices: Devices) -> bool:
@@ -290,7 +324,7 @@ def _reason(row: LoggedQuery, lists: dict[str, str]) -> str:
         what = f"The client got {row.answers} record{'s' * (row.answers > 1)}"
     else:
         what = f"The answer had no {row.type} records"
-    if row.authoritative:
+    if row.authoritative or row.source == Source.LOCAL:
         return f"{what}, according to the node's own data."
     # A reply without records and without the flag may also be a referral, or be truncated.
     is_resolved = row.authoritative is False and (row.answers or row.rcode == "NXDOMAIN")

@@ -24,4 +24,6 @@ def printable(text: str) -> str:
 
 
 def _cell(value: object) -> object:
+    if isinstance(value, list):
+        value = ", ".join(value)
     return _FORMULA.sub("'", printable(value)) if isinstance(value, str) else value

@@ -29,6 +29,18 @@ UNANSWERED_MS: Final = 1000
 """When servers are ranked, a query without an answer counts as having taken this long."""
 
 
+class QueryResults(Struct):
+    """The number of queries by result. Unlike in `Counts`, a *blocked* query does not count under
+    its rcode too. *other* includes queries that got no reply."""
+
+    blocked: int
+    noerror: int
+    nxdomain: int
+    servfail: int
+    refused: int
+    other: int
+
+
 class Counts(Struct):
     """The number of *queries* received, and of replies by rcode, including replies to *blocked*
     queries. Latencies are upper bounds, capped at one second, and null if there were no replies.
@@ -53,6 +65,7 @@ class Counts(Struct):
     rrset_cache_misses: int
     shared_cache_hits: int
     shared_cache_misses: int
+    results: QueryResults
 
 
 class Point(Struct):
@@ -183,7 +196,21 @@ def _counts(found: Counter[str]) -> Counts:
         found["recursion_blocked"], found["message_cache_hits"], found["message_cache_misses"],
         p50_us, p99_us, found["rrset_cache_hits"], found["rrset_cache_misses"],
         found["shared_cache_hits"], found["shared_cache_misses"] + found["shared_cache_late"],
+        _results(found),
     )  # fmt: skip
+
+
+def _results(found: Counter[str]) -> QueryResults:
+    blocked = found["recursion_blocked"]
+    rest = max(
+        0, blocked - found["blocked_noerror"] - found["blocked_refused"] - found["blocked_other"]
+    )
+    # Older releases don't count blocks by rcode; those that can't be NXDOMAIN were NOERROR.
+    as_nxdomain = min(rest, found["nxdomain"])
+    noerror = max(0, found["noerror"] - found["blocked_noerror"] - (rest - as_nxdomain))
+    refused = max(0, found["refused"] - found["blocked_refused"])
+    known = (blocked, noerror, found["nxdomain"] - as_nxdomain, found["servfail"], refused)
+    return QueryResults(*known, max(0, found["queries_udp"] + found["queries_tcp"] - sum(known)))
 
 
 def _top_lists(top: Top) -> TopLists:

@@ -319,6 +319,7 @@ def _ask_and_validate(
                 continue
             return _NO_ANSWER
         classified, delegation, asked = found
+        state.upstream = state.answered_by
         if isinstance(classified, Refusal):
             return upstream_filter.refused(state, question)
         if not state.validates:

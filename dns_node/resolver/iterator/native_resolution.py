@@ -99,12 +99,14 @@ class NativeResolution(Resolution):
 
     def _close_core(self, core: "_native.Resolution") -> None:
         self._core = None
+        self._main_task.upstream = core.take_upstream()
         self.budget.add(core.close(), self._spent_before)
 
     def _fall_back(
         self, core: "_native.Resolution", reason: str, now_s: float, *events: Event
     ) -> list[Action]:
         handover = core.handover(reason, now_s)
+        self._main_task.upstream = core.take_upstream()
         core.close()
         self._core = self.next_wake_s = None
         return self._take_over(handover, now_s, events)

@@ -23,6 +23,7 @@ from dns_node.resolver.question import (
     Recall,
     Step,
 )
+from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.codes import SERVFAIL
 from dns_node.wire.edns_codes import OTHER_ERROR
 
@@ -70,6 +71,11 @@ class Resolution:
     def budget(self) -> Budget:
         """The budget that limits the work for this question."""
         return self._main_task.budget
+
+    @property
+    def upstream(self) -> NameServer | None:
+        """The server that gave the last answer about the question's name or its aliases."""
+        return self._main_task.upstream
 
     @property
     def steps(self) -> tuple[Step, ...]:

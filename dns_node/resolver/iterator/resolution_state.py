@@ -52,6 +52,7 @@ class ResolutionState:
     - *address_lookups*: number of name server address lookups, by zone.
     - *answered_by*: the server that sent the last response. *is_spoof_proof*: that response is
       protected by a handshake or a cookie.
+    - *upstream*: the server that gave the last answer about the client's name or its aliases.
     - *spare*: the last response from a name server that answered like a recursive resolver.
     - *doubted*: name servers whose glue seems to be wrong.
     - *heard*: the results from servers for the names of the alias chain, cacheable or not.
@@ -102,6 +103,7 @@ class ResolutionState:
         "stale_target",
         "steps",
         "until_s",
+        "upstream",
         "validates",
     )
 
@@ -142,6 +144,7 @@ class ResolutionState:
         self.address_lookups: dict[WireName, int] = {}
         self.validates = resolver.validator is not None and not is_cd
         self.answered_by: NameServer | None = None
+        self.upstream: NameServer | None = None
         self.doubted: set[WireName] = set()
         self.spare: ClassifiedResponse | None = None
         self.has_stale = self.is_bogus = self.is_known_failure = self.is_spoof_proof = False

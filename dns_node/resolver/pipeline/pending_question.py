@@ -4,11 +4,14 @@ from dns_node.dns.answer.respond import Recurse
 from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.iterator.handover import Handover
+from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.pipeline.admission import Admitted, Excess, client_of
 from dns_node.resolver.policy.decision import Match
 from dns_node.resolver.policy.policy import PolicyCheck
 from dns_node.resolver.question import ExtendedError, Outcome, Question
+from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.transports.answering import Local, Send
+from dns_node.transports.events import Source
 from dns_node.wire.codes import REFUSED
 from dns_node.wire.edns_codes import OTHER_ERROR
 
@@ -19,7 +22,7 @@ class PendingQuestion:
 
     __slots__ = (
         "admitted", "began_s", "budget", "found", "has_local", "local", "octets", "question",
-        "matches", "recurse", "policy_check", "send", "handover",
+        "matches", "recurse", "policy_check", "send", "handover", "source", "upstream",
     )  # fmt: skip
 
     def __init__(self, recurse: Recurse, octets: bytes, local: Local, send: Send, began_s: float):
@@ -36,6 +39,15 @@ class PendingQuestion:
         self.handover = recurse.handover if isinstance(recurse.handover, Handover) else None
         self.has_local = False
         self.matches: list[Match] = []
+        self.source = Source.LOCAL  # until a question is resolved
+        self.upstream: NameServer | None = None
+
+    def note_source(self, outcome: Outcome, resolution: Resolution) -> None:
+        """Record for the query log where the *outcome* of *resolution* came from."""
+        if resolution.budget.queries and not outcome.is_stale:
+            self.source, self.upstream = Source.UPSTREAM, resolution.upstream or self.upstream
+        else:
+            self.source, self.upstream = Source.CACHE, None
 
     @property
     def client(self) -> bytes:

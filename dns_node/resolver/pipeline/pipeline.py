@@ -22,7 +22,7 @@ from dns_node.resolver.pipeline.admission import Admission, Excess
 from dns_node.resolver.pipeline.client_reply import compose_reply
 from dns_node.resolver.pipeline.local_zones import LocalZones, referral_only
 from dns_node.resolver.pipeline.pending_question import PendingQuestion, is_fruitless, refusal
-from dns_node.resolver.pipeline.policy_counts import PolicyCounts
+from dns_node.resolver.pipeline.policy_counts import LOCAL_TAG, PolicyCounts
 from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion
 from dns_node.resolver.pipeline.view_settings import CachePartition
 from dns_node.resolver.policy.decision import (
@@ -37,6 +37,7 @@ from dns_node.resolver.policy.decision import (
 from dns_node.resolver.policy.policy import Policy, PolicyCheck
 from dns_node.resolver.question import ExtendedError, Outcome, Question, Security
 from dns_node.transports.answering import Answering, Local, Send
+from dns_node.transports.events import Source
 from dns_node.transports.stage_times import Stage
 from dns_node.wire.codes import CD, SERVFAIL, TC
 from dns_node.wire.edns_codes import BLOCKING_CODES, OTHER_ERROR
@@ -181,8 +182,9 @@ class Pipeline:
         if found is not None and found.tag:
             self.policy_counts.add(found.tag)
         if found is not None and found.error in BLOCKING_CODES:
-            self._answering.count_blocked(pending.octets, client)
-        if reply is not None:
+            self._answering.count_blocked(pending.octets, client, found.reply.octets[3] & 15)
+        if found is not None:
+            pending.source = Source.LOCAL if found.tag == LOCAL_TAG else Source.CACHE
             pending.send(self._finish_reply(pending, reply))
         return reply is not None
 
@@ -254,6 +256,7 @@ class Pipeline:
             if shared.resolution is not None:
                 # Further questions of the policy share the budget of the client's question.
                 pending.budget = shared.resolution.budget
+                pending.note_source(outcome, shared.resolution)
             assert pending.policy_check is not None
             try:
                 must_repeat = shared.is_outdated or (shared.is_personal and has_joined)
@@ -355,6 +358,8 @@ class Pipeline:
         reply: Reply | None = None
         if tag := self.policy_counts.tag(pending.matches):
             self.policy_counts.add(tag)
+        elif pending.source is Source.LOCAL:
+            tag = LOCAL_TAG
         if isinstance(verdict, Answered):
             outcome = verdict.outcome
             self._count(pending, verdict, outcome)
@@ -369,7 +374,7 @@ class Pipeline:
         else:
             assert isinstance(verdict, Dropped)
             self._counters.add(_POLICY)
-            self._answering.count_blocked(pending.octets, client)
+            self._answering.count_blocked(pending.octets, client, None)
         discard_ms = self.admission.limits.discard_ms
         if isinstance(verdict, Answered) and verdict.outcome.is_stale:
             discard_ms += STALE_GRACE_MS
@@ -390,7 +395,10 @@ class Pipeline:
 
     def _finish_reply(self, pending: PendingQuestion, reply: Reply | None) -> bytes | None:
         client, took_s = pending.recurse.client, time.perf_counter() - pending.began_s
-        return self._answering.finish_reply(pending.octets, client, pending.local, reply, took_s)
+        upstream = pending.upstream.server.endpoint if pending.upstream else None
+        return self._answering.finish_reply(
+            pending.octets, client, pending.local, reply, took_s, pending.source, upstream
+        )
 
     def _count(self, pending: PendingQuestion, verdict: Answered, outcome: Outcome) -> None:
         apex = self.resolver.zone_asked(pending.question.qname, self._clock.seconds())
@@ -406,7 +414,7 @@ class Pipeline:
         if verdict.rule:
             self._counters.add(_POLICY)
         if outcome.errors and outcome.errors[0].code in BLOCKING_CODES:
-            self._answering.count_blocked(pending.octets, pending.recurse.client)
+            self._answering.count_blocked(pending.octets, pending.recurse.client, outcome.rcode)
         if outcome.rcode == SERVFAIL:
             self._resolving.fail()
 
@@ -464,7 +472,7 @@ class Pipeline:
         request = PolicyRequest(question, None, key.is_do, key.is_cd)
         policy_check = self.policy.check(request)
         self._continue_refresh(
-            recurse, policy_check, policy_check.begin(), False, request.matches, handover
+            recurse, policy_check, policy_check.begin(), False, request.matches, handover, LOCAL_TAG
         )
         return True
 
@@ -476,6 +484,7 @@ class Pipeline:
         has_local: bool,
         matches: list[Match],
         handover: Handover | None = None,
+        default_tag: int = 0,
     ) -> None:
         if isinstance(step, Resolve):
             is_cd = bool(recurse.query.flags & CD)
@@ -505,7 +514,7 @@ class Pipeline:
             outcome = step.outcome
             # The cached reply is better than no answer.
             may_cache = outcome.rcode != SERVFAIL and not outcome.is_stale
-            tag = self.policy_counts.tag(matches)
+            tag = self.policy_counts.tag(matches) or default_tag
             self._compose(recurse, outcome, may_cache, tag, step.is_rewritten)
 
 

@@ -2,9 +2,13 @@
 
 from collections import Counter
 from collections.abc import Iterable
+from typing import Final
 
 from dns_node.resolver.policy.decision import Match
 from dns_node.wire.rrset import WireName
+
+LOCAL_TAG: Final = 1
+"""The tag of replies that the policy gave by itself without any match, as for local names."""
 
 
 class PolicyCounts:
@@ -20,7 +24,7 @@ class PolicyCounts:
 
     def tag(self, matches: Iterable[Match]) -> int:
         """Return the tag of a query with these *matches*; 0 if there are none."""
-        return self._tags.setdefault(frozenset(matches), len(self._tags))
+        return self._tags.setdefault(frozenset(matches), LOCAL_TAG + len(self._tags))
 
     def add(self, tag: int, queries: int = 1) -> None:
         """Count *queries* with this *tag*."""

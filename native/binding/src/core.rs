@@ -305,12 +305,8 @@ impl Core {
         let client = client(address, port, transport(transport_name)?)?;
         let now = Now { s: now_s, us: 0 }; // what comes over a stream is not limited
         let mut told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);
-        let mut answered = |query: &[u8], reply: &[u8]| {
-            if told.log(query, reply, &client) {
-                let made = told.answer(query, reply, client.address, client.port);
-                told.put(true, made);
-            }
-        };
+        let mut answered =
+            |query: &[u8], reply: &[u8], source| told.note(query, reply, &client, source);
         let done = self.server.serve_stream(octets, &client, now, queries_max, &mut answered);
         if let Some(error) = told.error {
             return Err(error);

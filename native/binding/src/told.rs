@@ -1,10 +1,8 @@
 //! What Python is told of the datagrams of a wake-up, or the queries of a stream.
 
-use std::net::IpAddr;
 use std::os::fd::RawFd;
-use std::time::Duration;
 
-use dns_node_core::query_lines::QueryLines;
+use dns_node_core::query_lines::{Provenance, QueryLines, Source};
 use dns_node_core::return_address::Sender;
 use dns_node_core::witness::Witness;
 use dns_node_core::{Client, Transport};
@@ -51,8 +49,24 @@ impl<'py, 'l> Told<'py, 'l> {
     }
 
     /// Log an answer if that is possible here; return whether Python has to be told of it.
-    pub fn log(&mut self, query: &[u8], reply: &[u8], client: &Client) -> bool {
-        self.lines.as_mut().map_or(self.wants_answers, |lines| !lines.note(query, reply, client))
+    fn log(
+        &mut self,
+        query: &[u8],
+        reply: &[u8],
+        client: &Client,
+        provenance: Provenance<'_>,
+    ) -> bool {
+        self.lines
+            .as_mut()
+            .map_or(self.wants_answers, |lines| !lines.note(query, reply, client, provenance))
+    }
+
+    /// Log an answer that *source* supplied at once, or keep it for Python.
+    pub fn note(&mut self, query: &[u8], reply: &[u8], client: &Client, source: Source) {
+        if self.log(query, reply, client, Provenance::immediate(source)) {
+            let made = self.answer(query, reply, client, source);
+            self.put(true, made);
+        }
     }
 
     /// Put one of them into its list.
@@ -84,16 +98,17 @@ impl<'py, 'l> Told<'py, 'l> {
         (PyBytes::new(self.python, query), peer, ancillary).into_pyobject(self.python)
     }
 
-    /// (query, reply, address, port)
+    /// (query, reply, address, port, source)
     pub fn answer(
         &self,
         query: &[u8],
         reply: &[u8],
-        address: IpAddr,
-        port: u16,
+        client: &Client,
+        source: Source,
     ) -> PyResult<Bound<'py, PyTuple>> {
         let (query, reply) = (PyBytes::new(self.python, query), PyBytes::new(self.python, reply));
-        (query, reply, address.to_string(), port).into_pyobject(self.python)
+        (query, reply, client.address.to_string(), client.port, source.name())
+            .into_pyobject(self.python)
     }
 }
 
@@ -106,11 +121,8 @@ impl Witness for Told<'_, '_> {
         self.wants_answers || self.lines.is_some()
     }
 
-    fn answered(&mut self, query: &[u8], reply: &[u8], sender: &Sender) {
-        if self.log(query, reply, &udp_client(sender)) {
-            let made = self.answer(query, reply, sender.address, sender.port);
-            self.put(true, made);
-        }
+    fn answered(&mut self, query: &[u8], reply: &[u8], sender: &Sender, source: Source) {
+        self.note(query, reply, &udp_client(sender), source);
     }
 
     fn handed_up(&mut self, query: &[u8], sender: &Sender, source: Option<(i32, i32, &[u8])>) {
@@ -121,18 +133,19 @@ impl Witness for Told<'_, '_> {
     fn answered_pending(
         &mut self,
         socket: RawFd,
-        waited: Duration,
+        provenance: Provenance<'_>,
         query: &[u8],
         reply: &[u8],
         sender: &Sender,
     ) {
-        if !self.log(query, reply, &udp_client(sender)) {
+        if !self.log(query, reply, &udp_client(sender), provenance) {
             return;
         }
         let list = self.resolved.get_or_insert_with(|| PyList::empty(self.python)).clone();
-        let made = self.answer(query, reply, sender.address, sender.port);
-        if let Err(error) = made.and_then(|made| list.append((socket, waited.as_secs_f64(), made)))
-        {
+        let made = self.answer(query, reply, &udp_client(sender), provenance.source);
+        let (waited_s, upstream) =
+            (provenance.waited.as_secs_f64(), provenance.upstream.map(ToString::to_string));
+        if let Err(error) = made.and_then(|made| list.append((socket, waited_s, upstream, made))) {
             self.error = Some(error);
         }
     }

@@ -166,6 +166,11 @@ pub struct Found<'a> {
 }
 
 impl Found<'_> {
+    /// Return the tag under which the reply was cached.
+    pub fn tag(&self) -> u32 {
+        self.reply.tag
+    }
+
     /// The info code of RFC 8914 that the reply's OPT tells.
     pub fn error(&self) -> Option<u16> {
         self.reply.error

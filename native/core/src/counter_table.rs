@@ -187,11 +187,17 @@ pub enum Counter {
     MessageCacheFailures,
     /// Questions answered from the RRset cache, without asking a server or the shared cache.
     RrsetCacheHits,
+    /// Blocked queries that got NOERROR instead of NXDOMAIN.
+    BlockedNoerror,
+    /// Blocked queries that got REFUSED instead of NXDOMAIN.
+    BlockedRefused,
+    /// Blocked queries that got another error, or no reply.
+    BlockedOther,
 }
 
 /// Their names in Python.
 #[rustfmt::skip]
-pub const NAMES: [&str; 92] = [
+pub const NAMES: [&str; 95] = [
     "queries_udp", "queries_tcp", "queries_ipv6", "replies_udp", "replies_tcp", "dropped",
     "noerror", "formerr", "servfail", "nxdomain", "notimp", "refused", "other_rcodes", "truncated",
     "nodata", "edns_queries", "send_failures", "batches", "received_octets", "sent_octets",
@@ -214,7 +220,8 @@ pub const NAMES: [&str; 92] = [
     "stage_sender_done", "stage_sender_sum_us", "stage_sender_10us", "stage_sender_100us",
     "stage_sender_1000us", "stage_sender_10000us", "stage_sender_100000us",
     "stage_sender_1000000us", "stage_sender_10000000us", "stage_sender_over", "recursion_blocked",
-    "message_cache_failures", "rrset_cache_hits",
+    "message_cache_failures", "rrset_cache_hits", "blocked_noerror", "blocked_refused",
+    "blocked_other",
 ];
 
 /// The upper bounds of the latency histogram's buckets.

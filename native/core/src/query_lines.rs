@@ -1,6 +1,9 @@
 //! Lines of the query log for common answers; the fast path of
 //! `dns_node.transports.query_log.line_of`, which writes all other lines.
 
+mod answer;
+mod provenance;
+
 use std::io::Write;
 use std::net::IpAddr;
 
@@ -13,11 +16,13 @@ use crate::router_options::{Forwarded, Mac};
 use crate::rrtypes::SOA;
 use crate::transport::Transport;
 use crate::views::Views;
+use answer::put_answer;
+pub use provenance::{Provenance, Source, LOCAL_TAG};
 
 const AA: u8 = 0x04;
 const TC: u8 = 0x02;
-const RD: u8 = 0x01;
-const RA: u8 = 0x80;
+/// The policy zone whose answers lead to another server, and so do not count as blocked.
+const REDIRECTING_ZONE: &[u8] = b"\"safe-search.\"";
 
 /// What the lines depend on.
 #[derive(Default)]
@@ -76,9 +81,15 @@ impl QueryLines {
 
     /// Log that *client* got *reply* to *query*, unless the query is left out. Return false if
     /// Python has to decide that and write the line.
-    pub fn note(&mut self, query: &[u8], reply: &[u8], client: &Client) -> bool {
+    pub fn note(
+        &mut self,
+        query: &[u8],
+        reply: &[u8],
+        client: &Client,
+        provenance: Provenance<'_>,
+    ) -> bool {
         let start = self.octets.len();
-        let is_done = self.put_line(query, reply, client).is_some();
+        let is_done = self.put_line(query, reply, client, provenance).is_some();
         if !is_done {
             self.octets.truncate(start);
         }
@@ -93,7 +104,13 @@ impl QueryLines {
         result
     }
 
-    fn put_line(&mut self, query: &[u8], reply: &[u8], client: &Client) -> Option<()> {
+    fn put_line(
+        &mut self,
+        query: &[u8],
+        reply: &[u8],
+        client: &Client,
+        provenance: Provenance<'_>,
+    ) -> Option<()> {
         let (settings, out) = (&self.settings, &mut self.octets);
         let header = reply.get(..HEADER_SIZE_OCTETS)?;
         if query.len() < HEADER_SIZE_OCTETS || settings.forwarders.lists(client.address) {
@@ -104,6 +121,7 @@ impl QueryLines {
             _ if parsed.question.is_empty() || parsed.has_tsig => return None,
             0 => "NOERROR",
             3 => "NXDOMAIN",
+            5 if provenance.source != Source::Zone => "REFUSED",
             _ => return None,
         };
         let Forwarded { address, mac } = Forwarded::of(&parsed, client.address, &settings.routers);
@@ -129,17 +147,24 @@ impl QueryLines {
         put(out, ",\"rcode\":\"");
         put(out, rcode);
         put(out, "\",\"blocked_by\":");
-        let is_resolved = header[2] & (AA | RD) == RD && header[3] & RA != 0;
+        let is_resolved = provenance.source != Source::Zone;
         let may_be_rewritten = is_resolved && number_at(header, 10)? > parsed.edns.is_some().into();
+        let zone_at = out.len();
         match if may_be_rewritten { find_additional_soa(reply)? } else { None } {
             Some(owner) => put_name(out, reply, owner)?,
+            None if rcode == "REFUSED" => return None,
             None => put(out, "null"),
         }
+        let is_blocked = !matches!(&out[zone_at..], b"null" | REDIRECTING_ZONE);
         put_flag(out, ",\"authoritative\":", header[2] & AA != 0);
         put_number(out, ",\"extended_error\":null,\"answers\":", number_at(header, 6)?);
         put_flag(out, ",\"truncated\":", header[2] & TC != 0);
         put_number(out, ",\"query_octets\":", query.len());
         put_number(out, ",\"reply_octets\":", reply.len());
+        put(out, ",\"answer\":[");
+        put_answer(out, reply, settings)?;
+        put(out, "]");
+        put_provenance(out, provenance, is_blocked)?;
         if let Some(mac) = mac {
             write!(out, ",\"mac\":\"{mac}\"").ok()?;
         }
@@ -165,6 +190,17 @@ impl LineSettings {
         lower.make_ascii_lowercase();
         self.ignored_names.iter().any(|name| is_at_or_below(lower, name))
     }
+}
+
+fn put_provenance(out: &mut Vec<u8>, provenance: Provenance<'_>, is_blocked: bool) -> Option<()> {
+    put(out, ",\"source\":\"");
+    put(out, if is_blocked { "blocked" } else { provenance.source.name() });
+    put_number(out, "\",\"duration_us\":", provenance.waited.as_micros() as usize);
+    if let Some(server) = provenance.upstream {
+        put(out, ",\"upstream\":");
+        serde_json::to_writer(out, &format_args!("{server}")).ok()?;
+    }
+    Some(())
 }
 
 fn transport_name(transport: Transport) -> &'static str {
@@ -242,8 +278,15 @@ fn put_address(out: &mut Vec<u8>, address: IpAddr) -> Option<()> {
 
 /// Append the name at offset *at* of *message* as a JSON string in lower case; None if it is
 /// malformed or may need escapes.
-fn put_name(out: &mut Vec<u8>, message: &[u8], mut at: usize) -> Option<()> {
+fn put_name(out: &mut Vec<u8>, message: &[u8], at: usize) -> Option<()> {
     out.push(b'"');
+    put_labels(out, message, at)?;
+    out.push(b'"');
+    Some(())
+}
+
+/// Append a name like `put_name`, without the quotes.
+fn put_labels(out: &mut Vec<u8>, message: &[u8], mut at: usize) -> Option<()> {
     let (start, mut earliest) = (out.len(), at);
     loop {
         let size = usize::from(*message.get(at)?);
@@ -263,7 +306,7 @@ fn put_name(out: &mut Vec<u8>, message: &[u8], mut at: usize) -> Option<()> {
         out.push(b'.');
         at += size + 1;
     }
-    put(out, if out.len() == start { ".\"" } else { "\"" });
+    put(out, if out.len() == start { "." } else { "" });
     Some(())
 }
 

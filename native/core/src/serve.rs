@@ -15,6 +15,7 @@ use crate::counters::{Counter, Places, Tally};
 use crate::decision::{Decision, Facts};
 use crate::message_cache::MessageCache;
 use crate::outbox::Outbox;
+use crate::query_lines::Source;
 use crate::resolver::pipeline::client_reply::Composer;
 use crate::resolver::pipeline::questions::Questions;
 use crate::respond::respond;
@@ -27,7 +28,8 @@ use crate::store::{Store, StoreError};
 use crate::stored_views::StoredViews;
 use crate::transport::Transport;
 use crate::turn::{Limiter, Replies, Responder, Turn};
-use crate::witness::Witness;
+use crate::witness::{OnAnswer, Witness};
+use health_probe::is_probe;
 
 /// Datagrams of one wake-up: what waits at other sockets has its turn after that.
 pub const DATAGRAMS_MAX: usize = 8 * BATCH_SIZE_MAX;
@@ -175,13 +177,14 @@ impl Server {
             }
             let begin = Instant::now();
             self.tally.add_stage(Counter::StageListenerDone, received, begin - listening);
-            let punts = self.answer_batch(socket, received, now, witness);
+            let (punts, probes) = self.answer_batch(socket, received, now, witness);
             let answered = Instant::now();
             // From the decoder to the encoder it is one step here.
             self.tally.add_stage(Counter::StageZoneManagerDone, received, answered - begin);
             // Counted before a client can know that it was answered.
             self.write_tally();
-            let sent = self.datagrams.send(socket);
+            let mut sent = self.datagrams.send(socket);
+            sent.replies = sent.replies.saturating_sub(probes);
             self.tally.add(Counter::RepliesUdp, sent.replies);
             self.tally.add(Counter::SendFailures, sent.failures);
             if sent.replies > 0 {
@@ -202,20 +205,21 @@ impl Server {
         served
     }
 
+    /// Return the numbers of queries that were handed up, and of health probes that were answered.
     fn answer_batch(
         &mut self,
         socket: RawFd,
         received: usize,
         now: Now,
         witness: &mut dyn Witness,
-    ) -> usize {
+    ) -> (usize, usize) {
         // Only now: a record that was committed before a query came must be seen by its answer.
         let is_readable = self.renew().is_ok();
         let wants_answers = witness.wants_answers();
         let (mut turn, datagrams, _) = self.turn(now, true);
         turn.tally.add(Counter::QueriesUdp, received);
         turn.tally.add(Counter::Batches, 1);
-        let mut punts = 0;
+        let (mut punts, mut probes) = (0, 0);
         let mut ahead = None;
         for number in 0..received {
             if number == 1 {
@@ -231,16 +235,29 @@ impl Server {
             let (query, room) = datagrams.query_and_room(number);
             let has_proxy_header =
                 query.starts_with(PROXY_SIGNATURE) || query.starts_with(PROXY_TEXT_SIGNATURE);
-            let decision = if is_readable && !has_proxy_header {
-                turn.answer(query, &client, room)
-            } else {
+            let is_probe = is_probe(query, &client);
+            let decision = if !is_readable || has_proxy_header {
                 Decision::Punt
+            } else if is_probe {
+                turn.answer_probe(query, &client, room)
+            } else {
+                turn.answer(query, &client, room)
             };
+            if is_probe {
+                turn.tally.remove(Counter::QueriesUdp, 1);
+            }
             match decision {
                 Decision::Reply(size) => {
-                    if wants_answers {
+                    if is_probe {
+                        probes += 1;
+                    } else if wants_answers {
                         let query = datagrams.query(number);
-                        witness.answered(query, datagrams.reply(number, size), &sender);
+                        witness.answered(
+                            query,
+                            datagrams.reply(number, size),
+                            &sender,
+                            turn.source,
+                        );
                     }
                     datagrams.queue(number, size);
                 }
@@ -259,7 +276,7 @@ impl Server {
         }
         turn.tally.add(Counter::NativePunts, punts);
         self.reset();
-        punts
+        (punts, probes)
     }
 
     /// Answer whole queries at the beginning of *octets*, which *client* sent over a stream: at
@@ -272,7 +289,7 @@ impl Server {
         client: &Client,
         now: Now,
         queries_max: usize,
-        answered: &mut dyn FnMut(&[u8], &[u8]),
+        answered: &mut OnAnswer<'_>,
     ) -> Streamed {
         let begin = Instant::now();
         let mut done = Streamed::default();
@@ -289,8 +306,12 @@ impl Server {
             }
             let (head, room) = stream[done.replies_octets..].split_at_mut(2);
             let room = &mut room[..65535];
-            let decision =
-                if is_readable { turn.answer(query, client, room) } else { Decision::Punt };
+            // Probes use TCP only after UDP has failed, so Python answers those.
+            let decision = if is_readable && !is_probe(query, client) {
+                turn.answer(query, client, room)
+            } else {
+                Decision::Punt
+            };
             if decision == Decision::Punt {
                 turn.tally.add(Counter::NativePunts, 1);
                 done.end = StreamEnd::Punt;
@@ -303,7 +324,7 @@ impl Server {
                 break;
             };
             head.copy_from_slice(&(size as u16).to_be_bytes());
-            answered(query, &room[..size]);
+            answered(query, &room[..size], turn.source);
             done.replies_octets += 2 + size;
             replies += 1;
         }
@@ -380,6 +401,7 @@ impl Server {
             now,
             questions: self.questions.as_deref_mut().filter(|_| may_wait),
             miss: None,
+            source: Source::Zone,
         };
         (turn, &mut self.datagrams, &mut self.stream)
     }
@@ -411,6 +433,7 @@ fn framed(octets: &[u8]) -> Option<&[u8]> {
     octets.get(2..2 + usize::from(size))
 }
 
+mod health_probe;
 mod resolving;
 #[cfg(test)]
 mod tests;

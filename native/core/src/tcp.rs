@@ -8,6 +8,7 @@ use std::os::fd::RawFd;
 use crate::client::Client;
 use crate::clock::Now;
 use crate::serve::{Server, StreamEnd, Streamed};
+use crate::witness::OnAnswer;
 
 /// A connection that is readable, and has no buffered octets in either direction.
 pub struct Connection {
@@ -45,7 +46,7 @@ impl Connection {
         buffer: &'a mut [u8],
         now: Now,
         queries_max: usize,
-        answered: &mut dyn FnMut(&[u8], &[u8]),
+        answered: &mut OnAnswer<'_>,
     ) -> Option<Progress<'a>> {
         let octets = self.receive(buffer)?;
         let streamed = server.serve_stream(octets, &self.client, now, queries_max, answered);

@@ -17,6 +17,7 @@ use crate::edns::{reply_size_octets_max, Opt};
 use crate::message_cache::MessageCache;
 use crate::padding::pad;
 use crate::query::{is_cookie, Query, NOERROR, QUERY};
+use crate::query_lines::{Source, LOCAL_TAG};
 use crate::rate::{Kind, Verdict};
 use crate::recursion::admission::{admit, Asker, Excess};
 use crate::resolver::pipeline::questions::Questions;
@@ -74,6 +75,8 @@ pub struct Turn<'a> {
     pub(crate) questions: Option<&'a mut Questions>,
     /// The question of the last `Decision::Wait`, until `keep_waiter` adds the return address.
     pub(crate) miss: Option<(TaskKey, Rc<Scope>, Asker, Waiter)>,
+    /// The source of the last reply of `answer`.
+    pub(crate) source: Source,
 }
 
 impl<'a> Turn<'a> {
@@ -87,6 +90,13 @@ impl<'a> Turn<'a> {
             self.tally.add(Counter::NativePanics, 1);
             Decision::Punt
         })
+    }
+
+    /// Answer a health probe into *room*, without limiting or counting it.
+    #[cold]
+    pub fn answer_probe(&mut self, query: &[u8], client: &Client, room: &mut [u8]) -> Decision {
+        let (view, now_s) = (self.view.as_ref(), self.now.s);
+        (self.responder)(query, view, client, now_s, self.settings, self.scratch, room)
     }
 
     /// Find the names of *queries* together, before each is answered; None when that is of no use.
@@ -103,6 +113,7 @@ impl<'a> Turn<'a> {
         let (scratch, now_s) = (&mut *self.scratch, self.now.s);
         let mut decision = responder(query, view, client, now_s, settings, scratch, room);
         let is_to_resolve = decision == Decision::Punt && self.scratch.is_to_resolve;
+        self.source = Source::Zone;
         if is_to_resolve {
             decision = self.find_cached(query, client, room);
         }
@@ -246,7 +257,8 @@ impl<'a> Turn<'a> {
             }
             let size = compose_found(&found, &parsed, client, self.now.s, self.settings, room);
             let error = found.error();
-            self.count_blocked(error, query, client);
+            self.source = if found.tag() == LOCAL_TAG { Source::Local } else { Source::Cache };
+            self.count_blocked(error, room[3] & 15, query, client);
             if room[3] & 15 == SERVFAIL {
                 // A cached failure (RFC 9520) is no answer, so it is no hit.
                 self.tally.add(Counter::MessageCacheMisses, 1);
@@ -308,16 +320,22 @@ impl<'a> Turn<'a> {
     ) -> Option<Decision> {
         let parsed = Query::parse(query, client.transport).ok()?;
         let size = compose_found(found, &parsed, client, self.now.s, self.settings, room);
-        self.count_blocked(found.error(), query, client);
+        self.count_blocked(found.error(), room[3] & 15, query, client);
         if facts.has_good_cookie {
             return Some(Decision::Reply(size));
         }
         self.limit_octets(size, query, client, facts, room)
     }
 
-    fn count_blocked(&mut self, error: Option<u16>, query: &[u8], client: &Client) {
+    fn count_blocked(&mut self, error: Option<u16>, rcode: u8, query: &[u8], client: &Client) {
         if error.is_some_and(|code| BLOCKING_CODES.contains(&code)) {
             self.tally.add(Counter::RecursionBlocked, 1);
+            match rcode {
+                0 => self.tally.add(Counter::BlockedNoerror, 1),
+                3 => (),
+                5 => self.tally.add(Counter::BlockedRefused, 1),
+                _ => self.tally.add(Counter::BlockedOther, 1),
+            }
             self.samples.blocked.note(query, client, self.settings);
         }
     }

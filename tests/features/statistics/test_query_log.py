@@ -3,12 +3,16 @@
 import csv
 from urllib.parse import quote
 
+import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.features.statistics.cluster_log import ClusterLog
+from dns_node.features.statistics.history import Report, Step, Top
 from dns_node.features.statistics.log_pages import merge_results, parse_cursor
 from dns_node.features.statistics.spreadsheet import compose_csv
+from dns_node.features.statistics.summary import summarize
 from dns_node.transports.query_filter import LoggedQuery
 from dns_node.transports.query_search import Found
 from tests.interfaces.http.conftest import Client
@@ -87,3 +91,44 @@ def test_pages_have_the_matches_of_all_nodes_once_and_in_order(logs, limit, read
     every = [(time, node, at) for node in logs for at, time in enumerate(logs[node])]
     assert sorted(seen) == sorted(each for each in every if each[0] % 2 == 0)
     assert seen == sorted(seen, key=lambda each: -each[0])
+
+
+def test_answers_of_the_resolver_and_upstreams_need_the_right_to_see_the_caches(client):
+    facts = {"answer": ["TXT \\# 3 026869"], "source": "upstream", "upstream": "https://a.test/id"}
+    client.node.workers.replies = {0: {"queries": [ROW | facts, ROW]}}
+    new, old = client.ask("GET", "/v1/queries")[1]["queries"]
+    assert (new["answer"], new["upstream"]) == (['TXT "hi"'], "https://a.test/id")
+    assert (old["answer"], old["source"], old["duration_us"]) == (None, None, None)
+    viewer = Client(client.node, "allow read", name="viewer")
+    new, _ = viewer.ask("GET", "/v1/queries")[1]["queries"]
+    assert (new["answer"], new["upstream"], new["source"]) == (None, None, "upstream")
+
+
+@pytest.mark.parametrize("matches", [0, 1])
+def test_a_search_goes_on_until_it_has_results_or_the_log_ends(client, matches):
+    async def search(wanted, cursor):
+        left = int((cursor["0"] or "0-9")[2:])
+        last = Found([LoggedQuery(**ROW)] * matches, None, positions=["0-0"] * matches)
+        answers = dict.fromkeys(cursor, Found([], None))
+        answers["0"] = Found([], None, ROW["time"], f"0-{left - 1}") if left else last
+        return merge_results(answers, cursor, wanted.limit)
+
+    client.node.features.get(ClusterLog).search = search
+    found = client.ask("GET", "/v1/queries?stored=true")[1]
+    assert (len(found["queries"]), found["next"]) == (matches, None)
+
+
+@pytest.mark.parametrize(
+    "counts",
+    [
+        {"nxdomain": 7},
+        {"noerror": 15, "blocked_noerror": 5},
+        {"refused": 6, "blocked_refused": 5},
+        {"blocked_other": 5},
+    ],
+)
+def test_blocked_queries_count_under_no_other_result(counts):
+    base = {"queries_udp": 18, "recursion_blocked": 5, "noerror": 10, "nxdomain": 2, "refused": 1}
+    report = Report(0, {3600: Step(60, base | counts)}, Top(), False)
+    results = summarize("1h", 3659, {"0": report}).sum.results
+    assert msgspec.structs.astuple(results) == (5, 10, 2, 0, 1, 0)

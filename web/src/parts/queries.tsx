@@ -249,7 +249,7 @@ function Log({ filters }: { filters: Filters }) {
           {!isLive && <a href={queriesLink({ ...filters, since: undefined, until: undefined })}>{log.watch}</a>}
         </div>
       )}
-      {!stored && !hasNoLog && !isSampled && !problems.length && <p class="empty">{t.loading}</p>}
+      {!stored && !hasNoLog && !isSampled && !problems.length && <p class="empty">{log.searching}</p>}
       {stored && (stored.queries.length ? rows(stored.queries) : !stored.next && <p class="empty">{t.nothingFound}</p>)}
       {stored?.next && (
         <p class="tools">
@@ -258,6 +258,24 @@ function Log({ filters }: { filters: Filters }) {
         </p>
       )}
     </>
+  );
+}
+
+const sourceOf = ({ source }: Query) => source && (log.sources[source] ?? source);
+const hasWaited = (query: Query) => (query.duration_us ?? 0) >= 100;
+const durationOf = (query: Query) => (hasWaited(query) ? t.duration(query.duration_us!) : log.atOnce);
+
+/** The records that the client got, their source and the time taken. Older releases logged none of them. */
+function Answer({ query }: { query: Query }) {
+  const facts = [
+    [log.answer, query.answer?.join("\n")],
+    [log.source, [sourceOf(query), query.upstream].filter(Boolean).join(", ")],
+    [log.duration, typeof query.duration_us === "number" ? durationOf(query) : ""],
+  ];
+  return (
+    <dl class="logged-answer">
+      {facts.map(([label, value]) => value && <div key={label}><dt>{label}</dt><dd>{value}</dd></div>)}
+    </dl>
   );
 }
 
@@ -280,6 +298,7 @@ function Row({ query, isOpen, onClick, onNamed }: RowProps & { isOpen: boolean; 
           </span>
           {query.view && <span class="badge">{query.view}</span>}
         </span>
+        <span class="source dim">{[query.source !== "blocked" && sourceOf(query), hasWaited(query) && durationOf(query)].filter(Boolean).join(", ")}</span>
         <span class={["noerror", "nxdomain"].includes(result) ? "dim" : "warning"}>{t.queries.results[result] ?? query.rcode}</span>
       </button>
       {isOpen && <Opened query={query} onNamed={onNamed} />}
@@ -306,6 +325,7 @@ function Opened({ query, onNamed }: RowProps) {
   return (
     <div ref={box} class="opened">
       <p><b>{reason}</b></p>
+      <Answer query={query} />
       <p class="dim">{t.queries.asked(log.client(client, device, mac), name ?? "", transport.toUpperCase(), moment(time))} {node && log.answeredBy(node)}</p>
       <div class="tools">
         <a href={queriesLink({ client: device ?? mac ?? client })}>{t.queries.ofClient}</a>

@@ -16,7 +16,7 @@ type History = Found["history"];
 const RELOAD_MS = 10_000;
 const MEASURED_US_MAX = 1_000_000;
 const SWITCH = "logging.top_lists";
-const RESULTS = ["noerror", "nxdomain", "servfail", "refused", "other"] as const;
+const RESULTS = ["noerror", "blocked", "nxdomain", "servfail", "refused", "other"] as const;
 
 const short = (value: number) => value.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 });
 const percent = (value: number | null) => (value === null ? "–" : `${value.toLocaleString("en", { maximumFractionDigits: 1 })} %`);
@@ -113,10 +113,8 @@ function Charts({ of: { points, nodes, step_s, sum } }: { of: History }) {
   const caches = CACHES.filter(({ kind }) => kind !== "shared" || sum.shared_cache_hits + sum.shared_cache_misses > 0);
   const memory: Series = { kind: "memory", label: texts.charts.memory, read: (_counts, _seconds, { memory_octets }) => memory_octets };
   const memoryMax = Math.max(0, ...points.map(({ memory_octets }) => memory_octets ?? 0));
-  const results = RESULTS.map((kind): Series => ({ kind, label: t.home.results[kind], read: (counts, seconds) => counts[kind] / seconds }));
-  // The rest got no reply, for example because of the rate limit.
-  const unanswered = (counts: Counts) => Math.max(0, RESULTS.reduce((rest, kind) => rest - counts[kind], counts.queries));
-  results[4]!.read = (counts, seconds) => (counts.other + unanswered(counts)) / seconds;
+  const labels = { ...t.home.results, blocked: t.home.blocked };
+  const results = RESULTS.map((kind): Series => ({ kind, label: labels[kind], read: (counts, seconds) => counts.results[kind] / seconds }));
   return (
     <div class="graphs">
       {sum.queries > 0 && (

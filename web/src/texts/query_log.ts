@@ -26,4 +26,16 @@ export const texts = {
     return `${device ?? address}${details && ` (${details})`}`;
   },
   answeredBy: (node: string) => `Node ${node} answered.`,
+  searching: "Searching the log…",
+  answer: "Answer",
+  source: "Source",
+  duration: "Time taken",
+  atOnce: "at once",
+  sources: {
+    zone: "own zone",
+    local: "local name",
+    cache: "cache",
+    upstream: "upstream",
+    blocked: "blocked by this node",
+  } as Record<string, string>,
 };

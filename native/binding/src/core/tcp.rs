@@ -21,12 +21,7 @@ pub fn serve<'py>(
     queries_max: usize,
 ) -> PyResult<Option<Bound<'py, PyTuple>>> {
     let client = &connection.client;
-    let mut answered = |query: &[u8], reply: &[u8]| {
-        if told.log(query, reply, client) {
-            let made = told.answer(query, reply, client.address, client.port);
-            told.put(true, made);
-        }
-    };
+    let mut answered = |query: &[u8], reply: &[u8], source| told.note(query, reply, client, source);
     let progress = connection.serve(server, buffer, now, queries_max, &mut answered);
     if let Some(error) = told.error {
         return Err(error);

@@ -154,6 +154,11 @@ impl Resolution {
         Ok(self.open()?.state.deadline_s())
     }
 
+    /// Take the server that gave the last answer about the client's name, if there is one.
+    fn take_upstream<'py>(&mut self, py: Python<'py>) -> PyResult<Option<Object<'py>>> {
+        self.open()?.state.upstream.take().map(|server| server.to_python(py)).transpose()
+    }
+
     /// Return what Python needs to continue the resolution.
     fn handover<'py>(
         &mut self,

@@ -9,6 +9,7 @@ use crate::clock::Now;
 use crate::counters::Counter;
 use crate::decision::Decision;
 use crate::name::Owner;
+use crate::query_lines::{Provenance, Source, LOCAL_TAG};
 use crate::recursion::admission::{note_fruitless, release, Asker};
 use crate::resolver::fallback::Fallback;
 use crate::resolver::pipeline::questions::{ForPython, Questions};
@@ -74,9 +75,12 @@ impl Server {
         match catch_unwind(compose) {
             Ok(Some(mut reply)) => {
                 self.count_answer(&task, &answered, now);
+                let (source, server) = (source_of(&task), task.resolution.state.upstream.take());
                 for waiter in &task.waiters {
+                    let (upstream, waited) = (server.as_deref(), waiter.since.elapsed());
+                    let provenance = Provenance { source, upstream, waited };
                     self.release(waiter);
-                    self.reply_to(waiter, &mut reply, now, witness);
+                    self.reply_to(waiter, &mut reply, provenance, now, witness);
                 }
             }
             Ok(None) => questions.for_python.fallbacks.push((task, Fallback::Response)),
@@ -100,7 +104,9 @@ impl Server {
             let has_fixed_ttls = answered.is_rewritten && outcome.answer.is_empty();
             let reply =
                 CachedReply::new(&key, message, outcome.ttl_s, now_s, error, has_fixed_ttls);
-            self.replies.cache.put_tagged(&key, reply, answered.tag);
+            let is_local = answered.tag == 0 && source_of(task) == Source::Local;
+            let tag = if is_local { LOCAL_TAG } else { answered.tag };
+            self.replies.cache.put_tagged(&key, reply, tag);
         }
         CachedReply::new(&key, message, 1, now_s, error, true)
     }
@@ -132,10 +138,11 @@ impl Server {
         &mut self,
         waiter: &Waiter,
         reply: &mut CachedReply,
+        provenance: Provenance<'_>,
         now: Now,
         witness: &mut dyn Witness,
     ) {
-        let (query, sender, waited) = (&waiter.query, waiter.back.sender(), waiter.since.elapsed());
+        let (query, sender, waited) = (&waiter.query, waiter.back.sender(), provenance.waited);
         let client =
             Client { address: sender.address, port: sender.port, transport: Transport::Udp };
         let mut outbox = self.outbox.take().unwrap_or_default();
@@ -149,7 +156,13 @@ impl Server {
             turn.tally.add_reply(query, &room[..size]);
             turn.count_cookie(waiter.facts);
             if witness.wants_answers() {
-                witness.answered_pending(waiter.back.socket, waited, query, &room[..size], &sender);
+                witness.answered_pending(
+                    waiter.back.socket,
+                    provenance,
+                    query,
+                    &room[..size],
+                    &sender,
+                );
             }
             outbox.queue(size, &waiter.back);
             self.places.write_latency(waited, 1, self.numbers);
@@ -177,6 +190,16 @@ impl Server {
             self.write_tally();
         }
         work
+    }
+}
+
+/// Return the source of the answer to the finished *task*.
+fn source_of(task: &Task) -> Source {
+    let state = &task.resolution.state;
+    match (state.has_outcome.get(), state.budget.queries.spent.get()) {
+        (false, _) => Source::Local,
+        (true, 0) => Source::Cache,
+        (true, _) => Source::Upstream,
     }
 }
 

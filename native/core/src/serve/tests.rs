@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::counters::{BUCKETS, NAMES};
+use crate::query_lines::Provenance;
 use crate::return_address::Sender;
 use crate::snapshot::Snapshot;
 use std::net::UdpSocket;
@@ -42,13 +43,20 @@ impl Witness for Notes {
     fn wants_answers(&self) -> bool {
         true
     }
-    fn answered(&mut self, _: &[u8], reply: &[u8], _: &Sender) {
+    fn answered(&mut self, _: &[u8], reply: &[u8], _: &Sender, _: Source) {
         self.answered.push(reply.to_vec());
     }
     fn handed_up(&mut self, query: &[u8], _: &Sender, _: Option<(i32, i32, &[u8])>) {
         self.handed_up.push(query.to_vec());
     }
-    fn answered_pending(&mut self, _: RawFd, _: Duration, _: &[u8], reply: &[u8], _: &Sender) {
+    fn answered_pending(
+        &mut self,
+        _: RawFd,
+        _: Provenance<'_>,
+        _: &[u8],
+        reply: &[u8],
+        _: &Sender,
+    ) {
         self.answered.push(reply.to_vec());
     }
 }
@@ -105,7 +113,7 @@ fn a_stream_is_answered_up_to_what_python_must_do() {
     }
     octets.pop();
     let mut seen = 0;
-    let mut answered = |_: &[u8], _: &[u8]| seen += 1;
+    let mut answered = |_: &[u8], _: &[u8], _: Source| seen += 1;
     let first = server.serve_stream(&octets, &client, NOW, 64, &mut answered);
     assert_eq!((first.queries, first.end, first.consumed), (2, StreamEnd::Punt, 29));
     assert_eq!(server.stream(first.replies_octets), &octets[..29]);

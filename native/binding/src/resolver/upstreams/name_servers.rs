@@ -51,6 +51,10 @@ impl NameServers {
                 transports: transports_of(server)?,
             }),
         };
+        if !is_plain || known.address().is_none() {
+            let endpoint: String = field!(server, "endpoint");
+            known.endpoint.get_or_init(|| endpoint);
+        }
         known.description.get_or_init(|| Box::new(server.clone().unbind()));
         Ok(NameServer(known))
     }

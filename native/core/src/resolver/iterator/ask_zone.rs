@@ -58,6 +58,9 @@ impl ResolutionState {
         if let Classified::Answer(answer) = &classified {
             self.check_alias_targets(answer, delegation, question.qtype).await?;
             self.explain_block(answer, &server);
+            if self.in_progress.borrow().is_empty() {
+                self.upstream.set(Some(server.clone()));
+            }
             if response.is_authoritative && !is_forwarder && answer.kind != AnswerKind::Alias {
                 let names = response.name_servers_of(&delegation.apex);
                 self.resolver.delegations.add_names(

@@ -12,6 +12,7 @@ use crate::resolver::iterator::progress::{Checkpoint, Progress};
 use crate::resolver::iterator::resolver::Resolver;
 use crate::resolver::question::{ExtendedError, Name, Question};
 use crate::resolver::upstreams::datagrams::Ask;
+use crate::resolver::upstreams::name_servers::NameServer;
 
 /// A request from a resolution to the code that does its I/O.
 pub enum Action {
@@ -78,6 +79,8 @@ pub struct ResolutionState {
     pub client: Vec<u8>,
     /// Whether a question was resolved, rather than answered by the policy alone.
     pub has_outcome: Cell<bool>,
+    /// The server that gave the last answer about the client's name or its aliases.
+    pub upstream: Cell<Option<Rc<NameServer>>>,
     /// The extended errors for the outcome.
     pub errors: RefCell<Vec<ExtendedError>>,
     /// The point at which Python continues after a fallback.
@@ -109,6 +112,7 @@ impl ResolutionState {
             is_refresh,
             client: client.to_vec(),
             has_outcome: Cell::default(),
+            upstream: Cell::default(),
             is_cd,
             errors: RefCell::default(),
             progress: RefCell::default(),

@@ -8,6 +8,7 @@ mod ignored_queries;
 use std::any::Any;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::hash_map::RandomState;
+use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
@@ -76,6 +77,8 @@ pub struct NameServer {
     transports: Box<[(Transport, Transport)]>,
     /// The binding's description of the server, which the core does not read.
     pub description: OnceCell<Box<dyn Any>>,
+    /// The name of a configured server in the query log, such as its URL.
+    pub endpoint: OnceCell<String>,
     /// The state of the server's address family.
     pub family: Rc<Family>,
     /// The query features that the server supports.
@@ -105,6 +108,16 @@ pub struct NameServer {
     paused_until_s: Cell<f64>,
     ignored: RefCell<IgnoredQueries>,
     lame_until_s: RefCell<Vec<(Name, f64)>>,
+}
+
+impl fmt::Display for NameServer {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.endpoint.get(), self.address) {
+            (Some(endpoint), _) => formatter.write_str(endpoint),
+            (None, Some(address)) => write!(formatter, "{address}"),
+            (None, None) => Ok(()),
+        }
+    }
 }
 
 impl PartialEq for NameServer {
