@@ -15,6 +15,7 @@ from dns_node.config.stored_views import listed_zones, renamed_views
 from dns_node.diagnostics.errors import WireError
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.cookies import NO_SECRETS
+from dns_node.dns.answer.neighbours import Neighbours
 from dns_node.dns.answer.padding import pad
 from dns_node.dns.answer.query import parse
 from dns_node.dns.answer.rate_limit import RateLimiter, Verdict
@@ -28,6 +29,7 @@ from dns_node.dns.answer.respond import (
     Signed,
     find_view_name,
     identify,
+    needs_mac,
     respond,
     respond_limited,
     respond_servfail,
@@ -41,6 +43,7 @@ from dns_node.transports.native import (
     configure_core,
     configure_exchange,
     configure_log,
+    configure_neighbours,
 )
 from dns_node.transports.refused_clients import RefusedClients
 from dns_node.transports.relaying import SIZE_OCTETS, Relaying, RelayLink
@@ -85,15 +88,43 @@ _RATE_SLIPPED: Final = INDEX["rate_slipped"]
 _RATE_NOTED: Final = INDEX["rate_noted"]
 _RATE_OCTETS: Final = INDEX["rate_octets"]
 
-Later = Recurse | Relay | Signed
-"""The requests that can't be answered immediately: they need recursion, another process, or TSIG
-verification."""
+
+class Hold(NamedTuple):
+    """A decision to answer once the MAC address of *client* is known."""
+
+    client: Client
+
+
+Later = Recurse | Relay | Signed | Hold
+"""The requests that can't be answered immediately: they need recursion, another process, TSIG
+verification, or their client's MAC address."""
 
 Local = tuple[str, int]
 """The local address and port at which a query arrived."""
 
 Send = Callable[[bytes | None], None]
 """Callback that is called once with a deferred reply, or with None if nothing is to be sent."""
+
+
+class HeldQuery(NamedTuple):
+    """A query that waits for the MAC address of its *client*."""
+
+    octets: bytes
+    client: Client
+    local: Local
+    send: Send
+
+
+class NeighbourSource(Protocol):
+    """Keeps the neighbour table current (`lan_watcher.LanWatcher`)."""
+
+    def catch_up(self) -> None:
+        """Apply the changes that the kernel has announced."""
+        ...
+
+    def hold(self, query: HeldQuery) -> None:
+        """Pass *query* to `Answering.answer_held` once its client is known, or drop it."""
+        ...
 
 
 class ClientSocket(NamedTuple):
@@ -179,6 +210,7 @@ class Answering:
         """The UDP readers by socket descriptor, for queries that the native core finishes later."""
         self.report = report
         self._rename_views = rename_views
+        self._lan: NeighbourSource | None = None
         self._pending: list[tuple[Later, bytes, Local, Send]] = []
         self._asked, self._blocked = Sampler(), Sampler()
         self._refused = RefusedClients()
@@ -192,6 +224,8 @@ class Answering:
 
     def begin(self) -> None:
         """Move to the newest revision of the store."""
+        if self._lan is not None:
+            self._lan.catch_up()
         self._now_s = time.time()
         self._now_us = time.monotonic_ns() // 1000
         version = self.block.secrets_version
@@ -250,6 +284,9 @@ class Answering:
                     self._relay(decision.client, octets, local, send)
                 elif isinstance(decision, Signed):
                     self._verify_tsig(decision.client, octets, local, send)
+                elif isinstance(decision, Hold):
+                    assert self._lan is not None
+                    self._lan.hold(HeldQuery(octets, decision.client, local, send))
                 elif self.recursion is None:
                     send(None)
                 else:
@@ -343,6 +380,19 @@ class Answering:
             except (ValueError, OverflowError) as error:
                 self.disable_core(error)
 
+    def use_neighbours(self, neighbours: Neighbours, source: NeighbourSource | None) -> None:
+        """Identify clients by the table *neighbours*, which *source* keeps current."""
+        self._lan = source
+        self.settings = msgspec.structs.replace(self.settings, neighbours=neighbours)
+        if self.native is not None:
+            configure_neighbours(self.native, self.settings)
+
+    def update_neighbours(self, changes: dict[str, str | None]) -> None:
+        """Apply *changes* to the neighbour table, as in `Neighbours.update`."""
+        self.settings.neighbours.update(changes)
+        if self.native is not None:
+            self.native.update_neighbours(list(changes.items()))
+
     def use_logs(self, logs: Sequence[EventRing[Event | Lines]], node: str, worker: int) -> None:
         """Write the answers that are not ignored to the query *logs*, as *worker* of *node*."""
         self._logs, self._log_source = logs, (node, worker)
@@ -380,6 +430,26 @@ class Answering:
         self.counters.add(_RECEIVED, len(octets))
         if ":" in client.address:
             self.counters.add(_QUERIES_IPV6)
+        return self._answer(octets, client, local)
+
+    def answer_held(self, queries: Sequence[HeldQuery]) -> None:
+        """Answer *queries* in a batch of their own."""
+        self.begin()
+        try:
+            decisions = [self._answer(each.octets, each.client, each.local) for each in queries]
+            for query, decision in zip(queries, decisions, strict=True):
+                if isinstance(decision, Later):
+                    self.reply_later(decision, query.octets, query.local, query.send)
+        finally:
+            self.end()
+        # Only now, because a connection may begin its next batch as soon as it has a reply.
+        for query, decision in zip(queries, decisions, strict=True):
+            if decision is None or isinstance(decision, bytes):
+                query.send(decision)
+
+    def _answer(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
+        if self._lan is not None and needs_mac(octets, client, self.settings):
+            return Hold(client)
         if self.settings.may_be_named(client):
             self._note(self._asked, octets, identify(octets, client, self.settings))
         else:
@@ -538,6 +608,8 @@ class Answering:
         received, and the queries that fall back to `answer`, which need a new batch. Requires a
         native core."""
         assert self.native is not None
+        if self._lan is not None:
+            self._lan.catch_up()  # An address may have passed to another device.
         try:
             received, (fallbacks, answers, resolved) = self.native.serve(
                 socket, is_wildcard, time.time(), time.monotonic_ns() // 1000, bool(self.sinks)

@@ -33,6 +33,13 @@ def configure_core(core: "Core", settings: AnswerSettings) -> None:
     core.configure(msgspec.json.encode(settings.config))
     configure_exchange(core, settings)
     core.configure_routes(list(settings.routes))
+    configure_neighbours(core, settings)
+
+
+def configure_neighbours(core: "Core", settings: AnswerSettings) -> None:
+    """Replace the native core's copy of the neighbour table."""
+    core.configure_neighbours(settings.neighbours.networks.texts)
+    core.update_neighbours(list(settings.neighbours.macs.items()))
 
 
 def configure_log(core: "Core", ignored: Ignored, node: str, worker: int) -> None:

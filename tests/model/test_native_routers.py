@@ -13,6 +13,7 @@ import pytest
 
 from dns_node.config.worker_settings import Access, Logging, WorkerSettings
 from dns_node.diagnostics.metrics import Counters
+from dns_node.dns.answer.neighbours import Neighbours
 from dns_node.dns.answer.respond import Client, answer_settings, identify
 from dns_node.transports.answering import Answering
 from dns_node.transports.events import Lines
@@ -111,6 +112,9 @@ def a_query(random, name, **keys):
 def test_replies_log_lines_and_top_lists_equal_those_of_python(core, reader, seed):
     random = Random(seed)
     (fast, fast_log), (python, python_log) = (make_answering(reader, one) for one in (core, None))
+    for answering in (fast, python) if seed % 2 else ():
+        answering.use_neighbours(Neighbours(["10.0.0.0/24", "2001:db8::/64"]), None)
+        answering.update_neighbours({HOST: MACS[0], ROUTER: MACS[3], ROUTER_AND_RESOLVER: MACS[2]})
     for _ in range(500):  # The samples of the top lists hold all of them.
         client = Client(random.choice([ROUTER, ROUTER, ROUTER_AND_RESOLVER, HOST]), 4000, TCP)
         name = random.choice(["www.example.", "nosuch.example.", "other."])

@@ -54,6 +54,7 @@ from dns_node.transports import worker_control
 from dns_node.transports.answering import Answering
 from dns_node.transports.control_channel import Channel
 from dns_node.transports.events import EventRing, Writer
+from dns_node.transports.lan_watcher import LanWatcher
 from dns_node.transports.native import NativeReader
 from dns_node.transports.native_core import (
     BUILT,
@@ -145,6 +146,8 @@ class Worker:
         self._control = Channel(start["control"], self._take)
         self._is_stopping = False
         self._unapplied: tuple[str, ...] = ()
+        self._settings = settings
+        self._lan = LanWatcher(reactor, self._answering, self._reapply)
         self.apply(settings)
 
     def _take_core(self, made: "Core | None" = None) -> str:
@@ -307,9 +310,15 @@ class Worker:
         except StoreError as error:
             self._report("no store to answer from", error)
 
+    def _reapply(self) -> None:
+        if not self._is_stopping:
+            self.apply(self._settings)
+
     def apply(self, settings: WorkerSettings) -> None:
         """Use *settings* from now on."""
         self._begin_logging(settings.logging)
+        self._settings = settings
+        settings = self._lan.prepare(settings)
         answers = msgspec.structs.replace(
             answer_settings(settings, self._geo.find_place),
             has_relay=self._exchange.is_there(),
@@ -321,6 +330,7 @@ class Worker:
         self._follow_geo()
         # The settings above are essential. Each of the parts below may fail independently.
         parts: dict[str, Callable[[], None]] = {
+            worker_control.LAN_SETTINGS: self._lan.activate,
             "recursion": lambda: self._resolving.apply(answers.recursion, settings.recursion),
             "limits, access.proxy, encrypted_dns": lambda: self._apply_streams(settings),
             "logging": lambda: self._apply_logs(settings.logging),
@@ -335,7 +345,7 @@ class Worker:
         The store already uses the new names, and the updated settings from the node process would
         arrive too late.
         """
-        settings = self._answering.settings.config
+        settings = self._settings
         views = tuple(replace(one, name=names.get(one.name, one.name)) for one in settings.views)
         if views != settings.views and len({one.name for one in views}) == len(views):
             self.apply(replace(settings, views=views))

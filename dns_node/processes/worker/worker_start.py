@@ -42,12 +42,23 @@ def main() -> int:
     with contextlib.suppress(Exception):
         core = make_core(load_core(), start["counters"], start["limits"], start["worker"])
         logs = settings["logging"]
-        if not (logs["query_log"] or logs["dnstap"] or logs.get("keep_queries")):
+        if not (
+            logs["query_log"] or logs["dnstap"] or logs.get("keep_queries") or _needs_lan(settings)
+        ):
             left = _answer_and_load(start, core)
     from dns_node.processes.worker.worker import run_worker
 
     run_worker(start, core, *left)
     return 0
+
+
+def _needs_lan(settings: dict[str, Any]) -> bool:
+    """Return whether answers may depend on the kernel's tables, which only the full worker reads.
+    The parsers of the settings would take too long to import."""
+    items = [item for view in settings.get("views", ()) for item in view.get("devices", ())]
+    items += [mac for device in settings.get("devices", ()) for mac in device.get("macs", ())]
+    clients = *settings["access"].get("query", ()), *settings["access"]["recursion"]
+    return "connected" in clients or any(item[2::3] == ":::::" for item in items)
 
 
 def _answer_and_load(start: dict[str, Any], core: "Core") -> "tuple[Datagrams, list[Stream]]":

@@ -13,6 +13,7 @@ use dns_node_core::counters::Places;
 use dns_node_core::geo::Geo;
 use dns_node_core::mapping::map_numbers;
 use dns_node_core::message_cache::MessageCache;
+use dns_node_core::neighbours::Neighbours;
 use dns_node_core::query_lines::{LineSettings, QueryLines};
 use dns_node_core::router_options::Mac;
 use dns_node_core::serve::Server;
@@ -134,6 +135,27 @@ impl Core {
         self.server.configure_private(stored.map(str::as_bytes), apexes);
     }
 
+    /// Start an empty neighbour table for the hosts in the networks *connected*.
+    fn configure_neighbours(&mut self, connected: Vec<String>) -> PyResult<()> {
+        self.server.settings.neighbours = Neighbours::new(networks(&connected)?);
+        if let Some(lines) = &mut self.lines {
+            lines.settings.neighbours = self.server.settings.neighbours.clone();
+        }
+        Ok(())
+    }
+
+    /// Apply *changes* to the neighbour table: IP addresses, each with its MAC address or None.
+    fn update_neighbours(&mut self, changes: Vec<(String, Option<String>)>) -> PyResult<()> {
+        for (address, mac) in changes {
+            let address = address.parse()?;
+            self.server.settings.neighbours.update(address, mac.as_deref());
+            if let Some(lines) = &mut self.lines {
+                lines.settings.neighbours.update(address, mac.as_deref());
+            }
+        }
+        Ok(())
+    }
+
     /// The node's copy of the geo database; None: there is none.
     fn configure_geo(&mut self, path: Option<PathBuf>) -> PyResult<()> {
         let geo = path.map_or_else(|| Ok(Geo::default()), |path| Geo::open(&path));
@@ -162,6 +184,7 @@ impl Core {
             ignored_macs: ignored_macs.iter().filter_map(|text| Mac::parse(text)).collect(),
             forwarders: self.server.settings.config.access.client_subnet.clone(),
             routers: self.server.settings.config.access.routers.clone(),
+            neighbours: self.server.settings.neighbours.clone(),
             views: self.server.settings.config.views.clone(),
             geo: self.server.settings.geo.clone(),
         }));

@@ -118,8 +118,8 @@ impl<'x> Exchange<'x> {
         scratch.facts.has_good_cookie = cookie.is_good;
         let forwarded = Forwarded::of(&query, client.address, &settings.config.access.routers);
         scratch.real_address = forwarded.address.unwrap_or(client.address);
-        let view =
-            settings.config.views.view_of(scratch.real_address, forwarded.mac, &settings.geo);
+        let mac = settings.neighbours.identify(forwarded, client.address).mac;
+        let view = settings.config.views.view_of(scratch.real_address, mac, &settings.geo);
         let may_recurse = view
             .recursion
             .unwrap_or_else(|| settings.config.access.recursion.lists(client.address));

@@ -38,6 +38,7 @@ pub mod mapping;
 pub mod message;
 pub mod message_cache;
 pub mod name;
+pub mod neighbours;
 pub mod nsec3;
 pub mod outbox;
 pub mod overlay;

@@ -11,6 +11,7 @@ use crate::access::Networks;
 use crate::client::Client;
 use crate::geo::Geo;
 use crate::name::is_at_or_below;
+use crate::neighbours::Neighbours;
 use crate::query::{Query, HEADER_SIZE_OCTETS};
 use crate::router_options::{Forwarded, Mac};
 use crate::rrtypes::SOA;
@@ -41,6 +42,8 @@ pub struct LineSettings {
     pub forwarders: Networks,
     /// Routers that may name their clients.
     pub routers: Networks,
+    /// The MAC addresses of the clients in the connected networks.
+    pub neighbours: Neighbours,
     /// The views of the node.
     pub views: Views,
     /// The locations of addresses.
@@ -124,7 +127,8 @@ impl QueryLines {
             5 if provenance.source != Source::Zone => "REFUSED",
             _ => return None,
         };
-        let Forwarded { address, mac } = Forwarded::of(&parsed, client.address, &settings.routers);
+        let named = Forwarded::of(&parsed, client.address, &settings.routers);
+        let Forwarded { address, mac } = settings.neighbours.identify(named, client.address);
         let address = address.unwrap_or(client.address);
         if settings.ignores_client(address, mac) || settings.ignores(parsed.qname()) {
             return Some(());

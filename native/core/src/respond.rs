@@ -106,6 +106,10 @@ impl Exchange<'_> {
         if !self.settings.config.access.query.lists(self.client.address) {
             return Ok(self.error(REFUSED, Some(PROHIBITED), 0, out));
         }
+        if self.settings.neighbours.is_unresolved(self.client.address) {
+            // Python holds the query until the kernel has found the client's MAC address.
+            return Ok(Decision::Punt);
+        }
         if query.question.is_empty() {
             let rcode = if self.cookie.is_bad { BADCOOKIE } else { NOERROR };
             return Ok(self.error(rcode, None, 0, out));

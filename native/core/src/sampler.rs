@@ -70,7 +70,8 @@ impl Sampler {
 
     #[cold]
     fn keep(&mut self, query: &[u8], client: &Client, settings: &Settings) {
-        let Forwarded { address, mac } = identify(query, client, settings).unwrap_or_default();
+        let named = identify(query, client, settings).unwrap_or_default();
+        let Forwarded { address, mac } = settings.neighbours.identify(named, client.address);
         let address = address.unwrap_or(client.address);
         let question = query.get(HEADER_OCTETS..).unwrap_or_default();
         let size = question.len().min(NAME_OCTETS_MAX);

@@ -3,6 +3,7 @@
 use crate::config::{Identity, WorkerSettings};
 use crate::cookies::CookieSecrets;
 use crate::geo::Geo;
+use crate::neighbours::Neighbours;
 use crate::views::View;
 
 /// The settings that answers depend on (`AnswerSettings` of `dns_node.dns.answer.respond`).
@@ -22,6 +23,8 @@ pub struct Settings {
     pub cookie_secrets: CookieSecrets,
     /// Where addresses are.
     pub geo: Geo,
+    /// The MAC addresses of the clients in the connected networks.
+    pub neighbours: Neighbours,
 }
 
 impl Settings {
@@ -58,6 +61,7 @@ impl Default for Settings {
             scopes: Vec::new(),
             cookie_secrets: CookieSecrets::default(),
             geo: Geo::default(),
+            neighbours: Neighbours::default(),
         }
     }
 }
