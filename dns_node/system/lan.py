@@ -8,6 +8,7 @@ import select
 import socket
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from ipaddress import ip_network
 from typing import Any, Final, NamedTuple
 
@@ -24,7 +25,8 @@ _EVENTS_MAX: Final = 1024
 """Maximum number of notifications that are read at once."""
 
 
-class ConnectedNetwork(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class ConnectedNetwork:
     """A *network* that this machine reaches without a router, on the *interface* with the number
     *index*. *address* is the machine's address in it, or ''. *has_macs* is false for a tunnel."""
 
@@ -42,11 +44,11 @@ class ConnectedNetwork(NamedTuple):
 
 
 class Neighbour(NamedTuple):
-    """An entry of the neighbour table for the interface *index*. *mac* is '' if the entry is
-    unresolved or deleted; *has_failed* means that nobody answered for the address."""
+    """An entry of the neighbour table. *mac* is '' if the entry is unresolved or deleted;
+    *has_failed* means that nobody answered for the address."""
 
     address: str
-    index: int
+    interface_index: int
     mac: str
     has_failed: bool = False
 

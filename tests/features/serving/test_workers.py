@@ -9,6 +9,7 @@ import pytest
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
 from dns_node.features.serving.worker_keeper import WorkerManager
 from dns_node.service.workers import MISSED_CHECKS_MAX, Workers
+from dns_node.transports.worker_control import LAN_SETTINGS
 
 
 @pytest.fixture
@@ -46,6 +47,12 @@ def test_a_worker_that_ends_holds_nobody_up_unless_it_is_the_only_one(three):
     assert three.starting() == [] and not three.answering.called
     ready(three, 1)
     assert three.answering.called
+
+
+def test_unreadable_netlink_has_an_alarm_of_its_own(three):
+    keeper = WorkerManager(None, three, SimpleNamespace(send=lambda _: None))
+    ready(three, 0, unapplied=[LAN_SETTINGS])
+    assert [subject for subject, text in keeper.problems().items() if text] == ["netlink"]
 
 
 def test_settings_that_a_worker_can_not_apply_are_named_until_it_can(three):

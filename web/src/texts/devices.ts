@@ -10,7 +10,7 @@ export const texts = {
   fields: {
     name: ["Name", "Living room TV"],
     addresses: ["IP addresses", "192.168.1.20"],
-    macs: ["MAC addresses", "only if a listed router adds them"],
+    macs: ["MAC addresses", "in the node’s own network, or behind a listed router"],
     ids: ["Ids for encrypted DNS", "as in /dns-query/ID"],
   },
   view: "View",
