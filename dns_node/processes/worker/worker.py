@@ -34,6 +34,7 @@ from dns_node.transports.monotonic_reactor import reactor
 
 # isort: split
 from dns_node.cluster.replication.ticker import until_next
+from dns_node.config.local_names import with_renamed_views
 from dns_node.config.typed_values import for_node
 from dns_node.config.worker_settings import Logging, WorkerSettings
 from dns_node.diagnostics import logs
@@ -348,7 +349,8 @@ class Worker:
         settings = self._settings
         views = tuple(replace(one, name=names.get(one.name, one.name)) for one in settings.views)
         if views != settings.views and len({one.name for one in views}) == len(views):
-            self.apply(replace(settings, views=views))
+            local_names = with_renamed_views(settings.local_names, names)
+            self.apply(replace(settings, views=views, local_names=local_names))
 
     def _note_unapplied(self, names: tuple[str, ...]) -> None:
         """Report to the node which settings could not be applied."""
