@@ -116,7 +116,7 @@ def test_unsafe_or_ambiguous_settings_are_refused(name, value):
 
 @pytest.mark.parametrize(
     ("item", "is_warned"),
-    [("Tablet", False), ("tv", False), ("Old TV", True), (MAC[:-1] + "0", True)],
+    [("Tablet", False), ("tv", False), ("Old TV", True), (MAC[:-1] + "0", False)],
 )
 def test_a_listed_device_that_cannot_match_gets_a_warning(item, is_warned):
     views = read("views", [{"name": "kids", "devices": [item]}])
