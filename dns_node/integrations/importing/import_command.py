@@ -103,7 +103,7 @@ def _new_parser() -> argparse.ArgumentParser:
         "configuration of BIND, NSD, Knot DNS, dns-go or scloud-dns, the API of PowerDNS\n"
         "(http://127.0.0.1:8081), or any server that allows transfers (@192.0.2.53).\n"
         "It can also be a resolver: a Teleporter archive of Pi-hole, AdGuardHome.yaml,\n"
-        "dnsmasq.conf, unbound.conf or a hosts file.\n"
+        "dnsmasq.conf, /etc/config/dhcp of OpenWrt, unbound.conf or a hosts file.\n"
         "Exit status: 0 done, 1 some zones were not imported or are answered differently,\n"
         "2 with --strict: not everything was verified, 78 not done.",
     )

@@ -86,6 +86,20 @@ class ImportRun:
     """The number of zones whose keys were taken over."""
     key_warnings: list[Problem] = field(default_factory=list)
 
+    def rehearsal(self) -> "ImportRun":
+        """Return a new dry run of the same import."""
+        node = replace(self.node, is_dry_run=True)
+        return ImportRun(node, self.here, self.source, self.name, self.file_clients)
+
+    def check_views(self, zones: Sequence[ConfiguredZone]) -> None:
+        """In a dry run, note the problems of the configured views, without reading *zones*."""
+        with acting_as(self.node.user):
+            remembered = read_remembered(self.node.data_dir)
+        groups, named = self._find_groups((), remembered), {name_text(z.apex): z for z in zones}
+        private = {n: set(find_files(zone, groups)) for n, zone in named.items() if zone.is_private}
+        if private or self.source.configuration.views:
+            self._prepare(ViewsSetting(self.node, self.name, remembered), groups, private, named)
+
     def run(self, zones: Sequence[ConfiguredZone]) -> None:
         """Import *zones*. Zones with variants, geo records or pools are loaded last, once all views
         are known."""

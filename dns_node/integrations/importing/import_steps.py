@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_state import (
     ImportedRules,
@@ -32,11 +32,19 @@ def import_all(run: ImportRun, found: OtherConfiguration, node_id: str) -> Itera
     section may be empty, or continue the previous one. Raises InputError."""
     resolver = run.source.resolver and ResolverImport(run, run.source.resolver)
     if resolver:
-        found = resolver.prepare()
+        found = resolver.plan()
         run.source = replace(run.source, configuration=found)
     found = with_valid_settings(found, node_id)
     yield from _describe(found, node_id)
+    if problems := _check_plan(run.rehearsal(), found, resolver):
+        run.problems += problems
+        refusals = (f"Not imported: {problem}" for problem in problems)
+        yield ImportSection("not_imported", [*refusals, "Nothing was changed."])
+        return
     yield ImportSection("rights", _confine_other_rules(run, found.zones))
+    if resolver:
+        found = resolver.apply(found)
+        run.source = replace(run.source, configuration=found)
     run.run(found.zones)
     if resolver:
         yield ImportSection("settings", resolver.finish(found))
@@ -53,6 +61,28 @@ def import_all(run: ImportRun, found: OtherConfiguration, node_id: str) -> Itera
     if (imported.lists or imported.general) and not run.node.is_dry_run:
         with acting_as(run.node.user):
             save_remembered(run.node.data_dir, remembered)
+
+
+def _check_plan(
+    rehearsal: ImportRun, found: OtherConfiguration, resolver: ResolverImport | None
+) -> list[Problem]:
+    """Return what the node would refuse of the parts that depend on each other: settings, views,
+    rights, catalogs and policy zones. Any other zone stands alone, and is checked when it is loaded."""
+    node = rehearsal.node
+    with acting_as(node.user):
+        imported = read_remembered(node.data_dir).rules.get(rehearsal.name, ImportedRules())
+    try:
+        _confine_other_rules(rehearsal, found.zones)
+        if resolver:
+            resolver.check()
+            rehearsal.run(found.zones)
+        else:
+            rehearsal.check_views(found.zones)
+            list(_take_secondaries(node, found.zones))
+            list(import_rights(node, found, found.zones, imported))
+    except InputError as error:
+        rehearsal.problems += error.problems
+    return rehearsal.problems
 
 
 def _confine_other_rules(run: ImportRun, zones: Sequence[ConfiguredZone]) -> list[str]:

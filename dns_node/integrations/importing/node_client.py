@@ -198,14 +198,18 @@ class RunningNode:
         return self._get(f"SETTINGS {name}", "settings", list[Setting])[0]
 
     def put_setting(self, name: str, value: object) -> None:
-        """Store *value* as the cluster setting *name*."""
-        self._change(f"SETTINGS {name} {json.dumps(value)}")
+        """Store *value* as the cluster setting *name*; a dry run only checks it."""
+        self.put_settings({name: value})
 
-    def change_setting(self, name: str, value: object, *, is_awaited: bool) -> Change:
-        """Like `put_setting`, but a dry run only checks *value*. With *is_awaited*, wait for all
-        cluster members to confirm the change."""
-        options = ["wait=all"] * is_awaited + ["dry-run"] * self.is_dry_run
-        return self._change(" ".join(["SETTINGS", name, json.dumps(value), *options]))
+    def put_settings(
+        self, values: Mapping[str, object], removed: Sequence[str] = (), *, is_awaited: bool = False
+    ) -> Change:
+        """Store the settings *values* and delete the zones *removed*, in one transaction. With
+        *is_awaited*, wait for all cluster members to confirm the change."""
+        lines = [f"ZONE remove {zone}" for zone in removed]
+        lines += (f"SETTINGS {name} {json.dumps(value)}" for name, value in values.items())
+        options = ["wait=all"] * is_awaited + self._options()
+        return self._change("BEGIN", *lines, " ".join(["COMMIT", *options])) if lines else Change()
 
     def put_views(self, entries: Sequence[object]) -> Change:
         """Store *entries* as the setting `views`, and wait for all cluster members to confirm the

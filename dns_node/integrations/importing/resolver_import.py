@@ -1,17 +1,17 @@
-"""Imports another resolver into the running node: its settings, around the import of its zones.
+"""Imports another resolver into the running node: its settings in one change, then its rules.
 
-Local names must never reach other clients than those of the resolver. A cluster that serves nothing
-else gets these clients as `access.query`, so that views which are added later have the names too.
-In any other cluster, the zones are private.
+The policy zones with the user's rules must not be public. A cluster that serves nothing else gets
+the resolver's clients as `access.query`. In any other cluster, these zones are private.
 """
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
 from dns_node.config.shared_settings import find_setting
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.config.worker_settings import CONNECTED
+from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_state import (
@@ -19,110 +19,124 @@ from dns_node.integrations.importing.import_state import (
     read_remembered,
     save_remembered,
 )
+from dns_node.integrations.importing.local_name_merge import by_name, edited_records, merge_names
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
-from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
+from dns_node.integrations.importing.model.configuration import OtherConfiguration
 from dns_node.integrations.importing.model.interfaces import list_interfaces
+from dns_node.integrations.importing.node_client import Change, RunningNode
 from dns_node.integrations.importing.resolvers.cluster_plan import (
     LOOPBACK,
-    compute_clients,
+    compose_access,
     plan_cluster,
 )
+from dns_node.integrations.importing.resolvers.local_names import LOCAL_NAMES, Entry
 from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver, shown_url
+from dns_node.integrations.importing.resolvers.valid_settings import check_value, make_valid
+from dns_node.integrations.importing.views_setting import find_listing, with_listing
 from dns_node.system.privileges import acting_as
-from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.names import ancestors, name_text, parse_name
+from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import WireName
 
 QUERY: Final = "access.query"
 RECURSION: Final = "access.recursion"
-ZONES_MAX: Final = 10_000
 _WHOLE_LISTS: Final = ("recursion.upstreams", "recursion.bootstrap")
 """Lists that are not merged, since any upstream may get any question."""
 _SHOWN_MAX: Final = 8
 
 
 class ResolverImport:
-    """The import of *found* through *run*: call `prepare`, import the zones, then call `finish`."""
+    """The import of *found* through *run*: call `plan`, `check` and `apply`, import the policy
+    zones and views, then call `finish`."""
 
     def __init__(self, run: ImportRun, found: OtherResolver):
         self._run, self._node, self._found = run, run.node, found
         with acting_as(self._node.user):
             self._remembered = read_remembered(self._node.data_dir)
         self._last = self._remembered.resolvers.setdefault(run.name, ImportedResolver())
-        self._settings: dict[str, Any] = {}
-        self._lines: list[str] = []
+        self._changes: dict[str, Any] = {}
+        self._replaced_zones: list[str] = []
 
-    def prepare(self) -> OtherConfiguration:
-        """Set who may ask and the devices, and return the zones and views to import. Raises
-        InputError."""
+    def plan(self) -> OtherConfiguration:
+        """Work out the new settings, and return the zones and views to import. Nothing is written.
+        Raises InputError."""
         found, recursion = self._found, self._node.setting(RECURSION)
-        own = compute_clients(found, list_interfaces() or ())
-        present = _addresses(self._run.file_clients if recursion.overridden else recursion.value)
-        dropped = _addresses(self._last.settings.get(RECURSION, ())) | found.denied
-        clients = own if present.is_public else own | (present - dropped)
-        sources = self._sources_of_other_zones()
-        plan = plan_cluster(found, clients, sources.keys())
-        if len(plan.configuration.zones) > ZONES_MAX:
-            what = f"the local names would need more than {ZONES_MAX} zones."
-            raise InputError([Problem("", what, "Load them as a zone file, or as a block list.")])
-        self._settings = dict(plan.settings)
+        own = compose_access(found, list_interfaces() or ())
+        own = make_valid(found, {RECURSION: own})[RECURSION]
+        present = self._run.file_clients if recursion.overridden else recursion.value
+        clients = self._all_clients(own, present)
+        plan = plan_cluster(found, _addresses(clients))
+        for name, value in plan.settings.items():
+            self._plan_setting(name, value)
         if found.serves_clients:
-            self._settings[RECURSION] = own.networks()
+            self._plan_setting(RECURSION, own)
         configuration = plan.configuration
-        if configuration.zones and not self._limit_queries(clients):
-            configuration = plan.with_private_zones(clients)
-            self._run.notes.append(
-                "the cluster answers other clients too, so the local names are private zones. A "
-                "view that this import did not make needs them in its own list of zones."
-            )
-        self._apply("devices", self._settings.pop("devices"))
-        zones = tuple(self._without_taken(configuration.zones, sources))
-        return replace(configuration, zones=zones, left=tuple(found.problems()))
+        is_limited = not _addresses(self._node.setting(QUERY).value).is_public
+        needs_limit = configuration.zones or (is_limited and found.serves_clients)
+        if needs_limit and not self._limit_queries(clients):
+            configuration = _with_private_zones(configuration)
+        return replace(configuration, left=tuple(found.problems()))
 
-    def _sources_of_other_zones(self) -> dict[WireName, str]:
-        """Return the zones that came from other resolvers, each with the name of its source."""
-        present = self._node.zone_names()
-        return {
-            parse_name(zone): source
-            for source, imported in self._remembered.resolvers.items()
-            for zone in (imported.zones & present) - self._last.zones
-        }
+    def check(self) -> None:
+        """Raise InputError if the node would refuse the new settings."""
+        self._submit(replace(self._node, is_dry_run=True))
 
-    def _without_taken(
-        self, zones: Iterable[ConfiguredZone], sources: Mapping[WireName, str]
-    ) -> Iterator[ConfiguredZone]:
-        """Yield the *zones* that may be loaded, and report those that other *sources* have."""
-        for zone in zones:
-            if zone.apex in sources and not self._node.is_replacing:
-                what = f"the import of {sources[zone.apex]} has this zone too, so it is kept."
-                hint = "Add --replace to overwrite it."
-                self._run.problems.append(Problem(name_text(zone.apex), what, hint))
-            else:
-                yield zone
+    def apply(self, configuration: OtherConfiguration) -> OtherConfiguration:
+        """Store the new settings, and return *configuration* as it may be imported now. Raises
+        InputError."""
+        change = self._submit(self._node)
+        self._last.zones -= set(self._replaced_zones)
+        self._save()
+        if QUERY in self._changes and (change.not_visible_on or change.unreachable):
+            return _with_private_zones(configuration)
+        return configuration
 
     def finish(self, configuration: OtherConfiguration) -> list[str]:
-        """Apply the other settings, after the zones in *configuration* were imported. Return the
-        lines about all settings. Raises InputError."""
-        for name, value in self._settings.items():
-            self._apply(name, value)
+        """Remember the imported zones of *configuration*, and return the lines about the settings.
+        Raises InputError."""
         zones = {name_text(zone.apex) for zone in configuration.zones}
         gone = (self._last.zones - zones) & self._node.zone_names()
         self._run.notes += (
-            f"the old server no longer has {name} To remove it: dns-node ctl ZONE remove {name}"
+            f"the import no longer uses {name} To remove it: dns-node ctl ZONE remove {name}"
             for name in sorted(gone)
         )
         self._last.zones = gone | (zones & (self._run.taken | self._last.zones))
-        if not self._node.is_dry_run:
-            with acting_as(self._node.user):
-                remembered = read_remembered(self._node.data_dir)
-                for other in remembered.resolvers.values():
-                    other.zones -= self._run.taken
-                remembered.resolvers[self._run.name] = self._last
-                save_remembered(self._node.data_dir, remembered)
+        self._save()
+        lines = [f"  {name}: {_shown(value)}" for name, value in self._changes.items()]
+        if self._replaced_zones:
+            lines.append(f"  Local names replace these zones: {_shown(self._replaced_zones)}")
         title = "Would set:" if self._node.is_dry_run else "Set for the whole cluster:"
-        return [title, *self._lines] if self._lines else []
+        return [title, *lines] if lines else []
 
-    def _limit_queries(self, clients: Addresses) -> bool:
-        """Have the cluster answer only *clients*, unless it has anything for others. Return
+    def _submit(self, node: RunningNode) -> Change:
+        if self._replaced_zones:  # Their records are kept as local names.
+            node = replace(node, is_forced=True)
+        return node.put_settings(
+            self._changes, self._replaced_zones, is_awaited=QUERY in self._changes
+        )
+
+    def _save(self) -> None:
+        if self._node.is_dry_run:
+            return
+        with acting_as(self._node.user):
+            remembered = read_remembered(self._node.data_dir)
+            remembered.resolvers[self._run.name] = self._last
+            for zone in self._replaced_zones:
+                remembered.zones.pop(zone, None)
+            save_remembered(self._node.data_dir, remembered)
+
+    def _all_clients(self, own: list[str], present: Sequence[str]) -> list[str]:
+        """Return the clients that need answers: the source's *own*, and the *present* ones that
+        did not come from it."""
+        last, denied = self._last.settings.get(RECURSION, ()), self._found.denied
+        clients = _addresses(own) | LOOPBACK - denied
+        if not _addresses(present).is_public:
+            clients |= _addresses(present) - _addresses(last) - denied
+        has_connected = CONNECTED in own or (CONNECTED in present and CONNECTED not in last)
+        return clients.networks() + [CONNECTED] * has_connected
+
+    def _limit_queries(self, clients: list[str]) -> bool:
+        """Plan that the cluster answers only *clients*, unless it has anything for others. Return
         whether no other client gets answers."""
         remembered, query = self._remembered, self._node.setting(QUERY)
         if query.overridden or any(name in remembered.zones for name in self._last.zones):
@@ -134,31 +148,95 @@ class ResolverImport:
             if admits_others or self._node.zone_names() - imported:
                 return False
             self._last.settings.pop(QUERY, None)
-        return self._apply(QUERY, (clients | LOOPBACK - self._found.denied).networks())
-
-    def _apply(self, name: str, wanted: Any) -> bool:
-        """Apply what has changed in the setting *name* since the last import. Return whether that
-        succeeded; otherwise the run gets a problem or a warning."""
-        try:
-            default, present = find_setting(name).default, self._node.setting(name)
-            last = self._last.settings.get(name, default)
-            value = self._merge(name, present.value, last, wanted)
-            if present.overridden and wanted != default:
-                self._run.notes.append(
-                    f"this node's configuration file has {name}, which takes precedence there. "
-                    f"Remove it from the file to use the imported value, {_shown(wanted)}."
-                )
-            if value != present.value:
-                change = self._node.change_setting(name, value, is_awaited=name == QUERY)
-                if name == QUERY and (late := (*change.not_visible_on, *change.unreachable)):
-                    what = f"node {', '.join(late)} has not confirmed it."
-                    raise InputError([Problem("", what, "Import again when all nodes are up.")])
-                self._lines.append(f"  {name}: {_shown(value)}")
-        except InputError as error:
-            self._run.problems += (Problem(name, each.what, each.hint) for each in error.problems)
-            return False
-        self._last.settings[name] = wanted
+        self._plan_setting(QUERY, clients)
         return True
+
+    def _plan_setting(self, name: str, wanted: Any) -> None:
+        """Plan to apply what has changed in the setting *name* since the last import."""
+        default, present = find_setting(name).default, self._node.setting(name)
+        last = self._last.settings.get(name, default)
+        if name == LOCAL_NAMES:
+            edited = [] if present.overridden else self._replace_zones()
+            here, _ = merge_names(present.value, (), edited, is_replacing=True)
+            value = self._merge_names(here, last, self._without_hidden(wanted))
+        else:
+            value = self._merge(name, present.value, last, wanted)
+            self._last.settings[name] = wanted
+        if present.overridden and wanted != default:
+            self._run.notes.append(
+                f"this node's configuration file has {name}, which takes precedence there. "
+                f"Remove it from the file to use the imported value, {_shown(wanted)}."
+            )
+        if value != present.value:
+            self._changes[name] = value
+
+    def _replace_zones(self) -> list[Entry]:
+        """Plan to delete the zones that release 1.0 made for local names, and return the records
+        that were edited in them. A zone stays if local names can't express its contents."""
+        zones = {zone for zone in self._last.zones if not zone.endswith(".rpz.")}
+        if not zones:
+            return []
+        zones -= {zone for each in self._node.differing_zones().values() for zone in each}
+        imported = {
+            name: {kind: {rdata_text(kind, each) for each in node[kind]} for kind in node}
+            for name, node in self._found.records.items()
+        }
+        kept = []
+        for zone in sorted(zones & self._node.zone_names()):
+            edited = list(edited_records(parse_name(zone), self._node.record_texts(zone), imported))
+            if not check_value(LOCAL_NAMES, edited):
+                self._replaced_zones.append(zone)
+                kept += edited
+        if kept:
+            what = f"these names differ from the old server, and become local names: {_shown(kept)}"
+            self._run.notes.append(what)
+        views = self._node.setting("views").value
+        listing = find_listing(views)
+        rest = {zone: each for zone, each in listing.items() if zone not in self._replaced_zones}
+        if rest != listing:
+            self._changes["views"] = with_listing(views, rest)
+        return kept
+
+    def _without_hidden(self, entries: list[Entry]) -> list[Entry]:
+        """Return *entries* without those for which a zone of the cluster answers; report them."""
+        zones = set(map(parse_name, self._node.zone_names() - set(self._replaced_zones)))
+        routes, visible = self._found.routes, []
+        hidden: dict[WireName, list[Entry]] = {}
+        for entry in entries:
+            above = ancestors(parse_name(entry["name"]))
+            closest = next((each for each in above if each in zones or each in routes), None)
+            if closest is None or closest not in zones:
+                visible.append(entry)
+            elif "value" in entry:
+                hidden.setdefault(closest, []).append(entry)
+        for apex, lost in hidden.items():
+            what = f"the cluster's zone {name_text(apex)} answers before local names."
+            hint = "Add the records to it. If an import made the zone, repeat that import first."
+            self._run.problems.append(Problem(_shown(lost), what, hint))
+        return visible
+
+    def _merge_names(
+        self, present: list[Entry], last: list[Entry], wanted: list[Entry]
+    ) -> list[Entry]:
+        """Return the new local names, and report those that keep other records than *wanted*."""
+        sources = {
+            name: source
+            for source, imported in self._remembered.resolvers.items()
+            if source != self._run.name
+            for name in by_name(imported.settings.get(LOCAL_NAMES, ()))
+        }
+        shared = sources.keys() - by_name(wanted).keys()
+        last = [each for each in last if parse_name(each["name"]) not in shared]
+        merged, conflicts = merge_names(present, last, wanted, is_replacing=self._node.is_replacing)
+        hint = "Add --replace to overwrite it."
+        for name in dict.fromkeys(conflicts):
+            if name in sources:
+                what = f"the import of {sources[name]} has this name too, so it is kept."
+                self._run.problems.append(Problem(name_text(name), what, hint))
+            else:
+                self._run.notes.append(f"{name_text(name)} was changed here, so it is kept. {hint}")
+        self._last.settings[LOCAL_NAMES] = wanted
+        return merged
 
     def _merge(self, name: str, present: Any, last: Any, wanted: Any) -> Any:
         """Return the new value of the setting *name*: changes made here since the *last* import
@@ -184,6 +262,11 @@ class ResolverImport:
         return present
 
 
+def _with_private_zones(configuration: OtherConfiguration) -> OtherConfiguration:
+    zones = tuple(replace(zone, is_private=True) for zone in configuration.zones)
+    return replace(configuration, zones=zones)
+
+
 def _identity(item: Any) -> str:
     """Return what tells an item of a list from the others: a route's suffix, a device's name."""
     if isinstance(item, Mapping):
@@ -192,7 +275,7 @@ def _identity(item: Any) -> str:
 
 
 def _addresses(networks: Any) -> Addresses:
-    return EVERYBODY if "any" in networks else Addresses.of(*networks)
+    return EVERYBODY if "any" in networks else Addresses.of(*set(networks) - {CONNECTED})
 
 
 def _shown(value: Any) -> str:

@@ -6,11 +6,13 @@ import re
 import shlex
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import filterfalse
 from typing import Final
 
 from dns_node.cluster.operations.needs import is_denial, names_principals
 from dns_node.config.cluster_settings import VALUE_CHARACTERS_MAX
 from dns_node.config.patterns import matches
+from dns_node.config.spellings import unmatched_network_hint
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX, check_account
 from dns_node.features.accounts.tsig_keys import parse_secret
@@ -151,6 +153,9 @@ def import_rights(
             yield f"warning: {name} is private, so its rights count only for clients of its views."
         if any(map(_loses_tls, zone.grants)):
             yield f"{zone.where}: a right was not taken over: only transfers can require TLS."
+    networks = {each for zone in zones for grant in zone.grants for each in grant.networks}
+    if unmatched := sorted(filter(unmatched_network_hint, networks)):
+        yield f"Left out of the rules, since no client can match: {', '.join(unmatched[:8])}"
     zones = [replace(zone, grants=tuple(_usable_grants(zone))) for zone in zones]
     are_all = node.zone_names() <= {name_text(zone.apex) for zone in zones}
     rules = rules_by_key(zones, are_all=are_all)
@@ -272,11 +277,12 @@ def _rule_lists(node: RunningNode) -> dict[str, list[str]]:
 
 def _replace_rules(node: RunningNode, name: str, rules: list[str]) -> str:
     """Store the *rules* of the account *name* ('' for `transfers.rules`); return a report line."""
-    if not node.is_dry_run:
-        if name:
-            node.put_rules(name, rules)
-        else:
-            node.put_setting(SETTING, rules)
+    if not name:
+        node.put_setting(SETTING, rules)
+    elif node.is_dry_run:
+        check_account(name, tuple(rules))
+    else:
+        node.put_rules(name, rules)
     return f"New rules of {name or SETTING}: {'; '.join(rules) or 'none'}"
 
 
@@ -331,7 +337,9 @@ def _usable_grants(zone: ConfiguredZone) -> Iterator[Grant]:
             if grant.is_denial:
                 closed.add(_subject(grant))
         elif _subject(grant) not in closed and not _loses_tls(grant):
-            yield grant
+            networks = tuple(filterfalse(unmatched_network_hint, grant.networks))
+            if networks or not grant.networks:
+                yield replace(grant, networks=networks)
 
 
 def _surplus_rules(
@@ -447,7 +455,7 @@ def _import_address_rules(
     rules are skipped, because source addresses can be spoofed."""
     wanted = _without_updates(rules)
     new = _new_rules(wanted, before)
-    if new and not node.is_dry_run:
+    if new:
         node.put_setting(SETTING, list(_merge(before, new)))
     yield from (f"Without a key: {rule}" for rule in new)
     if updates := "; ".join(rule for rule in rules if rule not in wanted):

@@ -4,6 +4,7 @@ import json
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from dns_node.config.spellings import unmatched_network_hint
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.groups import Group, compose_entries
@@ -39,7 +40,8 @@ class ViewsSetting:
         """Create the views *groups*, and hide the *private* zones from all other clients. Raises
         InputError on a conflict, or if there are private zones and not every node confirms the
         change."""
-        wanted, last = list(compose_entries(groups)), self.remembered.views.get(self.source, {})
+        wanted = list(map(self._without_unmatched, compose_entries(groups)))
+        last = self.remembered.views.get(self.source, {})
         if not wanted and not last and not private:
             return
         present = self._read()
@@ -78,6 +80,15 @@ class ViewsSetting:
             self._write(with_listing(present, listing))
             for zone in public:
                 self.remembered.zones[zone].listed = None
+
+    def _without_unmatched(self, entry: Entry) -> Entry:
+        """Return the view *entry* without the networks that no client can match."""
+        unmatched = list(filter(unmatched_network_hint, entry.get("networks", ())))
+        if not unmatched:
+            return entry
+        what = f"left out, since no client can match: {', '.join(unmatched[:8])}"
+        self.lines.append(f"View {entry['name']}: {what}")
+        return entry | {"networks": [each for each in entry["networks"] if each not in unmatched]}
 
     def _lost(self, zone: str, views: set[str]) -> set[str]:
         """Return the names of the previously imported views that may no longer query the private

@@ -13,6 +13,7 @@ from dns_node.integrations.importing.model.configuration import ReadFiles
 from dns_node.integrations.importing.model.keyed_values import seconds
 from dns_node.integrations.importing.resolvers.adguard_home_keys import CLIENT_KEYS, KEYS
 from dns_node.integrations.importing.resolvers.other_resolver import (
+    SHORT_NAMES,
     WILDCARD,
     ClientGroup,
     Device,
@@ -230,9 +231,11 @@ class _Reader:
                 general += servers
                 continue
             for domain in domains.split("/")[1:] or [""]:
-                if not may_route or not domain:
-                    what = "upstreams for one client's domains, or for names without a dot,"
-                    found.leave(self._path, f"{what} are not asked.")
+                if not may_route:
+                    found.leave(self._path, "upstreams for one client's domains are not asked.")
+                    continue
+                if not domain:
+                    found.leave(self._path, *SHORT_NAMES)
                     continue
                 suffix = parse_name(domain.removeprefix("*."))
                 if domain.startswith("*."):
@@ -267,8 +270,10 @@ class _Reader:
         if b"*" in name.removeprefix(WILDCARD):
             raise ValueError(domain)
         if answer in ("A", "AAAA") or answer.lower() == domain.lower():
-            what = f"{domain} is not exempt from other rewrites."
-            found.leave(self._path, what, "Add a route for it to an upstream.")
+            found.exempt.append(name)
+            if answer in ("A", "AAAA"):
+                what = f"the exception for {domain} can't be limited to the type {answer}."
+                found.leave(self._path, what, "Check the name with WHY.")
         elif answer in ("0.0.0.0", "::"):
             found.common_rules.block(name, has_below=False)
         elif is_address(answer):
@@ -305,8 +310,6 @@ class _Reader:
                 found.leave(self._path, f"an identifier of {name} can't be read, and is left out.")
         if added := found.add_device(device):
             group.devices.append(added)
-            if added.macs:
-                found.report_macs(self._path, added)
         found.groups.append(group)
         has_own = not client.get("use_global_settings")
         for key, value in client.items():

@@ -1,28 +1,27 @@
 """Converts the model of another resolver into zones, views and cluster settings. No I/O."""
 
-from collections.abc import Iterator, Sequence, Set
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass
 from ipaddress import ip_network
 from typing import Any, Final
 
+from dns_node.config.worker_settings import CONNECTED
 from dns_node.integrations.importing.model.clients import Addresses, Clients
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
     OtherView,
-    Version,
     view_name,
 )
-from dns_node.integrations.importing.resolvers.local_zones import (
-    compose_local_zones,
-    compose_policy_zone,
-)
+from dns_node.integrations.importing.resolvers.local_names import LOCAL_NAMES, compose_local_names
 from dns_node.integrations.importing.resolvers.other_resolver import (
     ClientGroup,
     Filters,
     OtherResolver,
     Rules,
 )
+from dns_node.integrations.importing.resolvers.policy_zone import compose_policy_zone
+from dns_node.integrations.importing.resolvers.valid_settings import make_valid
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -46,7 +45,7 @@ def compute_clients(found: OtherResolver, interfaces: Sequence[str]) -> Addresse
         networks = [each for each in networks if Addresses.of(str(each)) & bound]
     local = LOOPBACK | Addresses.of(*map(str, networks)) & PRIVATE
     if found.allowed is None:
-        if found.serves_clients:
+        if found.serves_clients and not _admits_connected(found, interfaces):
             what = "only this machine and local networks with private addresses may ask."
             found.leave("Access", what, _OTHER_CLIENTS)
         return local - found.denied
@@ -61,54 +60,37 @@ def compute_clients(found: OtherResolver, interfaces: Sequence[str]) -> Addresse
     return clients - found.denied
 
 
+def _admits_connected(found: OtherResolver, interfaces: Sequence[str]) -> bool:
+    """Return whether the connected networks may ask. In a public IPv4 network, the neighbours are
+    usually other customers of a provider."""
+    ipv4 = Addresses.of(*(each for each in interfaces if ":" not in each))
+    return found.admits_connected and ipv4 <= PRIVATE | LOOPBACK
+
+
+def compose_access(found: OtherResolver, interfaces: Sequence[str]) -> list[str]:
+    """Return the items of `access.recursion` for *found*, on a machine with *interfaces*."""
+    networks = compute_clients(found, interfaces).networks()
+    return [*networks, CONNECTED] if _admits_connected(found, interfaces) else networks
+
+
 @dataclass(frozen=True, slots=True)
 class ClusterPlan:
-    """The zones and views in *configuration*, and the cluster *settings* by their dotted names.
-    *policy_zones* are those of the zones that hold blocking rules."""
+    """The policy zones and views in *configuration*, and the valid cluster *settings* by their
+    dotted names."""
 
     configuration: OtherConfiguration
     settings: dict[str, Any]
-    policy_zones: frozenset[WireName]
-
-    def with_private_zones(self, clients: Addresses) -> OtherConfiguration:
-        """Return the configuration with local names only for *clients*, and rules for nobody."""
-        views, rest = [], clients
-        outside = {
-            device["name"]
-            for device in self.settings["devices"]
-            if not Addresses.of(*device.get("addresses", ())) <= clients
-        }
-        for view in self.configuration.views:
-            keys, own = dict(view.settings), Clients(view.clients.addresses & clients)
-            if "devices" in keys:
-                keys["devices"] = [name for name in keys["devices"] if name not in outside]
-            if own.addresses or "devices" in keys:
-                views.append(replace(view, clients=own, settings=keys))
-            rest -= view.clients.addresses
-        if rest:
-            name = view_name("local", [view.name for view in views])
-            views.append(OtherView(name, "", Clients(rest)))
-
-        def hide(zone: ConfiguredZone) -> ConfiguredZone:
-            seeing = () if zone.apex in self.policy_zones else views
-            return replace(
-                zone, is_private=True, versions=(*(Version(v.name, zone) for v in seeing),)
-            )
-
-        zones = tuple(map(hide, self.configuration.zones))
-        return replace(self.configuration, zones=zones, views=tuple(views))
 
 
-def plan_cluster(found: OtherResolver, clients: Addresses, taken: Set[WireName]) -> ClusterPlan:
-    """Return what the cluster needs to answer *clients* as *found* does. The zones in *taken* came
-    from other imports."""
-    return _Planner(found, clients, taken).plan()
+def plan_cluster(found: OtherResolver, clients: Addresses) -> ClusterPlan:
+    """Return what the cluster needs to answer *clients* as *found* does."""
+    return _Planner(found, clients).plan()
 
 
 class _Planner:
-    def __init__(self, found: OtherResolver, clients: Addresses, taken: Set[WireName]):
+    def __init__(self, found: OtherResolver, clients: Addresses):
         self._found, self._clients = found, clients
-        self._local_zones = compose_local_zones(found, taken)
+        self._local_names = compose_local_names(found)
         self._policy_zones: dict[WireName, str] = {}
         self._common = self._add_policy_zone("common", found.common_rules)
         self._default = self._block_lists("rules", found.filters)
@@ -122,22 +104,29 @@ class _Planner:
             "recursion.negative_trust_anchors": list(dict.fromkeys(found.unvalidated)),
             "recursion.policy.allow_lists": list(dict.fromkeys(found.filters.allow_lists)),
             "recursion.policy.block_lists": self._default,
+            LOCAL_NAMES: self._local_names,
             "devices": [{k: v for k, v in asdict(each).items() if v} for each in found.devices],
         }
-        mode = settings.pop("recursion.mode", "forwarding")  # It must follow the upstreams.
+        mode = settings.pop("recursion.mode", "forwarding")
         if found.serves_clients:
             settings["recursion.mode"] = mode if found.upstreams else "recursive"
             if not found.upstreams and not found.is_recursive:
                 what = "none is imported. Without any, the node asks the root servers, unencrypted."
                 found.leave("Upstreams", what, "See recursion.upstreams.")
+                settings["recursion.validation"] = True  # No upstream validates any more.
+            elif found.upstreams and settings.get("recursion.validation") is False:
+                what = "validation is left to the upstreams, as on the old server."
+                found.leave(
+                    "DNSSEC", what, "Set recursion.validation to true if you stop using them."
+                )
         else:  # A hosts file says nothing about upstreams, so --replace must not remove them.
             del settings["recursion.upstreams"]
         zones = tuple(
             ConfiguredZone(apex, found.name, f"{found.name}: {name_text(apex)}", text=text)
-            for apex, text in (self._local_zones | self._policy_zones).items()
+            for apex, text in self._policy_zones.items()
         )
         configuration = OtherConfiguration(zones, views=views)
-        return ClusterPlan(configuration, settings, frozenset(self._policy_zones))
+        return ClusterPlan(configuration, make_valid(found, settings))
 
     def _add_policy_zone(self, label: str, rules: Rules) -> list[str]:
         name = f"{self._found.name}-{label}.rpz"
@@ -157,7 +146,7 @@ class _Planner:
         found = self._found
         for suffix, route in found.routes.items():
             above = list(ancestors(suffix))[1:]
-            is_covered = any(each in found.routes or each in self._local_zones for each in above)
+            is_covered = any(each in found.routes for each in above)
             if route["servers"] or (is_covered and found.upstreams):
                 servers = route["servers"] or list(dict.fromkeys(found.upstreams))
                 yield {"suffix": name_text(suffix), **route, "servers": servers}

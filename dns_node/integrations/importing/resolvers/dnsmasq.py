@@ -15,6 +15,7 @@ from dns_node.integrations.importing.resolvers.dnsmasq_options import OPTIONS
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines, read_hosts
 from dns_node.integrations.importing.resolvers.other_resolver import (
     NO_DHCP,
+    SHORT_NAMES,
     TTL_S,
     WILDCARD,
     Device,
@@ -88,6 +89,9 @@ class DnsmasqReader:
             found.listen_addresses.clear()
         elif interfaces or self._last.get("local-service") == "host":
             found.listen_addresses.append("127.0.0.1")
+        # Any of these options turns local-service off.
+        is_bound = found.listen_addresses or interfaces or "except-interface" in self._last
+        found.admits_connected = "local-service" in self._last and not is_bound
 
     def _options(self, lines: Iterable[Line], depth: int) -> Iterator[Option]:
         for where, line in lines:
@@ -180,9 +184,11 @@ class DnsmasqReader:
         _, *domains, target = value.split("/")
         for text in domains:
             is_below_only = text.startswith("*.")
-            if not text or "*" in text[is_below_only:]:
-                what = "a rule for names without a dot, or for a part of a label, has no effect."
-                found.leave(where, what, "Use whole names, such as printer.lan.")
+            if not text:
+                found.leave(where, *SHORT_NAMES)
+                continue
+            if "*" in text[is_below_only:]:
+                found.leave(where, "a rule for a part of a label has no effect.")
                 continue
             name = ROOT if text == "#" else parse_name(text.lstrip("*.") or ".")
             owners = [WILDCARD + name] if is_below_only or name == ROOT else [name, WILDCARD + name]

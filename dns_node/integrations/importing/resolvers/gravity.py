@@ -71,7 +71,7 @@ class _Gravity:
         found, default = self._found, _DEFAULT.intersection(self._names)
         found.filters = self._filters(default)
         groups: dict[frozenset[int], ClientGroup] = {}
-        # As in Pi-hole, an address goes before a MAC address or host name that leads to it.
+        # As in Pi-hole, an address goes before a host name that leads to it.
         for row, ids in sorted(self._rows["client"], key=lambda x: not is_address(x[0]["ip"])):
             if ids not in groups:
                 name = "-".join(self._names[each] for each in sorted(ids - default))
@@ -95,7 +95,8 @@ class _Gravity:
             device = Device(comment or next(names, ""), [address])
         elif mac := parse_mac(text):
             names = (each.name for each in found.leases if mac in each.macs and each.name)
-            device = Device(comment or next(names, ""), found.find_addresses(mac), [mac])
+            # Its present address may go to another device later, so the MAC address stands alone.
+            device = Device(comment or next(names, ""), macs=[mac])
         elif not text.startswith(":") and (addresses := self._addresses_of(text)):
             device = Device(comment or text, addresses)
             what = f"{text} is recognized by {', '.join(addresses)}, not by its name."
@@ -106,8 +107,6 @@ class _Gravity:
             return
         if added := found.add_device(device):
             group.devices.append(added)
-            if added.macs:
-                found.report_macs("Clients", added)
 
     def _addresses_of(self, host: str) -> list[str]:
         records = self._found.records.get(parse_name(host), {})

@@ -7,10 +7,11 @@ from dataclasses import dataclass, field
 from ipaddress import ip_address, ip_network
 from typing import Any, Final
 
+from dns_node.config.block_lists import block_list
 from dns_node.config.devices_section import parse_mac
 from dns_node.config.list_passwords import has_password
 from dns_node.config.spellings import reverse_zones
-from dns_node.config.typed_values import UNREADABLE, ParseContext, web_address
+from dns_node.config.typed_values import ParseContext, Shape, web_address
 from dns_node.config.upstream import upstream
 from dns_node.diagnostics.errors import Problem
 from dns_node.integrations.importing.model.clients import Addresses
@@ -35,7 +36,8 @@ WILDCARD: Final = b"\1*"
 NO_DHCP: Final = Reported(
     "dns-node is not a DHCP server, so devices get no addresses from it, and their names are "
     "not resolved.",
-    "Keep the old DHCP server, or turn on that of your router, and add a route to it.",
+    "Keep the old DHCP server, or use that of your router. Add a route to it for your domain, "
+    "and remove that domain's NXDOMAIN entries from the local names.",
     ("false",),
 )
 OWN_ADDRESSES: Final = Reported(
@@ -49,6 +51,11 @@ NO_PRIVACY: Final = Reported(
 OWN_LIMITS: Final = Reported("the limits of dns-node apply.", "See recursion.limits.")
 ENCRYPTED_DNS: Final = Reported(
     "clients can't use encrypted DNS yet.", 'See "Encrypted DNS" in docs/resolving.md.', ("false",)
+)
+SHORT_NAMES: Final = (
+    "names without a dot, such as printer, have no route of their own, and go to the upstreams.",
+    "Have your DHCP server hand out a search domain, or add an alias for each: "
+    "dns-node ctl LOCAL add printer printer.lan",
 )
 
 Records = dict[int, dict[bytes, int]]
@@ -126,6 +133,8 @@ class OtherResolver:
     records: dict[WireName, Records] = field(default_factory=dict)
     local_domains: set[WireName] = field(default_factory=set)
     """Domains in which no names exist but those in *records*."""
+    exempt: list[WireName] = field(default_factory=list)
+    """Names to which the wildcards in *records* don't apply."""
     common_rules: Rules = field(default_factory=Rules)
     """Rules for all clients, whatever their group."""
     filters: Filters = field(default_factory=Filters)
@@ -139,6 +148,8 @@ class OtherResolver:
     """Whether the old server asks the root servers itself if it has no upstreams."""
     allowed: list[str] | None = None
     """The networks that may ask; None if the configuration has no access list."""
+    admits_connected: bool = False
+    """Whether the old server answers the networks that its machine is connected to."""
     denied: Addresses = Addresses()
     home_networks: list[str] = field(default_factory=list)
     """Networks that the configuration shows to be local, such as that of its DHCP range."""
@@ -200,21 +211,27 @@ class OtherResolver:
 
     def check_server(self, where: str, server: str) -> list[str]:
         """Return [*server*] if it is valid as an upstream here; otherwise report it."""
-        if upstream().read(server, "", ParseContext("/")) is UNREADABLE:
+        if check_shape(upstream(), server):
             what = f"the server {shown_url(server)} can't be used, so it is not asked."
             self.leave(where, what, "docs/resolving.md lists the kinds of upstreams.")
             return []
         if re.match(r"(\w+://)?(127\.|\[?::1\b|localhost\b)", server):
             what = f"the server {shown_url(server)} is kept, and now means each node's own machine."
-            self.leave(where, what, "Run it on every node, or set recursion.mode to recursive.")
+            hint = (
+                "Run it on every node. To replace an Unbound instead, set recursion.validation to "
+                "true and recursion.mode to recursive."
+            )
+            self.leave(where, what, hint)
         return [server]
 
     def check_list(self, where: str, url: str) -> list[str]:
         """Return [*url*] if the nodes can download a list from it; otherwise report it."""
         if has_password(url):
             why, hint = "its URL has a password", "Add it to the setting yourself."
-        elif web_address().read(url, "", ParseContext("/")) is UNREADABLE:
+        elif check_shape(web_address(), url):
             why, hint = "it has no http or https URL", "Upload its file: see docs/blocking.md."
+        elif check_shape(block_list(), url):
+            why, hint = "its URL is not that of a list", "Add it with LIST add to see why."
         else:
             return [url]
         self.leave(where, f"the list {shown_url(url)} is not used: {why}.", hint)
@@ -227,26 +244,17 @@ class OtherResolver:
             days = LOG_DAYS_MAX
         self.settings["logging.query_log_days"] = max(days, 1)
 
-    def find_addresses(self, mac_or_name: str) -> list[str]:
-        """Return the addresses that the leases have for a MAC address or host name: the best one
+    def find_addresses(self, host: str) -> list[str]:
+        """Return the addresses that the leases have for the name *host*: the best one
         for IPv4, and all for IPv6."""
         addresses = [
             str(ip_address(address))
             for lease in self.leases
-            if mac_or_name.lower() in (*lease.macs, lease.name.lower())
+            if host.lower() == lease.name.lower()
             for address in lease.addresses
         ]
         ipv4 = [each for each in addresses if ":" not in each]
         return [*ipv4[:1], *(each for each in addresses if ":" in each)]
-
-    def report_macs(self, where: str, device: Device) -> None:
-        """Report what becomes of a *device* that the old server recognizes by its MAC address."""
-        if device.addresses:
-            what = f"{device.name} is recognized by {', '.join(device.addresses)}, not by its MAC."
-            self.leave(where, what, "Have your DHCP server reserve the address for it.")
-        else:
-            what = f"{device.name} is not recognized by its MAC, and is treated like any client."
-            self.leave(where, what, "Add its address to the setting devices.")
 
     def add_device(self, device: Device) -> Device | None:
         """Add *device* under a unique name, without the identifiers that other devices have.
@@ -266,6 +274,13 @@ class OtherResolver:
         name = next(each for each in numbered if each.casefold() not in names)
         self.devices.append(Device(name, addresses, macs, ids))
         return self.devices[-1]
+
+
+def check_shape(shape: Shape, value: Any) -> str:
+    """Return why the node would refuse *value* in a setting with *shape*, or ''."""
+    reading = ParseContext("/")
+    shape.read(value, "", reading)
+    return next((each.what for each in (*reading.problems, *reading.warnings)), "")
 
 
 def compose_table(

@@ -177,6 +177,7 @@ def _options(key: str, value: Any, keys: Mapping[str, Any]) -> Iterator[str]:
             if is_active in ("true", "1"):
                 yield f"rev-server={network},{server}"
                 yield from [f"server=/{domain}/{server}"] if domain else []
+                yield from [] if keys.get("dns.domainNeeded") else [f"server=//{server}"]
     elif key in ("dns.domain", "dns.domain.name") and value:
         yield f"domain={value}"
         if keys.get("dns.domain.local", keys.get("dns.domainNeeded")):

@@ -12,6 +12,7 @@ from dns_node.integrations.importing.resolvers.adguard_home import (
 )
 from dns_node.integrations.importing.resolvers.dnsmasq import DnsmasqReader, is_dnsmasq_conf
 from dns_node.integrations.importing.resolvers.hosts import is_hosts_file, number_lines, read_hosts
+from dns_node.integrations.importing.resolvers.openwrt import is_uci, read_openwrt
 from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver
 from dns_node.integrations.importing.resolvers.pi_hole import is_pihole_toml, read_pihole_toml
 from dns_node.integrations.importing.resolvers.unbound import UnboundReader, is_unbound_conf
@@ -21,6 +22,8 @@ def read_resolver(path: str, text: str, read_files: ReadFiles) -> OtherResolver 
     """Convert the file *path*, which has *text*; return None if it does not belong to a resolver.
     Raises InputError."""
     file = os.path.basename(path)
+    if is_uci(text):
+        return read_openwrt(path, text, read_files)
     if is_pihole_toml(text):
         return read_pihole_toml(path, text)
     if is_adguard_yaml(text):

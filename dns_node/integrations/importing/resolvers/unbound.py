@@ -72,6 +72,7 @@ class UnboundReader:
         read, since it may deny access."""
         found = self._found
         found.is_recursive = True
+        found.settings["recursion.validation"] = True
         clauses: list[tuple[_Option, list[_Option]]] = [(_Option(path, "server", []), [])]
         for option in self._options(path, text, 0):
             if option.name in CLAUSES and not option.words:
@@ -127,7 +128,7 @@ class UnboundReader:
                 if rrtype.upper() not in ("SOA", "NS"):
                     found.add_record(parse_name(owner), rrtype, data, int(ttl or TTL_S))
                 else:
-                    found.leave(where, "local zones get SOA and NS records of their own.")
+                    found.leave(where, "local names have no SOA or NS records.")
             case "local-data-ptr":
                 address, *ttls, target = (each for each in value.split() if each != "IN")
                 owner = parse_name(ip_address(address).reverse_pointer)

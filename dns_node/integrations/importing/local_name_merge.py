@@ -1,0 +1,74 @@
+"""Merges imported local names into those that the cluster has. No I/O."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Final
+
+from dns_node.integrations.importing.resolvers.local_names import Entry, compose_entry
+from dns_node.integrations.importing.resolvers.other_resolver import WILDCARD, is_address
+from dns_node.wire.names import ancestors, parse_name
+from dns_node.wire.rdata import type_text
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import NS, SOA
+
+_EXCLUSIVE: Final = frozenset(("CNAME", "PASS", "NXDOMAIN"))
+
+ByType = dict[str, list[Entry]]
+
+
+def by_name(entries: Iterable[Entry]) -> dict[WireName, ByType]:
+    """Return the *entries* that are for all clients, by name and type."""
+    found: dict[WireName, ByType] = {}
+    for entry in entries:
+        if not entry.get("view"):
+            value = entry.get("value") or ""
+            implied = "CNAME" if not is_address(value) else "AAAA" if ":" in value else "A"
+            types = found.setdefault(parse_name(entry["name"]), {})
+            types.setdefault((entry.get("type") or implied).upper(), []).append(entry)
+    return found
+
+
+def merge_names(
+    present: list[Entry], last: Sequence[Entry], wanted: Sequence[Entry], *, is_replacing: bool
+) -> tuple[list[Entry], list[WireName]]:
+    """Apply the changes between the *last* import and the *wanted* entries to the *present* ones.
+    Return the result, and the names that keep conflicting records."""
+    merged, before, after = by_name(present), by_name(last), by_name(wanted)
+    conflicts = []
+    for name in before | after:
+        here, old, new = merged.setdefault(name, {}), before.get(name, {}), after.get(name, {})
+        for kind in [k for k in old if k not in new and _values(here, k) == _values(old, k)]:
+            del here[kind]
+        for kind in (k for k in new if is_replacing or new[k] != old.get(k)):
+            clashing = [k for k in here if k != kind and _EXCLUSIVE & {k, kind}]
+            is_edited = _values(here, kind) not in (set(), _values(old, kind), _values(new, kind))
+            if (clashing or is_edited) and not is_replacing:
+                conflicts.append(name)
+                continue
+            for other in clashing:
+                del here[other]
+            here[kind] = new[kind]
+    if {name: types for name, types in merged.items() if types} == by_name(present):
+        return present, conflicts
+    entries = [entry for types in merged.values() for each in types.values() for entry in each]
+    return [*entries, *(entry for entry in present if entry.get("view"))], conflicts
+
+
+def _values(types: ByType, kind: str) -> set[str]:
+    return {(entry.get("value") or "").removesuffix(".") for entry in types.get(kind, ())}
+
+
+def edited_records(
+    apex: WireName,
+    records: Mapping[WireName, Mapping[int, list[str]]],
+    imported: Mapping[WireName, Mapping[int, set[str]]],
+) -> Iterator[Entry]:
+    """Yield the *records* that users may have written into the zone at *apex*, which release 1.0
+    made for local names. *imported* has the records of the old server."""
+    if records[apex][SOA][0].split()[2] == "1":  # Any edit would have raised the serial.
+        return
+    for name, node in records.items():
+        owners = name, *(WILDCARD + each for each in list(ancestors(name))[1:])
+        known = next((imported[each] for each in owners if each in imported), {})
+        for rrtype, texts in node.items():
+            if (name != apex or rrtype not in (SOA, NS)) and set(texts) != known.get(rrtype):
+                yield from (compose_entry(name, type_text(rrtype), text) for text in texts)

@@ -1,0 +1,122 @@
+"""Converts a resolver's local records and domains into the setting `local_names`. No I/O."""
+
+from collections.abc import Container, Iterator, Mapping
+from functools import cache
+from ipaddress import ip_address
+from typing import Any, Final
+
+from publicsuffixlist import PublicSuffixList
+
+from dns_node.integrations.importing.resolvers.other_resolver import (
+    TTL_S,
+    WILDCARD,
+    OtherResolver,
+    Records,
+)
+from dns_node.resolver.policy.rpz_rules import Trigger
+from dns_node.wire.names import ROOT, ancestors, labels, name_text, parse_name
+from dns_node.wire.rdata import rdata_text, type_text
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, CNAME, PTR, A
+
+LOCAL_NAMES: Final = "local_names"
+TTL_S_MAX: Final = 86_400
+_BUILT_IN: Final = frozenset(
+    map(parse_name, ("localhost", "127.in-addr.arpa", ip_address("::1").reverse_pointer))
+)
+"""Domains that are never forwarded anyway, and whose built-in records must stay."""
+_WHERE: Final = "Local names"
+
+Entry = dict[str, Any]
+
+
+def compose_entry(name: WireName, kind: str, value: str = "") -> Entry:
+    """Return an entry of the setting."""
+    entry = {"name": name_text(name).removesuffix("."), "type": kind}
+    return entry | {"value": value} if value else entry
+
+
+def compose_local_names(found: OtherResolver) -> list[Entry]:
+    """Return the local names of *found*. Its empty public domains become common rules."""
+    records = _without_conflicts(found)
+    used = {each for name in records for each in ancestors(name)}
+    kinds: dict[WireName, str] = {}
+    for domain in _local_domains(found, used):
+        kinds[WILDCARD + domain] = "NXDOMAIN"
+        if domain not in used:
+            kinds[domain] = "NXDOMAIN"
+    # On the old server, a route or a blocked name goes before the wildcard of a wider domain.
+    routed = (prefix + suffix for suffix in found.routes for prefix in (b"", WILDCARD))
+    blocked = (key[1:] for key in found.common_rules.actions if key[0] == Trigger.QNAME)
+    wildcards = records.keys() | kinds.keys()
+    passed = [name for name in (*routed, *found.exempt) if _is_covered(name, wildcards)]
+    passed += (name for name in blocked if _is_covered(name, records))
+    kinds = dict.fromkeys(passed, "PASS") | kinds
+    others = (compose_entry(name, kind) for name, kind in kinds.items() if name not in records)
+    return [*_record_entries(records), *others]
+
+
+def _is_covered(name: WireName, owners: Container[WireName]) -> bool:
+    return any(WILDCARD + each in owners for each in list(ancestors(name))[1:])
+
+
+def _record_entries(records: Mapping[WireName, Records]) -> Iterator[Entry]:
+    """Yield an entry for each record, except for the PTR records that the node derives itself."""
+    derived = {
+        (name, rdata): reverse
+        for name, node in records.items()
+        for rdata in (*node.get(A, ()), *node.get(AAAA, ()))
+        for reverse in [parse_name(ip_address(rdata).reverse_pointer)]
+        if list(records.get(reverse, {}).get(PTR, ())) == [name]
+    }
+    implied = {(reverse, PTR) for reverse in derived.values()}
+    for name, node in records.items():
+        for rrtype, rdatas in node.items():
+            for rdata in rdatas if (name, rrtype) not in implied else ():
+                entry = compose_entry(name, type_text(rrtype), rdata_text(rrtype, rdata))
+                if (ttl_s := min(*rdatas.values(), TTL_S_MAX)) != TTL_S:
+                    entry["ttl_s"] = ttl_s
+                is_host = rrtype in (A, AAAA) and not name.startswith(WILDCARD)
+                if is_host and (name, rdata) not in derived:
+                    entry["reverse"] = False
+                yield entry
+
+
+def _without_conflicts(found: OtherResolver) -> dict[WireName, Records]:
+    """Return the records of *found*, with at most one CNAME a name, and none beside other data."""
+    records = {}
+    for name, node in found.records.items():
+        if CNAME in node and (len(node) > 1 or len(node[CNAME]) > 1):
+            found.leave(_WHERE, f"a CNAME of {name_text(name)} is left out: it must stand alone.")
+            others = {rrtype: rdatas for rrtype, rdatas in node.items() if rrtype != CNAME}
+            node = others or {CNAME: dict([next(iter(node[CNAME].items()))])}
+        records[name] = node
+    return records
+
+
+def _local_domains(found: OtherResolver, used: Container[WireName]) -> list[WireName]:
+    """Return the local domains that are private or *used* by local names, and block the others:
+    most of these come from block lists. The routes in a blocked domain are exempt."""
+    domains, rules = [], found.common_rules
+    for name in sorted(found.local_domains - found.routes.keys() - _BUILT_IN):
+        if name != ROOT and (name in used or not _is_public(name)):
+            domains.append(name)
+        else:
+            rules.block(name, has_below=True)
+    for suffix in found.routes:
+        wildcards = (bytes((Trigger.QNAME,)) + WILDCARD + each for each in ancestors(suffix))
+        if suffix != ROOT and any(key in rules.actions for key in list(wildcards)[1:]):
+            rules.allow(suffix, has_below=True)
+    return domains
+
+
+def _is_public(name: WireName) -> bool:
+    """Return whether *name* is below a top-level domain of the Internet, except arpa and onion."""
+    top = labels(name)[-1].decode("latin-1")
+    is_listed = _suffixes().publicsuffix(top, False) is not None
+    return top == "example" or (is_listed and top not in ("arpa", "onion"))
+
+
+@cache
+def _suffixes() -> PublicSuffixList:
+    return PublicSuffixList()
