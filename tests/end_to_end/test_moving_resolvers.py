@@ -15,6 +15,11 @@ import dns.query
 import dns.rcode
 import pytest
 
+from dns_node.integrations.importing.import_state import (
+    ImportedResolver,
+    Remembered,
+    save_remembered,
+)
 from tests.end_to_end.other_servers import OldServer
 from tests.end_to_end.test_moving_in import Newcomer
 from tests.end_to_end.waiting import eventually
@@ -65,6 +70,8 @@ UNBOUND = """server:
   module-config: "iterator"
   do-not-query-localhost: no
   access-control: 127.0.0.0/8 allow
+  access-control: ::ffff:127.0.0.1 allow
+  cache-min-ttl: 3600
   local-zone: "lan." static
   local-data: "lan. MX 5 nas.lan."
   local-data: "nas.lan. 300 IN A 192.168.1.10"
@@ -86,7 +93,7 @@ forward-zone:
 """
 NAMES = """lan nas.lan NAS.LAN printer.lan photos.lan missing.lan _ipp._tcp.lan ads.example
     x.ads.example shop.example www.shop.example git.shop.example pc.office.example
-    pc.open.office.example"""
+    pc.open.office.example below.git.shop.example"""
 QUESTIONS = [
     *product(NAMES.split(), ("A", "AAAA", "MX", "TXT", "SRV")),
     # For other types, dnsmasq denies that these names exist; the node only denies the type.
@@ -236,7 +243,7 @@ def test_a_household_moves_from_pi_hole_and_adds_a_hosts_file(home: Home, lists:
         ("ad1.shop.example", TV): BLOCKED,
     })  # fmt: skip
     assert ask(home.port, "11.1.168.192.in-addr.arpa", "PTR") == ("NOERROR", ["printer.lan."])
-    assert ask(home.port, "10.1.168.192.in-addr.arpa", "PTR") == ("NOERROR", ["nas.lan."])
+    assert ask(home.port, "99.1.168.192.in-addr.arpa", "PTR") == ("NOERROR", ["nas.lan."])
 
 
 def test_local_names_stay_private_in_a_cluster_with_public_zones(home: Home, lists: str) -> None:
@@ -267,3 +274,34 @@ def test_local_names_stay_private_in_a_cluster_with_public_zones(home: Home, lis
         ("cdn.shop.example", TV): RESOLVED,
         ("games.example", TV): RESOLVED, ("games.example", TABLET): BLOCKED,
     })  # fmt: skip
+
+
+def test_a_plan_that_is_refused_in_part_changes_nothing(home: Home, lists: str) -> None:
+    home.cluster.done(0, "SETTINGS", "views", '[{"name": "kids", "networks": ["10.0.0.0/8"]}]')
+    before, folder = home.contents(), home.cluster.folder
+    (folder / "db").write_text("$TTL 60\n@ SOA a.invalid. a. 1 60 60 60 60\n@ NS a.invalid.\n")
+    zone = f'zone example.org {{ type primary; file "{folder}/db"; }};'
+    routes = (f"server=/domain{n}.example/127.0.0.1#{home.upstream.port}" for n in range(500))
+    for name, content in {
+        "teleporter.zip": teleporter_6(gravity(lists), home.upstream.port),
+        "named.conf": f"view kids {{ match-clients {{ ::1; }}; {zone} }}; view b {{ {zone} }};",
+        "dnsmasq.conf": "\n".join(("no-resolv", "no-hosts", "address=/ads.example/", *routes)),
+    }.items():
+        home.take(name, content, status=1)
+        assert home.contents() == before
+
+
+def test_local_names_replace_the_zones_of_an_earlier_import_with_their_edits(home: Home) -> None:
+    file = home.cluster.folder / "lan.zone"
+    file.write_text(
+        "$ORIGIN lan.\n$TTL 60\n@ SOA localhost. nobody.invalid. 1 3600 1200 604800 60\n"
+        "@ NS localhost.\nnas A 192.168.1.10\n"
+    )
+    home.cluster.done(0, "LOAD", str(file))
+    home.cluster.done(0, "ADD:", "tv.lan", "A", "192.168.1.20")
+    state = Remembered(resolvers={"hosts": ImportedResolver(zones={"lan."})})
+    save_remembered(str(home.cluster.data_dir(0)), state)
+    home.take("hosts", "192.168.1.10 nas.lan\n192.168.1.11 printer.lan\n")
+    assert "lan." not in home.cluster.done(0, "ZONES").out
+    hosts = {"nas.lan": 10, "printer.lan": 11, "tv.lan": 20}
+    home.wait_for({(name, TV): ("NOERROR", [f"192.168.1.{n}"]) for name, n in hosts.items()})

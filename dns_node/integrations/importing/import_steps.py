@@ -67,7 +67,7 @@ def _check_plan(
     rehearsal: ImportRun, found: OtherConfiguration, resolver: ResolverImport | None
 ) -> list[Problem]:
     """Return what the node would refuse of the parts that depend on each other: settings, views,
-    rights, catalogs and policy zones. Any other zone stands alone, and is checked when it is loaded."""
+    rights, catalogs and policy zones. Any other zone stands alone, and is checked as it loads."""
     node = rehearsal.node
     with acting_as(node.user):
         imported = read_remembered(node.data_dir).rules.get(rehearsal.name, ImportedRules())

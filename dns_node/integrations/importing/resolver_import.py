@@ -40,8 +40,14 @@ from dns_node.wire.rrset import WireName
 
 QUERY: Final = "access.query"
 RECURSION: Final = "access.recursion"
-_WHOLE_LISTS: Final = ("recursion.upstreams", "recursion.bootstrap")
-"""Lists that are not merged, since any upstream may get any question."""
+DISABLED: Final = "recursion.policy.disabled_lists"
+_LISTS: Final = ("recursion.policy.block_lists", "recursion.policy.allow_lists")
+_WHOLE_LISTS: Final = (
+    "recursion.upstreams",
+    "recursion.bootstrap",
+    "recursion.policy.blocking_addresses",
+)
+"""Lists that are not merged, since any of their items may decide any answer."""
 _SHOWN_MAX: Final = 8
 
 
@@ -66,7 +72,7 @@ class ResolverImport:
         present = self._run.file_clients if recursion.overridden else recursion.value
         clients = self._all_clients(own, present)
         plan = plan_cluster(found, _addresses(clients))
-        for name, value in plan.settings.items():
+        for name, value in self._wanted_settings(plan.settings).items():
             self._plan_setting(name, value)
         if found.serves_clients:
             self._plan_setting(RECURSION, own)
@@ -124,6 +130,26 @@ class ResolverImport:
             for zone in self._replaced_zones:
                 remembered.zones.pop(zone, None)
             save_remembered(self._node.data_dir, remembered)
+
+    def _wanted_settings(self, planned: dict[str, Any]) -> dict[str, Any]:
+        """Return the *planned* settings, with the default for those that the source no longer has,
+        and without its disabled lists if the cluster uses them for itself."""
+        gone = (name for name in self._last.settings if name not in (QUERY, RECURSION))
+        settings = {name: find_setting(name).default for name in gone} | planned
+        in_use = self._lists_from_elsewhere().intersection(settings[DISABLED])
+        settings[DISABLED] = [url for url in settings[DISABLED] if url not in in_use]
+        for name in _LISTS:  # Not remembered as imported, so that they stay on next time too.
+            settings[name] = [url for url in settings[name] if url not in in_use]
+        return settings
+
+    def _lists_from_elsewhere(self) -> set[str]:
+        """Return the cluster's lists that did not come from this source."""
+        return {
+            url
+            for name in _LISTS
+            for url in self._node.setting(name).value
+            if url not in self._last.settings.get(name, ())
+        }
 
     def _all_clients(self, own: list[str], present: Sequence[str]) -> list[str]:
         """Return the clients that need answers: the source's *own*, and the *present* ones that

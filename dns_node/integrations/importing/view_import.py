@@ -142,7 +142,9 @@ def _parts(entry: Mapping[str, object]) -> Iterator[str]:
             continue
         if not isinstance(value, list):
             yield f"{key} {json.dumps(value)}"
-        elif key == "routes" or len(value) > 8 or any("://" in each for each in value):
+        elif (
+            key in ("routes", "schedule") or len(value) > 8 or any("://" in each for each in value)
+        ):
             yield f"{key}: {counted(len(value), 'item')}"
         else:
             yield f"{key} {', '.join(value) or 'none'}"

@@ -41,7 +41,7 @@ def gravity(lists: str = "https://lists.example") -> dict[str, list[dict[str, An
         "adlist_by_group": [(1, 0), (2, 1), (3, 0)],
         "domainlist": [(n, kind, text, 1) for n, (kind, text, _) in enumerate(domains)],
         "domainlist_by_group": [(n, group) for n, (_, _, group) in enumerate(domains)],
-        "client": [(1, TABLET, "Kim's tablet"), (2, TV, "TV"), (3, "AA:BB:CC:00:00:30", None)],
+        "client": [(1, TABLET, "Kim's tablet"), (2, TV, "TV"), (3, "laptop", None)],
         "client_by_group": [(1, 0), (1, 1), (2, 0), (3, 2)],
     }
     return {

@@ -6,11 +6,15 @@ from pathlib import Path
 import pytest
 
 from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.ineffective import find_new_warnings
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError
+from dns_node.integrations.importing.groups import compose_entries, find_groups
+from dns_node.integrations.importing.local_name_merge import merge_names
 from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.resolvers.cluster_plan import (
     ClusterPlan,
+    compose_access,
     compute_clients,
     plan_cluster,
 )
@@ -31,6 +35,29 @@ from tests.integrations.importing.resolver_files import (
 INTERFACES = "192.168.1.2/24", "203.0.113.2/24"
 DNSMASQ = "no-resolv\nno-hosts\nserver=192.0.2.9\naddress=/apps.lan/192.168.1.10\n"
 UNBOUND = 'server:\n  local-data: "nas.lan. A 192.168.1.10"\n'
+OPENWRT = """config dnsmasq  # The router's own.
+    option local '/lan/'
+    option domain lan
+    option expandhosts '1'
+    option dnssec '0'
+    option leasefile '/tmp/dhcp.leases'
+    option ednspacket_max '1232'
+    list server '192.0.2.9#5353'
+    list server "/office.lan/192.168.7.1"
+    list server '/localhost/'
+config dhcp 'lan'
+    option interface 'lan'
+config host
+    option name 'nas'
+    option mac '00:00:5e:00:53:01 00:00:5e:00:53:02'
+    option ip '192.168.1.10'
+config domain
+    option name 'hub.example.com'
+    option ip '192.168.1.11'
+config cname
+    option cname 'photos.lan'
+    option target 'nas.lan'
+"""
 
 
 class Imported:
@@ -42,15 +69,19 @@ class Imported:
         assert found is not None
         self.found: OtherResolver = found
         self.clients = compute_clients(found, INTERFACES)
-        self.plan: ClusterPlan = plan_cluster(found, self.clients, set())
+        self.plan: ClusterPlan = plan_cluster(found, self.clients)
         self.settings = self.plan.settings
         self.views = {view.name: view.settings for view in self.plan.configuration.views}
         self.zones = {
             name_text(zone.apex): sorted(zone.text.splitlines())
             for zone in self.plan.configuration.zones
         }
+        self.names = {" ".join(map(str, each.values())) for each in self.settings["local_names"]}
         self.report = "\n".join(map(str, found.problems()))
-        assert all(map(find_setting, self.settings))
+        views = list(compose_entries(find_groups(self.plan.configuration.views, ())))
+        for key, value in (self.settings | {"views": views}).items():
+            parse_setting(find_setting(key), json.dumps(value))
+            assert not find_new_warnings(key, None, json.dumps(value))
         assert "a-secret" not in self.report
 
 
@@ -80,8 +111,11 @@ def test_adguard_home_brings_upstreams_lists_rules_and_clients(tmp_path: Path) -
         "logging.ignored_names": ["private.example"],
     }
     assert {name: done.settings[name] for name in expected} == expected
-    assert done.views == {"tablet": {"devices": ["Tablet"], "safe_search": True}}
-    assert set(done.zones) == {"apps.lan.", "adguard-home-rules.rpz."}
+    assert done.views == {
+        "tablet": {"devices": ["Tablet"], "safe_search": True, "safe_search_youtube": True}
+    }
+    assert set(done.zones) == {"adguard-home-rules.rpz."}
+    assert done.names == {"*.apps.lan A 192.168.1.10"}
     assert "Rules" not in done.report and "unknown" not in done.report
 
 
@@ -104,7 +138,9 @@ def test_a_rule_that_means_less_here_is_reported(tmp_path: Path, rule: str) -> N
     ("unbound.conf", f"{UNBOUND}view:\n  name: inner", "view"),
     ("AdGuardHome.yaml", f"{ADGUARD_HOME}new_key: a-secret", "new_key"),
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("tls://dns.example", "sdns://a-secret"), "sdns"),
-    ("AdGuardHome.yaml", ADGUARD_HOME.replace("ids: []", "ids: [tiktok]"), "tiktok"),
+    ("AdGuardHome.yaml", ADGUARD_HOME.replace("/office.internal/", "//"), "without a dot"),
+    ("pihole.toml", '[dns]\nrevServers = ["true,10.0.0.0/8,10.0.0.1,lan"]', "without a dot"),
+    ("pihole.toml", '[dns]\nupstreams = ["172.18.0.2#5335"]', "recursion.validation"),
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("2160h", "9999h"), "365"),
     ("pihole.toml", '[dns]\nnewKey = "a-secret"', "dns.newKey"),
     ("pihole.toml", "[misc]\nprivacylevel = 2", "logging.top_lists"),
@@ -136,23 +172,18 @@ def test_no_import_makes_an_open_resolver_or_admits_a_refused_client(
     assert Addresses.of(admitted) <= clients and not Addresses.of(refused) & clients
 
 
-def test_a_refused_device_gets_no_private_zones(tmp_path: Path) -> None:
-    done = Imported(tmp_path, "AdGuardHome.yaml", ADGUARD_HOME.replace(".1.66", ".1.23"))
-    views = done.plan.with_private_zones(done.clients).views
-    assert not any(view.settings.get("devices") for view in views)
-
-
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 @pytest.mark.parametrize(("name", "text"), [
     ("dnsmasq.conf", DNSMASQ), ("unbound.conf", UNBOUND), ("AdGuardHome.yaml", ADGUARD_HOME),
     ("pihole.toml", '[dns]\nhosts = ["192.168.1.10 nas.lan"]\n'), ("hosts", "192.168.1.10\tnas\n"),
+    ("dhcp", OPENWRT),
 ], ids=lambda value: value[:12])  # fmt: skip
 def test_a_file_saved_on_windows_gives_the_same_result(
     tmp_path: Path, name: str, text: str, encoding: str
 ) -> None:
     saved = Imported(tmp_path, name, text.replace("\n", "\r\n").encode(encoding))
     clean = Imported(tmp_path, name, text)
-    assert clean.zones and (saved.plan, saved.report) == (clean.plan, clean.report)
+    assert clean.names and (saved.plan, saved.report) == (clean.plan, clean.report)
 
 
 def test_a_damaged_foreign_or_huge_archive_is_refused(tmp_path: Path) -> None:
@@ -190,3 +221,97 @@ def test_imported_devices_are_valid_as_the_setting(tmp_path: Path, written, kept
     devices = Imported(tmp_path, "AdGuardHome.yaml", text).settings["devices"]
     assert devices == [{"name": "TV", "ids": ["tv"], **kept}]
     assert parse_setting(find_setting("devices"), json.dumps(devices))
+
+
+def test_openwrt_brings_its_servers_and_names_and_leaves_localhost_alone(tmp_path: Path) -> None:
+    done = Imported(tmp_path, "dhcp", OPENWRT)
+    assert done.settings["recursion.upstreams"] == ["192.0.2.9:5353"]
+    assert done.settings["recursion.policy.rebinding_protection"]
+    assert not done.settings["recursion.validation"]
+    assert done.names == {
+        "nas.lan A 192.168.1.10", "nas A 192.168.1.10 False", "hub.example.com A 192.168.1.11",
+        "photos.lan CNAME nas.lan.", "*.lan NXDOMAIN", "office.lan PASS", "*.office.lan PASS",
+    }  # fmt: skip
+    assert not done.zones and "unknown" not in done.report
+    with pytest.raises(InputError, match="OpenWrt"):
+        Imported(tmp_path, "network", "config interface 'lan'\n")
+
+
+@pytest.mark.parametrize(("line", "name", "value"), [
+    ("cache-min-ttl: 3600", "recursion.cache.ttl_min_s", 300),
+    ("cache-max-ttl: 0", "recursion.cache.ttl_max_s", 1),
+    ("cache-max-negative-ttl: 99999999999999999999", "recursion.cache.negative_ttl_max_s", 86_400),
+    ('module-config: "dns64 iterator" dns64-prefix: 64:ff9b::/95', "recursion.policy.dns64", []),
+])  # fmt: skip
+def test_an_odd_value_is_adjusted_and_reported(tmp_path: Path, line, name, value) -> None:
+    done = Imported(tmp_path, "unbound.conf", UNBOUND + line)
+    assert done.settings[name] == value and name in done.report
+
+
+def test_a_disabled_group_of_pi_hole_is_not_imported(tmp_path: Path) -> None:
+    tables = gravity()
+    tables["group"][1]["enabled"] = 0
+    done = Imported(tmp_path, "teleporter.zip", teleporter_6(tables))
+    assert set(done.views) == {"unfiltered"} and "Kids" in done.report
+    assert "games" not in str(done.zones) and "/kids" not in str((done.settings, done.views))
+
+
+def test_pi_hole_brings_disabled_lists_and_clients_by_mac(tmp_path: Path) -> None:
+    tables, old = gravity(), "https://lists.example/old"
+    tables["client"][2]["ip"] = "AA:BB:CC:00:00:30"
+    settings = Imported(tmp_path, "teleporter.zip", teleporter_6(tables)).settings
+    assert {"name": "laptop", "macs": ["aa:bb:cc:00:00:30"]} in settings["devices"]
+    assert settings["recursion.policy.disabled_lists"] == [old]
+    assert old in settings["recursion.policy.block_lists"]
+
+
+def test_local_subnets_are_the_connected_networks_unless_one_is_public(tmp_path: Path) -> None:
+    found = Imported(tmp_path, "pihole.toml", '[dns]\nlisteningMode = "LOCAL"').found
+    assert "connected" in compose_access(found, ("192.168.1.2/24", "2001:db8::2/64"))
+    assert "connected" not in compose_access(found, INTERFACES)
+
+
+@pytest.mark.parametrize(("name", "text", "expected"), [
+    ("pihole.toml", '[dns.blocking]\nmode = "NULL"', {"blocking_mode": "null"}),
+    ("pihole.toml", '[dns]\nblocking.mode = "IP"\nreply.blocking.IPv4 = "192.0.2.7"',
+     {"blocking_mode": "address", "blocking_addresses": ["192.0.2.7"]}),
+    ("a.yaml", "filtering: {blocking_mode: refused}", {"blocking_mode": "refused"}),
+    ("a.yaml", "filtering: {blocked_services: {ids: [tiktok]}}", {"blocked_services": ["tiktok"]}),
+    ("a.yaml", "filtering: {safe_search: {enabled: true, bing: true, youtube: false}}",
+     {"safe_search": True, "safe_search_youtube": False}),
+])  # fmt: skip
+def test_the_ways_of_blocking_are_imported(tmp_path: Path, name, text, expected) -> None:
+    settings = Imported(tmp_path, name, text).settings
+    assert {key: settings[f"recursion.policy.{key}"] for key in expected} == expected
+
+
+def test_services_are_blocked_outside_their_pauses_but_not_for_exempt_clients(tmp_path) -> None:
+    text = """filtering:
+      blocked_services:
+        ids: [tiktok]
+        schedule: {time_zone: Europe/Oslo, sat: {start: 9h, end: 17h30m}, sun: {start: 0s, end: 1d}}
+    """
+    text += "\nclients: {persistent: [{name: PC, ids: [pc], use_global_settings: true}]}"
+    done = Imported(tmp_path, "AdGuardHome.yaml", text)
+    assert [(p["days"][-1], p["from"], p["to"]) for p in done.views["others"]["schedule"]] == [
+        ("fri", "00:00", "24:00"), ("sat", "00:00", "09:00"), ("sat", "17:30", "24:00"),
+    ]  # fmt: skip
+    assert "tiktok" not in str((done.views["pc"], done.settings))
+    assert done.settings["recursion.policy.time_zone"] == "Europe/Oslo"
+
+
+@pytest.mark.parametrize(("here", "last", "there", "merged", "replaced"), [
+    ("::1", "::1", "::2", "::2", "::2"),
+    ("::1", "::1", "a.lan", "a.lan", "a.lan"),
+    ("::1 192.0.2.1", "::1", "", "192.0.2.1", "192.0.2.1"),
+    ("::3", "::1", "::2", "::3", "::2"),
+    ("", "::1", "::1", "", "::1"),
+    ("a.lan", "", "::1", "a.lan", "::1"),
+])  # fmt: skip
+def test_another_import_keeps_edited_names_unless_it_replaces(here, last, there, merged, replaced):
+    def entries(values: str) -> list[dict[str, str]]:
+        return [{"name": "nas.lan", "value": value} for value in values.split()]
+
+    for is_replacing, expected in ((False, merged), (True, replaced)):
+        result, _ = merge_names(*map(entries, (here, last, there)), is_replacing=is_replacing)
+        assert result == entries(expected)

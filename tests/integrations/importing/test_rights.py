@@ -63,8 +63,9 @@ class FakeNode:
         return Setting(self.rules, overridden=False)
 
     def put_setting(self, name, value):
-        self.changes.append(name)
-        self.rules = value
+        if not self.is_dry_run:
+            self.changes.append(name)
+            self.rules = value
 
     def put_rules(self, name, rules):
         self.put_account(name, None, rules)

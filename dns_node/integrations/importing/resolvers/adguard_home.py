@@ -12,6 +12,11 @@ from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ReadFiles
 from dns_node.integrations.importing.model.keyed_values import seconds
 from dns_node.integrations.importing.resolvers.adguard_home_keys import CLIENT_KEYS, KEYS
+from dns_node.integrations.importing.resolvers.adguard_services import (
+    Keys,
+    assign_services,
+    read_services,
+)
 from dns_node.integrations.importing.resolvers.other_resolver import (
     SHORT_NAMES,
     WILDCARD,
@@ -34,6 +39,10 @@ _REWRITE: Final = re.compile(r"(\|\|?)([\w.-]+)\^?\|?\$dnsrewrite=(?:NOERROR;(\w
 _DOMAIN_RULE: Final = re.compile(r"(@@)?\|\|([\w.-]+)\^")
 _IGNORED: Final = re.compile(r"(?:\|\|?|\*\.)?([\w-]+(?:\.[\w-]+)*)\.?\^?")
 _PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fd00::/8")
+_BLOCKING_MODES: Final = {
+    "default": "null", "null_ip": "null", "nxdomain": "nxdomain", "refused": "refused",
+    "custom_ip": "address",
+}  # fmt: skip
 _BUILT_IN: Final = ("version.bind", "id.server", "hostname.bind")
 
 
@@ -65,12 +74,14 @@ class _Reader:
     def __init__(self, path: str, document: Mapping[str, Any], read_files: ReadFiles):
         self._path, self._read_files = path, read_files
         self._found = OtherResolver("adguard-home")
-        opened = list_keys(document, {**KEYS, "dns.safe_search": KEYS["filtering.safe_search"]})
+        moved = {f"dns.{k}": KEYS[f"filtering.{k}"] for k in ("safe_search", "blocked_services")}
         self._keys = {
-            _current_name(re.sub(r"^dns(\.blocked_services)\.ids$", r"filtering\1", key)): value
-            for key, value in opened
-            if value not in (None, "", []) and not key.startswith("dns.blocked_services.schedule")
+            _current_name(key): value
+            for key, value in list_keys(document, {**KEYS, **moved})
+            if value not in (None, "", [])
         }
+        self._services: Keys = {}
+        self._own_services: list[tuple[ClientGroup, Keys]] = []
 
     def read(self) -> OtherResolver:
         found, keys = self._found, self._keys
@@ -89,6 +100,7 @@ class _Reader:
             for client in keys.get("clients.persistent", ()):
                 with found.reading(self._path, "a client"):
                     self._convert_client(client, subscribed)
+        assign_services(found, self._services, self._own_services)
         for line in subscribed.rules.lines:
             with suppress(LeftOut):  # Such a rule is reported when the policy zone is composed.
                 if "$" in line and not line.startswith(("!", "#")):
@@ -179,10 +191,8 @@ class _Reader:
             case "filters" | "whitelist_filters":
                 urls = found.filters.block_lists if key == "filters" else found.filters.allow_lists
                 for entry in value:
-                    if entry.get("enabled"):
-                        urls += found.check_list(self._path, entry["url"])
-                    else:
-                        found.leave(self._path, "disabled lists are left out.")
+                    urls += (usable := found.check_list(self._path, entry["url"]))
+                    found.disabled_lists += [] if entry.get("enabled") else usable
             case "user_rules":
                 for line in filter(None, value):
                     with found.reading(self._path, f"the rule {str(line)[:200]}"):
@@ -204,9 +214,13 @@ class _Reader:
             case "filtering.filters_update_interval" if value:
                 found.settings["recursion.policy.block_lists_refresh_s"] = int(value) * 3600
             case "filtering.safe_search" | "filtering.safesearch_enabled":
-                found.settings["recursion.policy.safe_search"] = self._has_safe_search(value)
+                for name, is_on in self._safe_search(value).items():
+                    found.settings[f"recursion.policy.{name}"] = is_on
             case "filtering.blocked_services":
-                self._report_services("all clients", value)
+                self._services = read_services(found, value)
+            case "filtering.blocking_mode":
+                addresses = (self._keys.get(f"filtering.blocking_ipv{n}") for n in "46")
+                found.block_with(self._path, _BLOCKING_MODES[value], addresses)
 
     def _networks(self, key: str, entries: list[str], consequence: str) -> list[str]:
         ids = [each for each in entries if parse_id(each) or parse_mac(each)]
@@ -281,18 +295,17 @@ class _Reader:
         else:
             found.add_record(name, "CNAME", name_text(parse_name(answer)))
 
-    def _has_safe_search(self, value: Any) -> bool:
-        if not isinstance(value, Mapping):
-            return value is True
-        if value.get("enabled") and not all(value.values()):
-            self._found.leave(self._path, "safe search is on for all search engines, not for some.")
-        return value.get("enabled") is True
-
-    def _report_services(self, clients: str, value: Any) -> None:
-        if services := value.get("ids") if isinstance(value, Mapping) else value:
-            what = f"these services are not blocked for {clients}: {', '.join(services)}."
-            hint = "Block their domains, also on a schedule: see docs/blocking.md."
-            self._found.leave(self._path, what, hint)
+    def _safe_search(self, value: Any) -> dict[str, bool]:
+        """Return the keys for safe search, which are the same for the cluster and for a view."""
+        engines = dict(value) if isinstance(value, Mapping) else {"enabled": value}
+        if engines.pop("enabled", False) is not True:
+            return {"safe_search": False}
+        has_youtube = bool(engines.pop("youtube", True))
+        if engines and not any(engines.values()) and not has_youtube:
+            return {"safe_search": False}
+        if others := [name for name, is_on in engines.items() if not is_on]:
+            self._found.leave(self._path, f"safe search is also on for {', '.join(others)}.")
+        return {"safe_search": True, "safe_search_youtube": has_youtube}
 
     def _convert_client(self, client: Mapping[str, Any], subscribed: Filters) -> None:
         found, name = self._found, str(client["name"])
@@ -318,14 +331,13 @@ class _Reader:
         if has_own:
             filters = subscribed if client.get("filtering_enabled") else Filters()
             group.filters = None if filters == found.filters else filters
-            is_safe = self._has_safe_search(
+            group.settings |= self._safe_search(
                 client.get("safe_search", client.get("safesearch_enabled"))
             )
-            group.settings["safe_search"] = is_safe
         if upstreams := self._convert_upstreams(client.get("upstreams") or [], may_route=False):
             group.settings["upstreams"] = upstreams
         if not client.get("use_global_blocked_services"):
-            self._report_services(name, client.get("blocked_services"))
+            self._own_services.append((group, read_services(found, client.get("blocked_services"))))
         if client.get("ignore_querylog"):
             ignored = found.settings.setdefault("logging.ignored_clients", [])
             ignored += [*group.networks, *(each.name for each in group.devices)]

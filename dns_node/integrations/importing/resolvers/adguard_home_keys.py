@@ -27,7 +27,8 @@ _IMPORTED: Final = """
     filtering.rewrites filtering.rewrites_enabled filtering.filtering_enabled
     filtering.filters_update_interval filtering.safe_search filtering.safesearch_enabled
     filtering.blocked_services querylog.enabled querylog.interval querylog.ignored
-    querylog.ignored_enabled dhcp.dhcpv4"""
+    querylog.ignored_enabled dhcp.dhcpv4 filtering.blocking_mode filtering.blocking_ipv4
+    filtering.blocking_ipv6"""
 _IRRELEVANT: Final = """
     http bind_host bind_port beta_bind_port users auth_attempts block_auth_min http_proxy language
     theme debug_pprof web_session_ttl log log_file log_max_backups log_max_size log_max_age
@@ -43,8 +44,8 @@ _IRRELEVANT: Final = """
     tls.port_dnscrypt tls.dnscrypt_config_file tls.allow_unencrypted_doh tls.certificate_chain
     tls.private_key tls.certificate_path tls.private_key_path tls.strict_sni_check
     tls.override_tls_ciphers querylog.dir_path querylog.size_memory querylog.file_enabled
-    dhcp.interface_name dhcp.local_domain_name dhcp.dhcpv6 filtering.blocking_ipv4
-    filtering.blocking_ipv6 filtering.protection_disabled_until filtering.parental_block_host
+    dhcp.interface_name dhcp.local_domain_name dhcp.dhcpv6
+    filtering.protection_disabled_until filtering.parental_block_host
     filtering.safebrowsing_block_host filtering.safe_fs_patterns filtering.max_http_size
     filtering.safebrowsing_cache_size filtering.safesearch_cache_size filtering.parental_cache_size
     filtering.cache_time filtering.blocked_response_ttl clients.runtime_sources"""
@@ -57,8 +58,6 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("statistics.enabled", replace(NO_PRIVACY, equivalent=("true",))),
     ("filtering.parental_enabled filtering.safebrowsing_enabled", _NO_SERVICE),
     ("filtering.protection_enabled", Reported("blocking is on here.", "", ("true",))),
-    ("filtering.blocking_mode", Reported(
-        "blocked names get NXDOMAIN.", "", ("default", "nxdomain", "null_ip"))),
     ("dns.ratelimit", Reported(
         "the limits of dns-node apply.", "See recursion.limits.", ("0", "20"))),
     ("dns.fallback_dns", Reported(

@@ -104,6 +104,7 @@ class _Planner:
             "recursion.negative_trust_anchors": list(dict.fromkeys(found.unvalidated)),
             "recursion.policy.allow_lists": list(dict.fromkeys(found.filters.allow_lists)),
             "recursion.policy.block_lists": self._default,
+            "recursion.policy.disabled_lists": list(dict.fromkeys(found.disabled_lists)),
             LOCAL_NAMES: self._local_names,
             "devices": [{k: v for k, v in asdict(each).items() if v} for each in found.devices],
         }
@@ -168,8 +169,11 @@ class _Planner:
         for group, addresses in zip(groups, owned, strict=True):
             of_devices = Addresses.of(*(each for d in group.devices for each in d.addresses))
             # Devices that need nothing special still need a view to stay out of a network's view.
-            is_needed = group.filters is not None or group.settings or of_devices & wider
-            if outside := (addresses | of_devices) - self._clients:
+            may_be_inside = wider and any(d.macs or d.ids for d in group.devices)
+            is_special = group.filters is not None or group.settings
+            is_needed = is_special or of_devices & wider or may_be_inside
+            outside = (addresses | of_devices) - self._clients
+            if outside and not outside.is_public:
                 what = f"{', '.join(outside.networks()[:8])} may not use the resolver."
                 self._found.leave("Clients", what, "See access.recursion and access.query.")
             if is_needed and (addresses or group.devices):

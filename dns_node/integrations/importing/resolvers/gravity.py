@@ -51,21 +51,23 @@ class _Gravity:
         self._found, self._tables = found, tables
         groups = tables.get("group", [{"id": 0, "name": "Default", "enabled": 1}])
         self._names = {int(row["id"]): str(row["name"]) for row in groups if int(row["enabled"])}
+        for row in groups:
+            if not int(row["enabled"]):
+                found.leave("Groups", f"{row['name']} is disabled, so it is left out.")
         self._rows = {name: list(self._list(name)) for name in ("adlist", "domainlist", "client")}
 
     def _list(self, table: str) -> Iterator[tuple[Row, frozenset[int]]]:
-        """Yield each enabled row of *table* with its enabled groups."""
+        """Yield each row of *table*, but no disabled domain, with its enabled groups."""
         links: dict[int, set[int]] = {}
         for link in self._tables.get(f"{table}_by_group", ()):
             links.setdefault(int(link[f"{table}_id"]), set()).add(int(link["group_id"]))
         has_links = f"{table}_by_group" in self._tables
         for row in self._tables.get(table, ()):
-            if int(row.get("enabled", 1)):
+            if table == "adlist" or int(row.get("enabled", 1)):
                 groups = links.get(int(row["id"]), ()) if has_links else _DEFAULT
                 yield row, frozenset(self._names.keys() & groups)
             else:
-                kind = "lists" if table == "adlist" else "domains"
-                self._found.leave(kind.title(), f"disabled {kind} are left out.")
+                self._found.leave("Domains", "disabled domains are left out.")
 
     def read(self) -> None:
         found, default = self._found, _DEFAULT.intersection(self._names)
@@ -115,10 +117,14 @@ class _Gravity:
 
     def _filters(self, ids: frozenset[int]) -> Filters:
         found, filters = self._found, Filters()
+        enabled = {row["address"] for row, _ in self._rows["adlist"] if int(row.get("enabled", 1))}
         for row, groups in self._rows["adlist"]:
-            if groups & ids:
+            is_enabled = int(row.get("enabled", 1))
+            # A URL may be both an allow list and a block list, but it has only one switch here.
+            if groups & ids and (is_enabled or row["address"] not in enabled):
                 urls = filters.allow_lists if int(row.get("type") or 0) else filters.block_lists
-                urls += found.check_list("Lists", str(row["address"]).strip())
+                urls += (usable := found.check_list("Lists", str(row["address"]).strip()))
+                found.disabled_lists += [] if is_enabled else usable
         for row, groups in self._rows["domainlist"]:
             if groups & ids:
                 with found.reading("Domains", str(row["domain"])[:255]):

@@ -138,6 +138,8 @@ class OtherResolver:
     common_rules: Rules = field(default_factory=Rules)
     """Rules for all clients, whatever their group."""
     filters: Filters = field(default_factory=Filters)
+    disabled_lists: list[str] = field(default_factory=list)
+    """The lists in any of the filters that are switched off."""
     groups: list[ClientGroup] = field(default_factory=list)
     devices: list[Device] = field(default_factory=list)
     leases: list[Device] = field(default_factory=list)
@@ -237,6 +239,16 @@ class OtherResolver:
         self.leave(where, f"the list {shown_url(url)} is not used: {why}.", hint)
         return []
 
+    def block_with(self, where: str, mode: str, addresses: Iterable[str | None]) -> None:
+        """Set the blocking *mode*; *addresses* are the answers in the mode ``address``. Raises
+        ValueError."""
+        given = [str(ip_address(each)) for each in addresses if each and mode == "address"]
+        if mode == "address" and not given:
+            self.leave(where, "blocked names get 0.0.0.0, not the address of the old server.")
+            mode = "null"
+        self.settings["recursion.policy.blocking_mode"] = mode
+        self.settings["recursion.policy.blocking_addresses"] = given
+
     def keep_log_for(self, where: str, days: int) -> None:
         """Have the query log keep queries for *days*, or as long as it can if that is negative."""
         if not 0 <= days <= LOG_DAYS_MAX:
@@ -272,6 +284,9 @@ class OtherResolver:
         names = {each.name.casefold() for each in self.devices} | taken
         numbered = (f"{name} {n}" if n > 1 else name for n in range(1, len(names) + 2))
         name = next(each for each in numbered if each.casefold() not in names)
+        if macs and not addresses:
+            what = "a MAC address is recognized only by a node in the same network as the device."
+            self.leave(name, what, "Behind a router or in Docker, add the device's IP address.")
         self.devices.append(Device(name, addresses, macs, ids))
         return self.devices[-1]
 

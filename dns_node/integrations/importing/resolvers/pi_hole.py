@@ -31,6 +31,10 @@ _DOMAIN_FILES: Final = "whitelist.exact", "blacklist.exact", "whitelist.regex", 
 """The files of version 5 with the rows of the table domainlist, in the order of their types."""
 _GENERATED: Final = "01-pihole.conf", "02-pihole-dhcp.conf", "06-rfc6761.conf"
 """The files that version 5 generates, from settings that are read directly."""
+_BLOCKING_MODES: Final = {
+    "null": "null", "nx": "nxdomain", "nxdomain": "nxdomain", "nodata": "nodata", "ip": "address",
+    "ip_nodata_aaaa": "address",
+}  # fmt: skip
 _SWITCHES: Final = {"true": True, "yes": True, "false": False, "no": False}
 
 
@@ -153,6 +157,9 @@ def _convert(
     DnsmasqReader(found, read_files).read(lines, hosts)
     with found.reading(path, "the query log"):
         _convert_logging(found, path, keys)
+    if "dns.blocking.mode" in keys:
+        with found.reading(path, "dns.blocking.mode"):
+            _convert_blocking_mode(found, path, keys)
     canaries = {
         keys.get(f"dns.specialDomains.{name}", True)
         is not False for name in ("mozillaCanary", "iCloudPrivateRelay")
@@ -200,6 +207,16 @@ def _strings(value: Any) -> list[str]:
     if not isinstance(value, list):
         raise TypeError(value)
     return [each.strip() for each in value if each.strip()]
+
+
+def _convert_blocking_mode(found: OtherResolver, path: str, keys: Mapping[str, Any]) -> None:
+    mode = keys["dns.blocking.mode"].lower().replace("-", "_")
+    addresses = (
+        keys.get(f"dns.reply.blocking.IPv{version}")
+        for version in ("46" if mode == "ip" else "4")
+        if keys.get(f"dns.reply.blocking.force{version}", True)
+    )
+    found.block_with(path, _BLOCKING_MODES[mode], addresses)
 
 
 def _convert_logging(found: OtherResolver, path: str, keys: Mapping[str, Any]) -> None:

@@ -16,11 +16,12 @@ _IMPORTED: Final = """
     dns.hostRecord dns.cnameRecords dns.revServers dns.queryLogging dns.ignoreLocalhost
     dns.blocking.active dns.specialDomains.mozillaCanary dns.specialDomains.iCloudPrivateRelay
     dns.cache.optimizer dhcp.active dhcp.start dhcp.end dhcp.netmask dhcp.hosts database.maxDBdays
-    misc.etc_dnsmasq_d misc.dnsmasq_lines"""
+    misc.etc_dnsmasq_d misc.dnsmasq_lines dns.blocking.mode dns.reply.blocking.IPv4
+    dns.reply.blocking.IPv6 dns.reply.blocking.force4 dns.reply.blocking.force6"""
 _IRRELEVANT: Final = """
     dns.blockESNI dns.showDNSSEC dns.analyzeOnlyAandAAAA dns.replyWhenBusy dns.blockTTL
     dns.interface dns.cache.size dns.cache.upstreamBlockedTTL dns.cache.rrtype dns.blocking.edns
-    dns.specialDomains.designatedResolver dns.reply dns.rateLimit.interval dns.EDNS0ECS
+    dns.specialDomains.designatedResolver dns.reply.host dns.rateLimit.interval dns.EDNS0ECS
     dhcp.router dhcp.leaseTime dhcp.ipv6 dhcp.rapidCommit dhcp.multiDNS dhcp.logging
     dhcp.ignoreUnknownClients ntp.ipv4.address ntp.ipv6 ntp.sync resolver database.DBimport
     database.DBinterval database.useWAL database.forceDisk database.network webserver files debug
@@ -45,8 +46,6 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
         "Add a route for your network.", ("true",))),
     ("dns.localise", Reported(
         "a name with several addresses is answered with all of them.", "", ("false",))),
-    ("dns.blocking.mode", Reported(
-        "blocked names get NXDOMAIN.", "", ("null", "nxdomain", "nodata"))),
     ("dns.rateLimit.count", Reported(
         "the limits of dns-node apply.", "See recursion.limits.", ("0", "1000"))),
     ("ntp.ipv4.active", Reported("dns-node is not a time server.", "", ("false",))),
@@ -65,6 +64,8 @@ OLD_NAMES: Final = {
     "DHCP_START": "dhcp.start",
     "DHCP_END": "dhcp.end",
     "BLOCKINGMODE": "dns.blocking.mode",
+    "BLOCK_IPV4": "dns.reply.blocking.IPv4",
+    "BLOCK_IPV6": "dns.reply.blocking.IPv6",
     "CNAME_DEEP_INSPECT": "dns.CNAMEdeepInspect",
     "IGNORE_LOCALHOST": "dns.ignoreLocalhost",
     "PIHOLE_PTR": "dns.piholePTR",
@@ -79,7 +80,7 @@ OLD_NAMES: Final = {
 OLD_IRRELEVANT: Final = (
     "PIHOLE_INTERFACE", "IPV4_ADDRESS", "IPV6_ADDRESS", "INSTALL_WEB", "LIGHTTPD_", "WEB", "API_",
     "CACHE_SIZE", "TEMPERATURE", "ADMIN_EMAIL", "DHCP_", "GRAVITY", "BLOCK_ESNI", "EDNS0_ECS",
-    "LOCAL_IPV", "BLOCK_IPV", "REPLY_", "BLOCK_TTL", "MAXLOGAGE", "AAAA_QUERY_ANALYSIS", "ANALYZE_",
+    "LOCAL_IPV", "REPLY_", "BLOCK_TTL", "MAXLOGAGE", "AAAA_QUERY_ANALYSIS", "ANALYZE_",
     "SHOW_DNSSEC", "SOCKET", "FTLPORT", "RESOLVE_IPV", "DELAY_STARTUP", "NICE", "MAXNETAGE",
     "NAMES_FROM_NETDB", "REFRESH_HOSTNAMES", "PARSE_ARP_CACHE", "CHECK_", "DB", "LOGFILE",
     "PIDFILE", "PORTFILE", "SETUPVARSFILE", "MACVENDORDB", "DEBUG_", "ADDR2LINE",
