@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.shared_settings import find_setting
 from dns_node.config.worker_settings import CONNECTED
 from dns_node.diagnostics.errors import Problem
@@ -29,7 +30,7 @@ from dns_node.integrations.importing.resolvers.cluster_plan import (
     compose_access,
     plan_cluster,
 )
-from dns_node.integrations.importing.resolvers.local_names import LOCAL_NAMES, Entry
+from dns_node.integrations.importing.resolvers.local_names import Entry
 from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver, shown_url
 from dns_node.integrations.importing.resolvers.valid_settings import check_value, make_valid
 from dns_node.integrations.importing.views_setting import find_listing, with_listing

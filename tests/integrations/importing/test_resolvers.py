@@ -230,7 +230,7 @@ def test_openwrt_brings_its_servers_and_names_and_leaves_localhost_alone(tmp_pat
     assert not done.settings["recursion.validation"]
     assert done.names == {
         "nas.lan A 192.168.1.10", "nas A 192.168.1.10 False", "hub.example.com A 192.168.1.11",
-        "photos.lan CNAME nas.lan.", "*.lan NXDOMAIN", "office.lan PASS", "*.office.lan PASS",
+        "photos.lan CNAME nas.lan.", "*.lan NXDOMAIN",
     }  # fmt: skip
     assert not done.zones and "unknown" not in done.report
     with pytest.raises(InputError, match="OpenWrt"):
@@ -246,6 +246,12 @@ def test_openwrt_brings_its_servers_and_names_and_leaves_localhost_alone(tmp_pat
 def test_an_odd_value_is_adjusted_and_reported(tmp_path: Path, line, name, value) -> None:
     done = Imported(tmp_path, "unbound.conf", UNBOUND + line)
     assert done.settings[name] == value and name in done.report
+
+
+def test_a_route_or_a_blocked_name_is_exempt_from_a_wider_wildcard(tmp_path: Path) -> None:
+    text = f"{DNSMASQ}server=/a.apps.lan/192.0.2.1\naddress=/b.apps.lan/0.0.0.0"
+    exempt = {f"{name}.apps.lan PASS" for name in ("a", "*.a", "b", "*.b")}
+    assert exempt < Imported(tmp_path, "dnsmasq.conf", text).names
 
 
 def test_a_disabled_group_of_pi_hole_is_not_imported(tmp_path: Path) -> None:

@@ -25,7 +25,7 @@ type FieldsProps = { form: Form; change: (fields: Partial<Form>) => void };
 /** The node's limits. They are checked here too, so that a huge folder is never read. */
 const FILES_MAX = 5000;
 const UPLOAD_MIB_MAX = 10;
-const MAIN_FILE = /(^|\/)((named|nsd|knot|dnsmasq|unbound)\.conf|AdGuardHome\.yaml)$/;
+const MAIN_FILE = /(^|\/)((named|nsd|knot|dnsmasq|unbound)\.conf|AdGuardHome\.yaml|dhcp)$/;
 const ARCHIVE = /teleporter.*\.(zip|tar|gz)$/;
 const EMPTY: Form = {
   kind: "upload",

@@ -3,7 +3,7 @@
 export const texts = {
   title: "Import a whole server",
   kinds: {
-    upload: "Files of BIND, NSD, Knot DNS, Pi-hole, AdGuard Home, dnsmasq or Unbound",
+    upload: "Files of BIND, NSD, Knot DNS, Pi-hole, AdGuard Home, dnsmasq, OpenWrt or Unbound",
     powerdns: "API of PowerDNS",
   },
   addFiles: "Add files",

@@ -59,13 +59,17 @@ def _blocked_spans(schedule: Mapping[str, Any]) -> dict[tuple[int, int], list[st
     spans: dict[tuple[int, int], list[str]] = {}
     for day in DAYS:
         pause = schedule.get(day) or {}
-        start, end = (seconds(str(pause.get(key, 0))) // 60 for key in ("start", "end"))
+        start, end = (_minutes(pause.get(key, 0)) for key in ("start", "end"))
         if not 0 <= start <= end <= _DAY_MINUTES:
             raise ValueError(day)
         for span in ((0, start), (end, _DAY_MINUTES)) if start < end else ((0, _DAY_MINUTES),):
             if span[0] < span[1]:
                 spans.setdefault(span, []).append(day)
     return spans
+
+
+def _minutes(duration: str | int) -> int:
+    return _DAY_MINUTES if duration == "1d" else seconds(duration) // 60
 
 
 def _clock(minutes: int) -> str:

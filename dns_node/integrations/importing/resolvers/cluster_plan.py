@@ -5,6 +5,7 @@ from dataclasses import asdict, dataclass
 from ipaddress import ip_network
 from typing import Any, Final
 
+from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.worker_settings import CONNECTED
 from dns_node.integrations.importing.model.clients import Addresses, Clients
 from dns_node.integrations.importing.model.configuration import (
@@ -13,7 +14,7 @@ from dns_node.integrations.importing.model.configuration import (
     OtherView,
     view_name,
 )
-from dns_node.integrations.importing.resolvers.local_names import LOCAL_NAMES, compose_local_names
+from dns_node.integrations.importing.resolvers.local_names import compose_local_names
 from dns_node.integrations.importing.resolvers.other_resolver import (
     ClientGroup,
     Filters,

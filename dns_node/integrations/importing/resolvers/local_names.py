@@ -7,20 +7,19 @@ from typing import Any, Final
 
 from publicsuffixlist import PublicSuffixList
 
+from dns_node.config.local_names import ABSENT, DEFAULT_TTL_S, PASS
+from dns_node.config.recursion import TTL_S_MAX
 from dns_node.integrations.importing.resolvers.other_resolver import (
-    TTL_S,
     WILDCARD,
     OtherResolver,
     Records,
 )
-from dns_node.resolver.policy.rpz_rules import Trigger
+from dns_node.resolver.policy.rpz_rules import Action, ActionKind, Trigger
 from dns_node.wire.names import ROOT, ancestors, labels, name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
-from dns_node.wire.rrset import WireName
+from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, PTR, A
 
-LOCAL_NAMES: Final = "local_names"
-TTL_S_MAX: Final = 86_400
 _BUILT_IN: Final = frozenset(
     map(parse_name, ("localhost", "127.in-addr.arpa", ip_address("::1").reverse_pointer))
 )
@@ -39,21 +38,29 @@ def compose_entry(name: WireName, kind: str, value: str = "") -> Entry:
 def compose_local_names(found: OtherResolver) -> list[Entry]:
     """Return the local names of *found*. Its empty public domains become common rules."""
     records = _without_conflicts(found)
+    if everything := records.pop(WILDCARD + ROOT, None):
+        _redirect_all(found, everything)
     used = {each for name in records for each in ancestors(name)}
     kinds: dict[WireName, str] = {}
     for domain in _local_domains(found, used):
-        kinds[WILDCARD + domain] = "NXDOMAIN"
+        kinds[WILDCARD + domain] = ABSENT
         if domain not in used:
-            kinds[domain] = "NXDOMAIN"
+            kinds[domain] = ABSENT
     # On the old server, a route or a blocked name goes before the wildcard of a wider domain.
     routed = (prefix + suffix for suffix in found.routes for prefix in (b"", WILDCARD))
     blocked = (key[1:] for key in found.common_rules.actions if key[0] == Trigger.QNAME)
-    wildcards = records.keys() | kinds.keys()
-    passed = [name for name in (*routed, *found.exempt) if _is_covered(name, wildcards)]
-    passed += (name for name in blocked if _is_covered(name, records))
-    kinds = dict.fromkeys(passed, "PASS") | kinds
+    passed = (name for name in (*routed, *blocked, *found.exempt) if _is_covered(name, records))
+    kinds = dict.fromkeys(passed, PASS) | kinds
     others = (compose_entry(name, kind) for name, kind in kinds.items() if name not in records)
     return [*_record_entries(records), *others]
+
+
+def _redirect_all(found: OtherResolver, node: Records) -> None:
+    """Add a rule that answers all names with *node*. That blocks the Internet, as a portal does."""
+    rrsets = tuple(RRset(kind, min(data.values()), tuple(data)) for kind, data in node.items())
+    action = Action(ActionKind.DATA, min(rrset.ttl_s for rrset in rrsets), rrsets)
+    found.common_rules.actions[bytes((Trigger.QNAME,)) + WILDCARD + ROOT] = action
+    found.leave(_WHERE, "the address for all names becomes a blocking rule, which a pause lifts.")
 
 
 def _is_covered(name: WireName, owners: Container[WireName]) -> bool:
@@ -74,7 +81,7 @@ def _record_entries(records: Mapping[WireName, Records]) -> Iterator[Entry]:
         for rrtype, rdatas in node.items():
             for rdata in rdatas if (name, rrtype) not in implied else ():
                 entry = compose_entry(name, type_text(rrtype), rdata_text(rrtype, rdata))
-                if (ttl_s := min(*rdatas.values(), TTL_S_MAX)) != TTL_S:
+                if (ttl_s := min(*rdatas.values(), TTL_S_MAX)) != DEFAULT_TTL_S:
                     entry["ttl_s"] = ttl_s
                 is_host = rrtype in (A, AAAA) and not name.startswith(WILDCARD)
                 if is_host and (name, rdata) not in derived:
