@@ -287,7 +287,7 @@ def test_a_plan_that_is_refused_in_part_changes_nothing(home: Home, lists: str) 
         "named.conf": f"view kids {{ match-clients {{ ::1; }}; {zone} }}; view b {{ {zone} }};",
         "dnsmasq.conf": "\n".join(("no-resolv", "no-hosts", "address=/ads.example/", *routes)),
     }.items():
-        home.take(name, content, status=1)
+        assert "Not imported" in home.take(name, content, status=1)
         assert home.contents() == before
 
 

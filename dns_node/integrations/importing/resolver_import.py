@@ -21,8 +21,8 @@ from dns_node.integrations.importing.import_state import (
     save_remembered,
 )
 from dns_node.integrations.importing.local_name_merge import by_name, edited_records, merge_names
-from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
-from dns_node.integrations.importing.model.configuration import OtherConfiguration
+from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses, Clients
+from dns_node.integrations.importing.model.configuration import OtherConfiguration, OtherView
 from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.integrations.importing.node_client import Change, RunningNode
 from dns_node.integrations.importing.resolvers.cluster_plan import (
@@ -77,7 +77,7 @@ class ResolverImport:
             self._plan_setting(name, value)
         if found.serves_clients:
             self._plan_setting(RECURSION, own)
-        configuration = plan.configuration
+        configuration = self._with_used_view(plan.configuration)
         is_limited = not _addresses(self._node.setting(QUERY).value).is_public
         needs_limit = configuration.zones or (is_limited and found.serves_clients)
         if needs_limit and not self._limit_queries(clients):
@@ -223,6 +223,20 @@ class ResolverImport:
         if rest != listing:
             self._changes["views"] = with_listing(views, rest)
         return kept
+
+    def _with_used_view(self, configuration: OtherConfiguration) -> OtherConfiguration:
+        """Return *configuration* with the view that release 1.0 made for local zones, if the view
+        was edited or still has zones or records."""
+        name, views = "local", configuration.views
+        made = self._remembered.views.get(self._run.name, {}).get(name, {})
+        if made.keys() != {"name", "networks"} or any(view.name == name for view in views):
+            return configuration
+        entries = self._changes.get("views", self._node.setting("views").value)
+        present = next((each for each in entries if each["name"] == name), made)
+        if present == made and not self._node.differing_zones().get(name):
+            return configuration
+        view = OtherView(name, "", Clients(_addresses(made["networks"])))
+        return replace(configuration, views=(*views, view))
 
     def _without_hidden(self, entries: list[Entry]) -> list[Entry]:
         """Return *entries* without those for which a zone of the cluster answers; report them."""
