@@ -15,11 +15,13 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import parse_setting, shown_value
 from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import find_setting, is_in_file
+from dns_node.config.shared_settings import find_setting, in_force, is_in_file
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import BlockList, belonging, is_upload, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.blocking.device_views import PlacedDevice, give_view, locate_device
+from dns_node.features.blocking.draft import current_settings, read_view_name
 from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.resolver.feeds.list_sources import ListTooLargeError, temporary_file, unpacked
@@ -32,6 +34,7 @@ from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call, Upload
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
+from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.service.changes.compose import serial_floor
 from dns_node.service.changes.name_servers import choose_name_servers
 from dns_node.service.changes.request import Edits
@@ -50,10 +53,11 @@ _log = logging.getLogger("dns_node.policy")
 
 
 class ListOptions(ChangeOptions, kw_only=True):
-    """The common options for a change, and the *view* to which the block list applies (default: the
-    global list)."""
+    """The common options for a change, and the *view* or *device* to which the block list applies
+    (default: all clients)."""
 
     view: str | None = None
+    device: str | None = None
 
 
 def _to_put_list(call: Call) -> list[Need]:
@@ -92,11 +96,16 @@ class BlockLists:
         apex: WireName,
         conditions: tuple[Precondition, ...],
     ) -> Changed:
-        settings, view_name = call.api.settings, call.query.view
+        settings, view_name, device = call.api.settings, _view_name(call), None
+        if call.query.device is not None:
+            may_read = call.read_filter().may_read_all
+            device = await locate_device(
+                current_settings(call), call.query.device, may_read=may_read
+            )
         if view_name is not None and is_in_file(settings, VIEWS):
             _require_in_file(settings, apex, view_name)
         with call.api.store.snapshot() as snapshot:
-            _plan(snapshot, apex, call)  # Refuse it before a large file is read.
+            _plan(snapshot, apex, call, device)  # Refuse it before a large file is read.
             chosen = choose_name_servers(
                 snapshot, apex, settings, call.api.store.host, may_ask=False
             )
@@ -107,11 +116,13 @@ class BlockLists:
         with temporary_file(directory) as zone_file:
             zone_file.write(start.encode())
             await deferToThread(_write_rules, call.body, zone_file, directory, apex, left_out)
-            made = await self._load(call, apex, zone_file, conditions)
+            made = await self._load(call, apex, zone_file, conditions, device)
         if left_out.count:
             note = f"{counted(left_out.count, 'name')} left out, such as {left_out.example}"
             made.notes.append(f"warning: {note}")
             _log.warning("the block list %s: %s", name_text(apex), note)
+        if device is not None:
+            return made
         is_first = any(one.name == view_name and one.block_lists is None for one in settings.views)
         if is_first and settings.recursion.policy.block_lists:
             made.notes.append(
@@ -131,20 +142,21 @@ class BlockLists:
         apex: WireName,
         zone_file: BinaryIO,
         conditions: tuple[Precondition, ...],
+        device: PlacedDevice | None,
     ) -> Changed:
         """Create the policy zone and enable it in a single change, provided that *conditions*
         hold."""
-        key = SETTING if call.query.view is None else VIEWS
+        key = SETTING if call.query.view is None and device is None else VIEWS
         for tries_left in reversed(range(TRIES_MAX)):
             with call.api.store.snapshot() as snapshot:
-                beside, before = _plan(snapshot, apex, call), snapshot.setting(key)
+                beside, before = _plan(snapshot, apex, call, device), snapshot.setting(key)
                 beside = replace(beside, preconditions=(*beside.preconditions, *conditions))
                 zone = snapshot.zone(apex)
             version = None if zone is None else (zone.zone_id, zone.serial)
             zone_file.seek(0)
             try:
                 sending = ZonePush(BlockList(), version)
-                return await self._uploads.load_zone(
+                made = await self._uploads.load_zone(
                     call, apex, zone_file, "", sending=sending, beside=beside
                 )
             except ActionError:
@@ -152,6 +164,9 @@ class BlockLists:
                     is_same = snapshot.setting(key) == before
                 if is_same or not tries_left:
                     raise
+            else:
+                made.notes.extend(beside.notes)
+                return made
         raise AssertionError("the last try returns or raises")
 
 
@@ -169,7 +184,9 @@ def _require_in_file(settings: Settings, apex: WireName, view_name: str) -> None
         raise ActionError.of(Code.CONFLICT, what, hint)
 
 
-def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edits:
+def _plan(
+    snapshot: LmdbReader, apex: WireName, call: Call[ListOptions], device: PlacedDevice | None
+) -> Edits:
     """Return the edits that enable the policy zone *apex*, with the preconditions for replacing
     that zone.  Raises ActionError if the name belongs to another kind of zone."""
     name = name_text(apex).rstrip(".")
@@ -177,7 +194,9 @@ def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edit
     if above is not None and above[0] != apex:
         what = f"{name} belongs to your zone {name_text(above[0])}, whose records it would hide."
         raise ActionError.of(Code.CONFLICT, what, "Choose a name of its own, such as blocked.rpz.")
-    settings, view_name = call.api.settings, call.query.view
+    if device is not None:
+        return _plan_for_device(snapshot, apex, call, device)
+    settings, view_name = call.api.settings, _view_name(call)
     if view_name is not None and is_in_file(settings, VIEWS):
         return Edits((), (_condition(snapshot.zone(apex), apex, is_listed=True),))
     key = SETTING if view_name is None else VIEWS
@@ -191,6 +210,32 @@ def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edit
     lists.append(name)
     text = parse_setting(setting, json.dumps(value, separators=(",", ":")))
     return Edits((PutSetting(key, text),), (condition, SettingIs(key, stored)))
+
+
+def _plan_for_device(
+    snapshot: LmdbReader, apex: WireName, call: Call[ListOptions], device: PlacedDevice
+) -> Edits:
+    """Like `_plan`, for a list that *device* gets in addition to those that it has."""
+    draft = SettingsDraft(snapshot, in_force(call.api.settings, dict(snapshot.settings())))
+    may_read = call.read_filter().may_read_all
+    view_name, records = give_view(draft, device, _view_name(call), may_read=may_read)
+    views = draft[VIEWS]
+    lists = next(one for one in views if one["name"] == view_name).setdefault(
+        "extra_block_lists", []
+    )
+    if not (is_listed := _is_among(apex, lists)):
+        lists.append(name_text(apex).rstrip("."))
+        draft[VIEWS] = views
+    edits, condition = draft.edits(), _condition(snapshot.zone(apex), apex, is_listed=is_listed)
+    return replace(
+        edits,
+        operations=(*edits.operations, *records),
+        preconditions=(condition, *edits.preconditions),
+    )
+
+
+def _view_name(call: Call[ListOptions, Any]) -> str | None:
+    return call.query.view and read_view_name(call.query.view)
 
 
 def _lists_of(views: list[dict[str, Any]], view_name: str, settings: Settings) -> list[str]:

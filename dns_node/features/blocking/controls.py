@@ -128,9 +128,10 @@ async def set_policy(call: Call[object, object], **values: object) -> Answer:
     named = {f"{POLICY}.{key}": value for key, value in values.items()}
 
     def edit(draft: SettingsDraft) -> None:
-        for name, value in named.items():
+        for name in named:
             draft.require_stored(name)
-            draft[name] = value
+        for name in [name for name in named if draft[name] != named[name]] or named:
+            draft[name] = named[name]
 
     return await edit_settings(call, named, edit)
 

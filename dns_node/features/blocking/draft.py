@@ -108,7 +108,7 @@ async def change_blocking(
     directory = policy_directory(Path(call.api.launch.node.data_dir))
 
     async def plan() -> Edits:
-        view_name, device = call.query.view and _read_view_name(call.query.view), None
+        view_name, device = call.query.view and read_view_name(call.query.view), None
         if call.query.device is not None:
             device = await locate_device(
                 current_settings(call), call.query.device, may_read=may_read
@@ -136,7 +136,8 @@ def current_settings(call: Call[Any, Any]) -> Settings:
         return in_force(call.api.settings, dict(snapshot.settings()))
 
 
-def _read_view_name(label: str) -> str:
+def read_view_name(label: str) -> str:
+    """Return the name of the view that is written as *label*. Raises ActionError."""
     if name := view_name_for(label):
         return name
     raise ActionError.of(Code.INVALID, "The name of a view needs letters from a to z, or digits.")

@@ -390,13 +390,18 @@ def change_schedule(draft: Draft, view_name: str | None, wanted: requests.Schedu
     """Add and remove periods of a view's schedule."""
     _require(view_name, _NEEDS_VIEW)
     _require(wanted.add or wanted.remove, "Give the periods to add or to remove.")
+    if isinstance(wanted, requests.TypedScheduleChange):
+        wanted = requests.ScheduleChange(
+            [_sort_domains(draft, each) for each in wanted.add],
+            [_sort_domains(draft, each) for each in wanted.remove],
+        )
     periods = [(_read(period(), each), each) for each in draft.get(view_name, "schedule") or ()]
-    for pattern in (_sort_domains(draft, each) for each in wanted.remove):
+    for pattern in wanted.remove:
         kept = [pair for pair in periods if not _matches(pair[0], pattern)]
         if len(kept) == len(periods):
             raise _missing(draft, view_name, "schedule", f"{pattern.start[:9]}-{pattern.end[:9]}")
         periods = kept
-    for added in (_sort_domains(draft, each) for each in wanted.add):
+    for added in wanted.add:
         _require(
             added.block_all
             != any((added.block_lists, added.blocked_names, added.blocked_services)),

@@ -174,7 +174,7 @@ def change_schedule(
     each_day = list(dict.fromkeys(chain(*days)))
     names, is_all = list(chain(*name)), arguments.ALL in list_
     periods = [requests.SchedulePeriod(*hours, each_day, is_all, lists, names, list(service))]
-    wanted = requests.ScheduleChange(periods) if add else requests.ScheduleChange(remove=periods)
+    wanted = requests.TypedScheduleChange(periods if add else [], [] if add else periods)
     return change("BLOCKING schedule", controls.change_schedule, view, device, wanted)
 
 

@@ -27,7 +27,6 @@ _HINTS: Final = (
     ("ZONE", "forward", "To forward a domain, see: HELP ROUTE"),
     ("DNSSEC", "enable sign", "Write: DNSSEC ZONE on"),
     ("DNSSEC", "disable unsign", "Write: DNSSEC ZONE off"),
-    ("LIST", "disable", "LIST remove stops using a list; BLOCKING pause suspends all of them."),
     ("EXPORT", ">", "To save it, run this in a shell: dns-node ctl EXPORT ZONE > FILE"),
 )
 """A verb, words that it does not take, and what to do instead."""

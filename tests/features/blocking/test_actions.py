@@ -59,6 +59,18 @@ class BlockListTest(FileCase):
 
         return Deferred.fromCoroutine(story())
 
+    def test_a_list_for_a_device_makes_its_view_once(self) -> Deferred[None]:
+        """The other clients don't get the list."""
+
+        async def story() -> None:
+            for text in ("a.example", "b.example"):
+                assert (await self.put(text, "?device=10.0.0.7"))[0] == 200
+            [view] = json.loads(self.node.store.shared_snapshot().setting("views") or "")
+            assert (view["devices"], view["extra_block_lists"]) == (["10.0.0.7"], ["office.rpz"])
+            assert self.state() == (3, None)
+
+        return Deferred.fromCoroutine(story())
+
     def test_each_version_gets_the_next_serial_without_a_warning(self) -> Deferred[None]:
         """Also one so long that its rows are staged.  A name that is there twice counts once."""
 
