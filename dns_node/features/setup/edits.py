@@ -7,11 +7,12 @@ from typing import Annotated, Any, Final
 from msgspec import Meta, Struct
 
 from dns_node.config.launch import Launch
+from dns_node.config.list_passwords import hide_password
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.setting_origin import find_override
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.blocking.catalog import list_entry
+from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.edits import is_same_list
 from dns_node.features.setup.instructions import describe_override
 from dns_node.features.setup.networks import LINK_LOCAL, Lan, is_private
@@ -75,7 +76,8 @@ class SetupEditor:
             raise ActionError.of(Code.INVALID, what, "Name the networks that may ask.")
         self.allow(networks)
         present = self._items(LISTS)
-        if wanted.upstreams or (is_first_run and not self._draft.is_in_file(MODE)):
+        is_choosing = wanted.upstreams or (is_first_run and not self._draft.is_in_file(MODE))
+        if is_choosing:
             self._forward(wanted.upstreams or ["quad9"])
         lists = list(map(list_entry, wanted.lists or ([] if present else [FIRST_LIST])))
         if any("://" not in each for each in lists):
@@ -83,6 +85,14 @@ class SetupEditor:
         self._add(LISTS, [new for new in lists if not any(is_same_list(new, n) for n in present)])
         if wanted.query_log is not None:
             self._set(QUERY_LOG, wanted.query_log)
+        is_forwarding = self._value(MODE) != "recursive"
+        servers = self._items(UPSTREAMS) if is_forwarding else ["the root servers"]
+        labels = (list_label(hide_password(each)) for each in lists)
+        self._draft.notes += [
+            f"may ask: {', '.join(networks)}",
+            *([f"answers come from: {', '.join(servers)}"] if is_choosing else []),
+            *(f"block list: {label}" for label in labels),
+        ]
 
     def allow(self, networks: Sequence[str]) -> None:
         """Resolve names for the clients of *networks*."""
