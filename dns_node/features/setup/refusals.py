@@ -44,7 +44,12 @@ class RefusedNetwork(Struct, frozen=True):
     network: _Word
     clients: list[_Word]
     allow: _Word
-    override: str = ""
+    override: Annotated[str, Meta(max_length=2000)] = ""
+
+    def __post_init__(self) -> None:
+        # Another member's report must not lead an administrator to open the resolver.
+        if self.allow != CONNECTED and not is_private(self.allow):
+            raise ValueError(f"{self.allow} is not a private network")
 
     def describe(self) -> str:
         """Return the problem and its remedies, for the console."""
