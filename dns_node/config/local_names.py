@@ -46,7 +46,7 @@ class LocalNameSection:
 
     name: str = setting(
         domain_name(may_be_root=False),
-        "The name. `*.example.com` matches all names below `example.com`.",
+        "The name. A leading `*.` makes it match all names below a domain.",
         is_live=True,
     )
     type: str | None = setting(

@@ -34,7 +34,7 @@ def describe_setting_change(name: str, before: str | None, after: str | None) ->
             sentences += (f"{title}: renamed {one} to {other}" for one, other in renamed.items())
             old = [{**each, "name": renamed.get(each["name"], each["name"])} for each in old]
         if name == LOCAL_NAMES:  # A name may have several entries, so it does not identify one.
-            old, new = ([_shown(name, entry) for entry in each] for each in (old, new))
+            old, new = _shown_difference(old, new), _shown_difference(new, old)
         sentences += _compare(title, name, old, new)
     if after is None and not sentences:
         yield f"{title}: back to the default"
@@ -42,6 +42,12 @@ def describe_setting_change(name: str, before: str | None, after: str | None) ->
         yield f"{sentences[0]} (the default)"
     else:
         yield from sentences or [f"{title}: changed"]
+
+
+def _shown_difference(items: list[Any], others: list[Any]) -> list[str]:
+    """Return the text of each of the *items* that is not among the *others*."""
+    known = set(map(repr, others))
+    return [_shown("", item) for item in items if repr(item) not in known]
 
 
 def _parse(stored: str) -> Any:

@@ -37,7 +37,7 @@ def test_records_are_added_once_removed_singly_and_restored_by_undo(node):
     do(node, ADD, "LOCAL add NAS.lan. a 10.0.0.9", "LOCAL add nas.lan FD00:0::9 ttl=5m no-reverse")
     ipv6 = NAS | {"type": "AAAA", "value": "fd00::9", "ttl_s": 300, "reverse": False}
     assert stored(node) == [NAS, ipv6]
-    do(node, "LOCAL remove nas.lan fd00::0:9")
+    assert "fd00::9" in do(node, "LOCAL remove nas.lan fd00::0:9")
     assert stored(node) == [NAS]
     undo(node)
     do(node, "LOCAL remove nas.lan A")
