@@ -22,3 +22,25 @@ def test_the_answer_names_what_exists(console: Session, setup: str, line: str, m
     for each in ("ADD: w.a.example A 192.0.2.1", "VIEW add kids 192.0.2.0/24", setup):
         assert ask(console, each).exit_status == 0
     assert meant in " ".join(ask(console, line).lines)
+
+
+@pytest.mark.parametrize(
+    ("line", "is_accepted", "meant"),
+    [
+        ("ADD: k.shop.exmaple A 192.0.2.9", True, "shop.example"),
+        ("ADD: 192.0.2.7.in-addr.arpa PTR w.shop.example", True, "7.2.0.192.in-addr.arpa"),
+        ("ACCOUNT add k allow update on w.shop.example", True, "names w.shop.example"),
+        ("ACCOUNT add k allow transfer on shop.example to 192.0.2.9", False, "from 192.0.2.9"),
+        ("ZONE add 198.51.100", False, "198.51.100.0/24"),
+        ("ZONE add b.example ns=a.example.net,b.example.net", False, "ns="),
+    ],
+)
+def test_a_likely_mistake_is_answered_with_what_was_meant(console, line, is_accepted, meant):
+    for each in (
+        "ADD: w.shop.example A 192.0.2.1",
+        "ADD: 1.2.0.192.in-addr.arpa PTR w.shop.example",
+    ):
+        assert ask(console, each).exit_status == 0
+    reply = ask(console, line)
+    assert (reply.exit_status == 0) == is_accepted
+    assert meant in " ".join(reply.lines)

@@ -14,7 +14,7 @@ from msgspec import structs
 from dns_node.config.address import Address
 from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import InputError, StoreError
-from dns_node.diagnostics.suggestions import corrections, did_you_mean
+from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.accounts import accounts, actions
 from dns_node.features.accounts.accounts import ADMINISTRATOR, NewAccount
 from dns_node.features.accounts.actions import AccountActions
@@ -30,7 +30,7 @@ from dns_node.service.access.rules import (
     known_rules,
 )
 from dns_node.service.actions.action import action
-from dns_node.service.actions.arguments import TYPE_NAMES, zone_names
+from dns_node.service.actions.arguments import TYPE_NAMES, find_similar_zone, zone_names
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Completing, Kind, Remainder, form
 from dns_node.service.actions.options import DRY_RUN, NAMES, bad_line
@@ -47,9 +47,8 @@ from dns_node.service.actions.verb import (
 )
 from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
-from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.key_names import canonical_key_name
-from dns_node.wire.names import ParseError, parse_name
+from dns_node.wire.names import ParseError, name_text, parse_name
 
 ACCOUNT: Final = Verb(
     "ACCOUNT",
@@ -346,20 +345,13 @@ def _warn_of_missing_zones(call: Call, rules: Iterable[str]) -> Iterator[str]:
     zones = {zone for rule in known_rules(tuple(rules)) for zone in rule.zones if "*" not in zone}
     for zone in sorted(zones):
         # The change is already committed, so a read error here must not fail the command.
-        with suppress(StoreError), call.api.store.snapshot() as snapshot:
-            if _has_zone(snapshot, zone):
-                continue
-            # Accounts are often made before their zones, so this must not read all zones.
-            similar = (each for each in corrections(zone) if _has_zone(snapshot, each))
-            if near := next(filter(None, (did_you_mean(zone, [each]) for each in similar)), ""):
-                yield f"warning: there is no zone {zone}. {near}"
-
-
-def _has_zone(snapshot: StoreSnapshot, name: str) -> bool:
-    try:
-        return snapshot.zone(parse_name(name)) is not None
-    except ParseError:
-        return False
+        with suppress(StoreError, ParseError), call.api.store.snapshot() as snapshot:
+            above = snapshot.enclosing_zone(name := parse_name(zone))
+            if above and above[0] != name:
+                clauses = f"on {name_text(above[0]).removesuffix('.')} names {zone}"
+                yield f"warning: there is no zone {zone}. For a name in a zone, write: {clauses}"
+            elif not above and (near := find_similar_zone(snapshot, zone)):
+                yield f"warning: there is no zone {zone}. Did you mean {near}?"
 
 
 def _render_deleted(deleted: actions.AccountDeleted, call: Call) -> Iterator[str]:

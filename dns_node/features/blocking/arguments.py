@@ -49,6 +49,8 @@ def _hint_for(word: str) -> str:
         return f"Write {word} before the names."
     if word in ("pause", "resume", "on", "off"):
         return "BLOCKING pause lifts blocking for a while, and BLOCKING resume ends the pause."
+    if word in ("transfer", "update", "notify", "query", "recursion"):
+        return "For the rights of clients, see HELP ACCOUNT, and SETTINGS access or transfers."
     if any(word == known.id for known in CATALOG):
         return f"To use the block list, write: LIST add {word}"
     if word in ("view", "in", "for") or not word.replace("-", "").isalnum():

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
+from functools import partial
 from itertools import chain, islice
 from typing import Annotated, Any, Final
 
@@ -129,7 +130,10 @@ def _member_words(context: Completing) -> list[str]:
     return [*_addresses(context), "weight=", "priority=", "place="]
 
 
-PoolName = Annotated[WireName, Kind("NAME", read_name, _pool_names)]
+PoolName = Annotated[
+    WireName,
+    Kind("NAME", partial(read_name, address_hint="The name of the pool comes first."), _pool_names),
+]
 Address = Annotated[str, Kind("ADDRESS", _read_address, _addresses)]
 MemberWord = Annotated[
     str | Fields, Kind("MEMBER", _read_member_word, _member_words, is_verbatim=True)

@@ -16,6 +16,7 @@ from dns_node.cluster.operations.wording import rrset_name, rrset_text
 from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.record_line import ParsedRecord
+from dns_node.features.records.mistyped_zone import warn_of_mistyped_zone
 from dns_node.features.records.record_verbs import Show, find_shown
 from dns_node.features.records.typed_record import (
     NewRecord,
@@ -222,6 +223,9 @@ def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -
     if is_addition and isinstance(call.body.edit, Replace):
         note = Detail("note: found no record of this type to replace; check the name")
         reply = VerbReply((*reply.lines[:-1], note, reply.lines[-1]))
+    if isinstance(call.body.edit, Add | Replace):
+        doubts = map(Detail, warn_of_mistyped_zone(call, answer, call.body.edit.owner))
+        reply = VerbReply((*reply.lines[:-1], *doubts, reply.lines[-1]), reply.exit_status)
     if not answer.has_changed and isinstance(call.body.edit, Remove):
         reply = VerbReply(
             (*reply.lines[:-1], *_look_elsewhere(call, call.body.edit), reply.lines[-1])

@@ -104,7 +104,7 @@ def _invalid(error: ParseError, rest: str) -> InputError:
         values = data.replace(",", " ").split()
         if rrtype in (A, AAAA) and values and all(map(reverse_name, values)):
             if len(values) > 1:
-                return bad_line(what, "A record has one address; write a line for each record.")
+                return bad_line(what, "A record has one address; add each further one with ADD:")
             if (fitting := AAAA if ":" in data else A) != rrtype:
                 return bad_line(what, f"For this address, the type is {type_text(fitting)}.")
     return bad_line(what)

@@ -14,7 +14,7 @@ from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
-from dns_node.service.actions.arguments import Name, View, Zone
+from dns_node.service.actions.arguments import View, Zone, owner_names, read_name
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Kind, form
@@ -37,7 +37,23 @@ _CLUSTER: Final = "cluster"
 """The source of a zone that was created or uploaded, and has no file that users could edit."""
 _OPTIONS: Final = (*NAMES, FORCE)
 
-NewName = Annotated[str, Kind("ZONE")]
+
+def _read_server(text: str) -> WireName:
+    if "," in text:
+        raise bad_line("ns= takes one name.", "Repeat ns= for each name server.")
+    return read_name(text, "Write the host name of the name server.")
+
+
+def _read_new_name(text: str) -> str:
+    if re.fullmatch(r"[0-9]{1,3}(\.[0-9]{1,3}){0,2}", text):
+        octets = text.count(".") + 1
+        network = f"{text}{'.0' * (4 - octets)}/{8 * octets}"
+        raise bad_line(f"{text} is not a domain name.", f"For a reverse zone, write {network}")
+    return text
+
+
+Server = Annotated[WireName, Kind("NAME", _read_server, owner_names)]
+NewName = Annotated[str, Kind("ZONE", _read_new_name)]
 Template = Annotated[
     str, Kind("NAME", complete=lambda context: context.api.settings.zone_templates)
 ]
@@ -80,7 +96,7 @@ def show_zone(zone: Zone) -> Invocation:
     writes=_OPTIONS,
 )
 def add_zone(
-    zone: NewName, *, ns: Sequence[Name] = (), template: Template | None = None
+    zone: NewName, *, ns: Sequence[Server] = (), template: Template | None = None
 ) -> Invocation:
     warnings: list[str] = []
     try:

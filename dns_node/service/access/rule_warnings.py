@@ -8,6 +8,7 @@ from dns_node.config.spellings import pattern_hint, unmatched_network_hint
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.service.access.principals import OWN_NAMES
 from dns_node.service.access.rules import Rule, known_rules, plain_pattern
+from dns_node.wire.names import reverse_name
 from dns_node.wire.rrtypes import ANY
 
 _WHOLE_ZONE: Final = ("names", "types")
@@ -68,7 +69,12 @@ def _check_parts(rule: Rule) -> Iterator[tuple[str, str]]:
 
 def _check_names(rule: Rule) -> Iterator[tuple[str, str]]:
     unfit = [(zone, hint) for zone in rule.zones if (hint := pattern_hint(zone))]
-    yield from ((f"{zone} matches no zone.", hint) for zone, hint in unfit)
+    for zone, hint in unfit:
+        is_client = zone != rule.zones[0] and reverse_name(zone.partition("/")[0])
+        yield (
+            f"{zone} matches no zone.",
+            f'For clients, write "from {zone}".' if is_client else hint,
+        )
     for word in (zone for zone in rule.zones if "@" in zone and not pattern_hint(zone)):
         yield f"{word} is taken for a zone.", 'Write "principals" before it, without a comma.'
     if unfit or (not rule.zones and rule.verbs & {"keys", "all"}):

@@ -8,7 +8,7 @@ from itertools import chain, islice
 from typing import Annotated, Final
 
 from dns_node.config.views_section import VIEW_NAME
-from dns_node.diagnostics.suggestions import did_you_mean
+from dns_node.diagnostics.suggestions import corrections, did_you_mean, nearest
 from dns_node.service.actions.grammar import Completing, Kind, Remainder
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.tokens import Word, raw_text
@@ -25,15 +25,16 @@ blocked."""
 TYPE_NAMES: Final = sorted(known.name for known in TYPES.values() if known.is_offered)
 
 
-def refuse_address(text: str) -> None:
-    """Raise InputError, with the name to use, when *text* is an IP address in place of a name."""
+def refuse_address(text: str, hint: str = "") -> None:
+    """Raise InputError when *text* is an IP address in place of a name. The default *hint* gives
+    its reverse name."""
     if reverse := reverse_name(text):
-        raise bad_line(f"{text} is an IP address, not a name.", f"Its name is {reverse}.")
+        raise bad_line(f"{text} is an IP address, not a name.", hint or f"Its name is {reverse}.")
 
 
-def read_name(text: str) -> WireName:
+def read_name(text: str, address_hint: str = "") -> WireName:
     """Return the domain name in *text*. Raises InputError."""
-    refuse_address(text)
+    refuse_address(text, address_hint)
     try:
         return parse_name(text)
     except ParseError as error:
@@ -71,6 +72,20 @@ def suggest_zone(snapshot: StoreSnapshot, name: str) -> str:
     """Return a question that names the zone that *name* resembles, or ''. The caller must be
     allowed to see all zones."""
     return did_you_mean(name, (name_text(apex) for apex, _ in islice(snapshot.zones(), ROWS_MAX)))
+
+
+def find_similar_zone(snapshot: StoreSnapshot, name: str) -> str:
+    """Return a zone that differs from *name* by one typing error, or ''. This does not read all
+    zones, so it suits lines that succeed. Names that differ only in digits are no mistake."""
+    for each in corrections(name):
+        with suppress(ParseError):
+            if snapshot.zone(parse_name(each)) and _without_digits(each) != _without_digits(name):
+                return nearest(name, [each])
+    return ""
+
+
+def _without_digits(name: str) -> str:
+    return re.sub("[0-9]", "", name).removesuffix(".")
 
 
 def zone_names(context: Completing) -> Iterator[str]:

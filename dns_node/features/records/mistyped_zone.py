@@ -1,0 +1,36 @@
+"""Warns when a record has created a zone that looks like a mistake for an existing one."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+from dns_node.diagnostics.errors import StoreError
+from dns_node.service.actions.arguments import find_similar_zone
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.changes.answer import Done
+from dns_node.store.history import parse_history
+from dns_node.store.rows import StoreSnapshot, compose_u64
+from dns_node.wire.names import name_text, parse_name, reverse_name
+from dns_node.wire.rrset import WireName
+
+
+def warn_of_mistyped_zone(call: Call, answer: Done, owner: WireName) -> Iterator[str]:
+    """Yield a warning if adding a record at *owner* has created such a zone."""
+    # The creation of a zone always leaves a note.
+    if not (answer.has_changed and answer.notes and call.read_filter().may_read_all):
+        return
+    with suppress(StoreError), call.api.store.snapshot() as snapshot:
+        row = next(iter(snapshot.rows_of("history", compose_u64(answer.revision))), None)
+        for zone in parse_history(row[1]).zones if row else ():
+            if not zone.zone_id_before and (meant := _find_meant(snapshot, zone.apex, owner)):
+                yield (
+                    f"warning: the zone {name_text(zone.apex)} is new. If you meant {meant}, "
+                    f"write UNDO {answer.revision}"
+                )
+
+
+def _find_meant(snapshot: StoreSnapshot, apex: WireName, owner: WireName) -> str:
+    reverse = reverse_name(name_text(owner).removesuffix(".in-addr.arpa."))
+    if reverse is None:
+        return find_similar_zone(snapshot, name_text(apex).removesuffix("."))
+    found = snapshot.enclosing_zone(parse_name(reverse))
+    return reverse if found and found[0] != apex else ""
