@@ -306,7 +306,7 @@ def test_the_rule_of_one_server_does_not_open_the_zones_of_the_next(newcomer, tm
     )
 
 
-def test_a_private_zone_is_left_out_if_its_view_has_other_clients_here(newcomer, tmp_path):
+def test_nothing_is_imported_if_a_view_has_other_clients_here(newcomer, tmp_path):
     newcomer.cluster.done(0, "SETTINGS", "views", '[{"name": "in", "networks": ["127.2.0.0/16"]}]')
     views = """view in { match-clients { 127.1.0.0/16; }; Z(a.example, in) Z(b.example, in)
         zone c.example { type secondary; primaries { 127.0.0.1; }; }; };
@@ -315,8 +315,7 @@ def test_a_private_zone_is_left_out_if_its_view_has_other_clients_here(newcomer,
     done = newcomer.bring(write_views(tmp_path / "bind", views, **files))
     assert done.returncode == 1 and "Not imported: b.example." in done.stdout
     assert "transfers.secondaries" not in done.stdout
-    assert "b.example" not in newcomer.cluster.done(0, "ZONES").out
-    assert values(ask(newcomer.cluster.ports[0], OUTSIDE, "www.a.example")) == ["192.0.2.1"]
+    assert ".example" not in newcomer.cluster.done(0, "ZONES").out
 
 
 def test_updates_stay_in_their_view_and_no_key_is_made_without_it(newcomer, tmp_path):

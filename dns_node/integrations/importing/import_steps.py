@@ -30,7 +30,7 @@ SECONDARIES: Final = "transfers.secondaries"
 def import_all(run: ImportRun, found: OtherConfiguration, node_id: str) -> Iterator[ImportSection]:
     """Import the zones and rights in *found* through *run*, and yield the report as it grows. A
     section may be empty, or continue the previous one. Raises InputError."""
-    resolver = run.source.resolver and ResolverImport(run, run.source.resolver)
+    resolver = ResolverImport(run, run.source.resolver) if run.source.resolver else None
     if resolver:
         found = resolver.plan()
         run.source = replace(run.source, configuration=found)

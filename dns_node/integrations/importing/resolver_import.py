@@ -10,8 +10,8 @@ from dataclasses import replace
 from typing import Any, Final
 
 from dns_node.config.local_names import LOCAL_NAMES
+from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.shared_settings import find_setting
-from dns_node.config.worker_settings import CONNECTED
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.import_run import ImportRun

@@ -267,3 +267,12 @@ def test_a_rule_stays_for_all_zones_if_the_next_source_has_it_for_the_same_clien
     list(import_rights(node, KEYED, zones(2, OFFICE, SIGNED), first))
     list(confine_rules(node, {"first": first}, zones(3, OFFICE, SIGNED, name=name)))
     assert holders(node, f"{name}2.example") == kept
+
+
+def test_a_network_that_no_client_can_match_is_left_out_and_opens_nothing():
+    mapped = "::ffff:7f00:1/128"
+    odd = (replace(OFFICE, networks=each) for each in ((mapped,), (mapped, *OFFICE.networks)))
+    node, plain = FakeNode(), FakeNode()
+    report = list(import_rights(node, OtherConfiguration(), zones(1, *odd), ImportedRules()))
+    list(import_rights(plain, OtherConfiguration(), zones(1, OFFICE), ImportedRules()))
+    assert node.rules == plain.rules != [] and mapped in str(report)

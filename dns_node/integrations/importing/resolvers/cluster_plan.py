@@ -6,7 +6,7 @@ from ipaddress import ip_network
 from typing import Any, Final
 
 from dns_node.config.local_names import LOCAL_NAMES
-from dns_node.config.worker_settings import CONNECTED
+from dns_node.config.network_ranges import CONNECTED
 from dns_node.integrations.importing.model.clients import Addresses, Clients
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
