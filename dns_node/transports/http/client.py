@@ -36,6 +36,7 @@ _Result = TypeVar("_Result")
 
 USER_AGENT: Final = f"dns-node/{__version__}"
 _READ_OCTETS: Final = 1 << 16
+_PRIVATE_SUFFIXES: Final = ".localhost", ".localdomain", ".local", ".internal", ".lan", ".home.arpa"
 
 
 @dataclass(frozen=True, slots=True)
@@ -258,11 +259,22 @@ class _Connector(HTTPHandler, HTTPSHandler):
 
     def _check_proxied(self, host: str) -> None:
         if self._was_public():
-            self._require_public(_resolve(host))
+            try:
+                self._require_public(_resolve(host))
+            except socket.gaierror:
+                # Only the proxy can resolve the name, so the name is all that can be checked.
+                name = host.rstrip(".")
+                if "." not in name or name.endswith(_PRIVATE_SUFFIXES):
+                    raise PermissionError("it redirects to a name of this network") from None
         self._previous = host
 
     def _was_public(self) -> bool:
-        return self._previous is not None and any(map(self._is_public, _resolve(self._previous)))
+        if self._previous is None:
+            return False
+        try:
+            return any(map(self._is_public, _resolve(self._previous)))
+        except socket.gaierror:  # Behind a proxy, a machine often can't resolve public names.
+            return True
 
     def _require_public(self, addresses: list[str]) -> None:
         if not all(map(self._is_public, addresses)):

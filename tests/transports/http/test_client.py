@@ -23,8 +23,9 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_GET(self):  # noqa: N802
         body = bytes(LARGE_OCTETS) if self.path == "/large" else self.path.encode()
-        self.send_response({"/moved": 302, "/missing": 404}.get(self.path, 200))
-        self.send_header("Location", "/target")
+        target = self.path.partition("?to=")[2]
+        self.send_response(302 if target else {"/moved": 302, "/missing": 404}.get(self.path, 200))
+        self.send_header("Location", target or "/target")
         self.send_header("Set-Cookie", "a=1")
         self.send_header("Set-Cookie", "b=2")
         self.send_header("Content-Length", str(len(body) + (self.path == "/cut")))
@@ -189,3 +190,20 @@ def test_an_untrusted_certificate_is_accepted_only_on_request(fetch, tmp_path):
             fetch(f"https://127.0.0.1:{port}")
         assert isinstance(raised.value.cause, ssl.SSLCertVerificationError)
         assert fetch(f"https://127.0.0.1:{port}", verifies_certificate=False).status == 200
+
+
+def test_redirects_are_followed_if_only_the_proxy_resolves_names(url, monkeypatch):
+    resolve = socket.getaddrinfo
+
+    def resolve_addresses_only(host, port, *_, **__):
+        return resolve(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+
+    monkeypatch.setattr(socket, "getaddrinfo", resolve_addresses_only)
+    monkeypatch.setenv("http_proxy", url)
+    monkeypatch.setenv("no_proxy", "")
+    start, options = "http://lists.example/?to=", {"uses_proxy": True, "follows_redirects": True}
+    assert blocking(f"{start}http://cdn.example/a", **options).body == b"http://cdn.example/a"
+    for private in url, "http://nas/", "http://nas.lan./":
+        with pytest.raises(FetchError) as raised:
+            blocking(start + private, **options)
+        assert isinstance(raised.value.cause, PermissionError)
