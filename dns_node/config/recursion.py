@@ -290,6 +290,14 @@ class RecursionSection:
         [],
         is_live=True,
     )
+    reserve_upstreams: tuple[Upstream, ...] = setting(
+        list_of(upstream()),
+        "The resolvers that are asked only while all of `recursion.upstreams` fail. Routes, and "
+        "views with their own upstreams, don't use them.",
+        [],
+        is_live=True,
+        since=9,
+    )
     bootstrap: tuple[Upstream, ...] = setting(
         list_of(bootstrap_server()),
         "The resolvers that look up the host names of upstreams and of the servers of routes. With "
@@ -372,6 +380,15 @@ class RecursionSection:
         "networks, are not validated (RFC 7646).",
         [],
         is_live=True,
+    )
+    time_servers: tuple[str, ...] = setting(
+        list_of(plain_name(domain_name())),
+        "The addresses of these names, and of the names below them, are resolved even if the dates "
+        "of signatures or certificates seem wrong, so that the machine can set its clock. The "
+        "servers in the machine's NTP configuration need no entry.",
+        ["pool.ntp.org", "ntp.ubuntu.com"],
+        is_live=True,
+        since=9,
     )
     limits: QuestionLimitsSection = setting(
         section_shape(QuestionLimitsSection), "How much the questions of clients may cost.", {}

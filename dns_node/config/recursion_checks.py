@@ -85,6 +85,10 @@ def _check_root_routes(
 
 
 def _check_keys(recursion: RecursionSection) -> Iterator[Problem]:
+    if recursion.reserve_upstreams and (recursion.mode == "recursive" or not recursion.upstreams):
+        what = "are not asked, because the node does not forward to upstreams."
+        hint = "Set recursion.upstreams and recursion.mode, or remove the reserve upstreams."
+        yield Problem("recursion.reserve_upstreams", what, hint)
     if not recursion.ipv4 and not recursion.ipv6:
         what = "and recursion.ipv6 are both false, so no name server can be asked."
         yield Problem("recursion.ipv4", what, "Set one of them to true.")
@@ -108,9 +112,9 @@ def _server_lists(
     recursion: RecursionSection, views: Sequence[ViewSection]
 ) -> Iterator[_ServerList]:
     if recursion.mode != "recursive":
-        yield _ServerList(
-            "recursion.upstreams", recursion.upstreams, recursion.upstream_transport, False
-        )
+        for key in ("upstreams", "reserve_upstreams"):
+            servers = getattr(recursion, key)
+            yield _ServerList(f"recursion.{key}", servers, recursion.upstream_transport, False)
     yield _ServerList("recursion.bootstrap", recursion.bootstrap, UDP, False)
     for view in views:
         path = f"views.{view.name}.upstreams"

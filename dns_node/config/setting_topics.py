@@ -37,6 +37,7 @@ SCREENS: Final = {
     "openid.groups": "access",
     "recursion.mode": "resolver",
     "recursion.upstreams": "resolver",
+    "recursion.reserve_upstreams": "resolver",
     "recursion.routes": "resolver",
     "local_names": "resolver",
     "recursion.policy.block_lists": "blocking",

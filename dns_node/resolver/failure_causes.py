@@ -48,8 +48,8 @@ UNREACHABLE: Final = frozenset((Cause.CLOSED, Cause.NO_ROUTE, Cause.SILENT))
 """The causes that mean that no reply at all was received."""
 
 _SET_CLOCK: Final = (
-    "Set the clock and synchronize it (timedatectl, chronyc tracking). Give the time server by its "
-    "address, because its name can't be resolved now."
+    "Set the clock and synchronize it (timedatectl, chronyc tracking). If the name of the time "
+    "server is not resolved, add it to recursion.time_servers."
 )
 
 EXPLANATIONS: Final = {

@@ -38,6 +38,7 @@ def resolver_settings(section: RecursionSection) -> ResolverSettings:
     return ResolverSettings(
         mode=Mode(section.mode),
         upstreams=_servers(section.upstreams, section.upstream_transport),
+        reserve_upstreams=_servers(section.reserve_upstreams, section.upstream_transport),
         upstream_transport=section.upstream_transport,
         in_parallel=section.parallel_upstreams,
         falls_back=section.fallback,
@@ -95,6 +96,7 @@ def bootstrap_settings(section: RecursionSection) -> ResolverSettings:
             section,
             mode="forwarding",
             upstreams=section.bootstrap,
+            reserve_upstreams=(),
             upstream_tls=False,
             fallback=not section.bootstrap,
             routes=tuple(routes),

@@ -75,6 +75,7 @@ class ResolverSettings(msgspec.Struct, frozen=True):
 
     - *upstreams*: the resolvers used in modes other than RECURSIVE. In PARALLEL mode, *in_parallel*
       of them are queried at once, until one replies with one of *success_rcodes*.
+    - *reserve_upstreams*: the resolvers that replace *upstreams* while all of those fail.
     - *hints*: the names and addresses of the root servers.
     - *local_name_servers*: networks of this host that delegations are allowed to point to.
     - *trust_anchors*: DS or DNSKEY records as (owner, type, rdata). If empty, the built-in root
@@ -84,6 +85,7 @@ class ResolverSettings(msgspec.Struct, frozen=True):
     - *minimised_types*: the query types for minimised names (RFC 9156), tried in order until a
       server responds.
     - *synthesizes*: answer from cached proofs (RFC 8198).
+    - *ignores_dates*: accept signatures outside their validity period. The native core does not.
     """
 
     mode: Mode = Mode.RECURSIVE
@@ -109,9 +111,12 @@ class ResolverSettings(msgspec.Struct, frozen=True):
     negative_anchors: tuple[WireName, ...] = ()
     limits: Limits = Limits()
     cache: CacheSettings = CacheSettings()
+    reserve_upstreams: tuple[Server, ...] = ()
+    ignores_dates: bool = False
 
 
 _DIGEST_KEYS: Final = {"transport": "is_tls", "upstream_transport": "is_upstream_tls"}
+_NOT_IN_DIGEST: Final = "reserve_upstreams", "ignores_dates"
 _DIGEST_VALUES: Final = {UDP: False, TLS: True}
 
 
@@ -122,6 +127,6 @@ def digest_form(settings: ResolverSettings | Route) -> dict[str, Any]:
     for name, value in msgspec.structs.asdict(settings).items():
         if isinstance(value, Transport):
             form[_DIGEST_KEYS[name]] = _DIGEST_VALUES.get(value, value.name)
-        else:
+        elif name not in _NOT_IN_DIGEST:
             form[name] = list(map(digest_form, value)) if name == "routes" else value
     return form

@@ -171,6 +171,7 @@ export const t = {
   upstreams: {
     title: "Upstreams", mode: "How names are resolved", list: "Upstreams, one address or URL per line", hint: "192.0.2.53\nhttps://dns.example.com/dns-query\ntls://dns.example.com", perLine: "one address or URL per line",
     modes: { recursive: "From the root servers down", forwarding: "Ask the best upstream", parallel: "Ask several upstreams at once" },
+    reserve: "Reserve upstreams, asked only while all others fail",
     tls: "Ask them over TLS, unless they are URLs", fallback: "Resolve from the root when none answers", routes: "Routes: other servers for certain domains", addRoute: "Add a route",
     try: "Try them", tried: (node: string) => `Tried from node ${node}:`, nothing: "There are no upstreams or routes to try.", works: "works", fails: "fails", saved: "Saved.",
     fixed: (names: string) => `This node’s configuration file sets ${names}. The fields show the cluster’s values, which the file overrides on this node.`,

@@ -8,6 +8,7 @@ worker sees only a few queries.
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 from typing import Any, Final
 
 import msgspec
@@ -52,6 +53,15 @@ NOT_RESOLVED: Final = AlarmKind(
     ended="resolver {}: names are resolved again, or nobody has asked for 15 minutes",
 )
 NOT_RESOLVED_IN_VIEW: Final = replace(NOT_RESOLVED, place=Place("view"))
+RESERVE_IN_USE: Final = AlarmKind(
+    "reserve upstreams",
+    place=Place("upstreams"),
+    delay_s=5.0,
+    ended="the reserve upstreams are no longer in use",
+).about()
+
+NOT_RESOLVING_NAME: Final = "not-resolving"
+"""A file that exists in the data directory while the node can't resolve. keepalived watches it."""
 
 _SYMPTOMS: Final = {
     NO_REACHABLE_AUTHORITY: ", mostly for lack of a reply",
@@ -86,15 +96,31 @@ def find_problems(reports: Iterable[SetReport]) -> dict[Subject, str]:
     for report in reports:
         by_subject[_subject(report)].append(report)
     merged = {subject: merge(each) for subject, each in by_subject.items()}
+    replaced = merged.pop(RESERVE_IN_USE, None)
     texts = {subject: _lost_text(one) or _failing_text(one) for subject, one in merged.items()}
-    return {
+    found: dict[Subject, str] = {
         subject: AlarmText(f"NOT RESOLVED: {text}", f"Names are not resolved. {summary_of(text)}")
         for subject, text in texts.items()
         if text
     }
+    if replaced is not None:
+        found[RESERVE_IN_USE] = AlarmText(
+            f"RESERVE UPSTREAMS: they are in use, because {replaced}. {replaced.remedy}",
+            "All upstreams fail, so the reserve upstreams are in use.",
+        )
+    return found
+
+
+def cannot_resolve(reports: Iterable[SetReport]) -> bool:
+    """Return whether the default servers fail, and so do their reserve and the fallback. The
+    servers of routes and views don't count."""
+    default = [one for one in reports if not (one.route or one.view or one.is_replaced)]
+    return bool(default) and find_problems(default).keys() == set(map(_subject, default))
 
 
 def _subject(report: SetReport) -> Subject:
+    if report.is_replaced:
+        return RESERVE_IN_USE
     servers = report.route or ("forwarders" if report.are_forwarders else "root")
     if report.view:
         return NOT_RESOLVED_IN_VIEW.about(f"{servers} {report.view}", name=report.view)
@@ -153,6 +179,7 @@ class ResolverWatch:
         self._activity = 0
         self._reports: list[SetReport] = []
         self._revoked: list[str] = []
+        self._is_marked: bool | None = None
 
     @property
     def has_news(self) -> bool:
@@ -175,6 +202,16 @@ class ResolverWatch:
         elif activity != self._activity or self._is_in_doubt():
             await self._ask()
             self._activity = activity
+        self._mark(cannot_resolve(self._reports))
+
+    def _mark(self, is_failing: bool) -> None:
+        if is_failing != self._is_marked:
+            path = Path(self._api.launch.node.data_dir, NOT_RESOLVING_NAME)
+            if is_failing:
+                path.touch()
+            else:
+                path.unlink(missing_ok=True)
+            self._is_marked = is_failing
 
     async def _ask(self) -> None:
         replies: Mapping[int, Any] = await self._api.ask_workers(ListLostServers())

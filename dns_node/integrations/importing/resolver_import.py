@@ -45,6 +45,7 @@ DISABLED: Final = "recursion.policy.disabled_lists"
 _LISTS: Final = ("recursion.policy.block_lists", "recursion.policy.allow_lists")
 _WHOLE_LISTS: Final = (
     "recursion.upstreams",
+    "recursion.reserve_upstreams",
     "recursion.bootstrap",
     "recursion.policy.blocking_addresses",
 )

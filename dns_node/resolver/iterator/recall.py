@@ -80,6 +80,6 @@ def group_of(settings: ResolverSettings, partition: bytes = b"") -> bytes:
     common = (
         settings.mode, settings.upstreams, routes, settings.hints, settings.validates,
         settings.trust_anchors, settings.accepts_sha1, settings.falls_back,
-        cache.ttl_min_s, cache.ttl_max_s, cache.negative_ttl_max_s,
+        cache.ttl_min_s, cache.ttl_max_s, cache.negative_ttl_max_s, *settings.reserve_upstreams,
     )  # fmt: skip
     return blake2b(msgspec.msgpack.encode(common) + partition, digest_size=GROUP_OCTETS).digest()

@@ -44,6 +44,9 @@ FALLBACK_S: Final = 1.5
 """How long to wait for forwarders before falling back to recursion, so that the client still gets
 an answer in time."""
 
+RESERVE_S: Final = 1.0
+"""How long to wait for upstreams that have a reserve before checking whether they work at all."""
+
 
 class UpstreamCheck(NamedTuple):
     """The result of probing a forwarder with a name that no filter blocks (`upstream_filter`):
@@ -106,12 +109,16 @@ class ResolverState:
         self.hints = self._hints()
         self._configure()
         root = self.hints if has_root else None
-        self.server_sets = ServerSets(root, self.delegations.configured())
+        self.server_sets = ServerSets(root, self.delegations.configured(), self._reserve())
         self.core = self._make_core(native) if native else None
         """The native core's side of this resolver, or None without a core."""
 
     def _make_core(self, native: Any) -> "_native.Resolver":
         settings, is_own, strategy_s = self.settings, self.is_own, self.settings.limits.time_max_s
+        if self.fallback is not None:
+            strategy_s = min(strategy_s / 2, FALLBACK_S)
+        if self.server_sets.with_reserve is not None:
+            strategy_s = min(strategy_s, RESERVE_S)
         assert isinstance(self.cache, NativeRRsetCache), "the caches are in the core"
         core: _native.Resolver = native.Resolver(
             settings=msgspec.json.encode(digest_form(settings)),
@@ -122,7 +129,7 @@ class ResolverState:
             hints=list(self.hint_addresses.items()),
             local_name_servers=plain(settings.local_name_servers),
             is_own=lambda address, port: is_own(Server(address, port)),
-            strategy_s=strategy_s if self.fallback is None else min(strategy_s / 2, FALLBACK_S),
+            strategy_s=strategy_s,
             rng_key=self.rng(128).to_bytes(16, "big"),
         )
         return core
@@ -142,6 +149,17 @@ class ResolverState:
             if found := self.server_sets.of_route(self.delegations.route(question)):
                 found.note_answer(question, at_s)
         return bool(answered)
+
+    def select_upstreams(self) -> None:
+        """Send questions, also those of the native core, to the reserve upstreams if the upstreams
+        are lost, and otherwise to the upstreams."""
+        if (upstreams := self.server_sets.with_reserve) is None:
+            return
+        delegation = upstreams.active.delegation
+        if delegation not in self.delegations.configured():
+            delegation.note_answer()
+            delegation.load.forget_failures()
+            self.delegations.configure(delegation)
 
     @contextmanager
     def asking(self, question: Question) -> Iterator[None]:
@@ -166,12 +184,7 @@ class ResolverState:
     def _configure(self) -> None:
         settings = self.settings
         if settings.mode is not Mode.RECURSIVE and settings.upstreams:
-            in_parallel = settings.in_parallel if settings.mode is Mode.PARALLEL else 1
-            root = self._configured(
-                ROOT, settings.upstreams, is_forwarder=True, transport=settings.upstream_transport
-            )
-            root.in_parallel = in_parallel
-            self.delegations.configure(root)
+            self.delegations.configure(self._upstreams(settings.upstreams))
             if settings.falls_back:
                 self.fallback = type(self.delegations)()
         for route in settings.routes:
@@ -186,6 +199,21 @@ class ResolverState:
             for delegations in (self.delegations, self.fallback):
                 if delegations is not None:
                     delegations.configure(made)
+
+    def _reserve(self) -> Delegation | None:
+        settings = self.settings
+        if settings.mode is Mode.RECURSIVE or any(one.suffix == ROOT for one in settings.routes):
+            return None
+        servers = settings.reserve_upstreams
+        return self._upstreams(servers) if settings.upstreams and servers else None
+
+    def _upstreams(self, servers: tuple[Server, ...]) -> Delegation:
+        settings = self.settings
+        root = self._configured(
+            ROOT, servers, is_forwarder=True, transport=settings.upstream_transport
+        )
+        root.in_parallel = settings.in_parallel if settings.mode is Mode.PARALLEL else 1
+        return root
 
     def _configured(
         self,

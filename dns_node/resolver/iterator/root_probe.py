@@ -120,6 +120,7 @@ def _probe_set(state: ResolutionState, server_set: ServerSet) -> Subtask[Outcome
         finding = yield from _diagnose(state, server_set)
     finally:
         server_set.end_probe(state.now_s, finding)
+        state.resolver.select_upstreams()
     return Outcome(NOERROR)
 
 

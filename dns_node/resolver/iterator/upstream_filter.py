@@ -14,6 +14,7 @@ from dns_node.resolver.iterator import ask_server
 from dns_node.resolver.iterator.ask_zone import ask_zone
 from dns_node.resolver.iterator.lookup_result import LookupResult
 from dns_node.resolver.iterator.recall import note_learnt
+from dns_node.resolver.iterator.reserve_upstreams import ask_with_reserve
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.resolver_state import UpstreamCheck
 from dns_node.resolver.question import ExtendedError, Question, Security
@@ -48,6 +49,21 @@ def ask_upstreams(
     A `Refusal` is returned only if a forwarder deliberately blocks a name in the client's question
     or its alias chain.
     """
+    upstreams = state.resolver.server_sets.with_reserve
+    if upstreams is None or delegation != upstreams.delegation:
+        return _ask_forwarders(state, delegation, question, depth, avoided)
+    return ask_with_reserve(
+        state, upstreams, lambda each: _ask_forwarders(state, each, question, depth, avoided)
+    )
+
+
+def _ask_forwarders(
+    state: ResolutionState,
+    delegation: Delegation,
+    question: Question,
+    depth: int,
+    avoided: frozenset[NameServer],
+) -> Subtask[ClassifiedResponse | None]:
     is_for_client = not state.in_progress
     if state.resolver.upstream_checks:
         others = avoided | _known_to_refuse(state, delegation)

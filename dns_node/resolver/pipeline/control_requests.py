@@ -168,6 +168,7 @@ def _list_upstreams(resolving: Resolving, pipelines: Pipelines) -> dict[str, Any
     for resolver in pipelines.resolvers:
         settings = resolver.settings
         configured.update(settings.upstreams, *(route.servers for route in settings.routes))
+        configured.update(settings.reserve_upstreams)
         known += (one for one in resolver.name_servers if one.asked)
     known.sort(key=lambda one: (one.server not in configured, -one.asked))
     now_s = resolving.now_s

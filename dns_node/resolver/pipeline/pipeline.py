@@ -24,6 +24,7 @@ from dns_node.resolver.pipeline.local_zones import LocalZones, referral_only
 from dns_node.resolver.pipeline.pending_question import PendingQuestion, is_fruitless, refusal
 from dns_node.resolver.pipeline.policy_counts import LOCAL_TAG, PolicyCounts
 from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion
+from dns_node.resolver.pipeline.time_servers import TimeServers
 from dns_node.resolver.pipeline.view_settings import CachePartition
 from dns_node.resolver.policy.decision import (
     Answered,
@@ -91,7 +92,9 @@ class Pipeline:
         policy: Policy,
         clock: Any,
         check_zone_changes: Callable[[], None] = lambda: None,
+        time_servers: TimeServers | None = None,
     ):
+        self.time_servers = time_servers
         self._answering = answering
         self._counters: Counters = answering.counters
         self.admission = admission
@@ -119,7 +122,7 @@ class Pipeline:
         cache. The caller must set its `resolver`, `policy` and `scope` before use."""
         made = Pipeline(
             self._answering, self.admission, self.questions, self.messages, self.resolver,
-            self.policy, self._clock, self._look_at_zones,
+            self.policy, self._clock, self._look_at_zones, self.time_servers,
         )  # fmt: skip
         made.zones = LocalZones(self._answering, view_name)
         made.policy_counts = self.policy_counts
@@ -251,6 +254,14 @@ class Pipeline:
 
         def take(outcome: Outcome, shared: SharedQuestion) -> None:
             pending.has_local |= shared.has_local
+            times, resolver = self.time_servers, self.resolver
+            if times is not None and times.should_retry(step.question, outcome, resolver):
+                look_up = partial(self.zones.look_up, asker=ANYBODY)
+                times.retry(step.question, resolver, look_up, self._clock.seconds(), proceed)
+            else:
+                proceed(outcome, shared)
+
+        def proceed(outcome: Outcome, shared: SharedQuestion) -> None:
             if is_at_once and outcome.rcode != SERVFAIL and not shared.has_local:
                 self._counters.add(_RRSET_HITS)
             if shared.resolution is not None:

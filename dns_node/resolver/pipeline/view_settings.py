@@ -76,5 +76,5 @@ def section_for(section: RecursionSection, view: ViewSection) -> RecursionSectio
     if view.upstreams is not None:
         forwarding = "parallel" if section.mode == "parallel" else "forwarding"
         mode = forwarding if view.upstreams else "recursive"
-        section = replace(section, mode=mode, upstreams=view.upstreams)
+        section = replace(section, mode=mode, upstreams=view.upstreams, reserve_upstreams=())
     return section

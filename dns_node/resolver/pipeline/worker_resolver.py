@@ -39,6 +39,7 @@ from dns_node.resolver.pipeline.native_pipeline import NativePipeline
 from dns_node.resolver.pipeline.pipeline import FAULT, Pipeline
 from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion
 from dns_node.resolver.pipeline.sharing import Sharing, counting_link
+from dns_node.resolver.pipeline.time_servers import TimeServers
 from dns_node.resolver.pipeline.view_pipelines import Pipelines
 from dns_node.resolver.pipeline.view_settings import (
     DEFAULT_PARTITION,
@@ -131,6 +132,7 @@ class Resolving:
         self._housekeeper: Housekeeper | None = None
         self._asks: OutgoingQueries | None = None
         self._bootstrap: Bootstrap | None = None
+        self._time_servers: TimeServers | None = None
         self.sharing: Sharing | None = None
 
     @property
@@ -157,6 +159,8 @@ class Resolving:
             self._configure(clients, settings, section.limits)
             if self._bootstrap is not None:
                 self._bootstrap.configure(bootstrap_settings(section))
+            if self._time_servers is not None:
+                self._time_servers.configure(section.time_servers)
             if self.pipelines is not None and rules != self._rules:
                 self._use_policy(self.pipelines, section)
                 self._rules = rules
@@ -293,9 +297,14 @@ class Resolving:
         persistent, save it for the next worker."""
         if self.pipeline is not None:
             self._stop_core()
-            self.pipeline.questions.stop()
+            self._stop_questions(self.pipeline)
             if self.is_persistent:
                 self.dump()
+
+    def _stop_questions(self, pipeline: Pipeline) -> None:
+        pipeline.questions.stop()
+        if self._time_servers is not None:
+            self._time_servers.questions.stop()
 
     def dump(self) -> int:
         """Write the RRset caches into their files; return the size in octets."""
@@ -324,6 +333,9 @@ class Resolving:
         self._bootstrap = Bootstrap(*links, self._own, counters, report)
         self._asks = asks = OutgoingQueries(*links, self._bootstrap.named_servers)
         link = None if self._directory is None else counting_link(clock, self._directory, counters)
+        streams = Streams(clock, ignores_dates=True)
+        lenient = OutgoingQueries(self.datagrams, streams, clock, self._bootstrap.named_servers)
+        self._time_servers = TimeServers(Questions(lenient, clock, counters, report, FAULT, None))
         first = Pipeline(
             answering,
             Admission(answering.block),
@@ -333,6 +345,7 @@ class Resolving:
             Policy(),
             clock,
             self.check_zone_changes,
+            self._time_servers,
         )
         self.pipelines = Pipelines(first)
         if link is not None:
@@ -485,7 +498,7 @@ class Resolving:
         """Forget everything after the clock was set back.  Cached failures, pauses and deadlines
         would otherwise last until the clock has reached its old time again."""
         _log.info("the clock was set back; the resolver starts over with empty caches")
-        pipelines.first.questions.stop()
+        self._stop_questions(pipelines.first)
         self.answering.block.outage[0] = 0
         pipelines.renew(self._resolver)
         self._assign_resolvers(pipelines)

@@ -66,6 +66,7 @@ class SetReport(msgspec.Struct, frozen=True):
     - *view*: the view that configures these servers as its own route or upstreams, if any.
     - *unanswered*: number of questions that failed since the last successful probe.
     - *cause*, *detail*, *since_s*: why the servers are failing, and since when (Unix time).
+    - *is_reserve*: these are the reserve upstreams. *is_replaced*: the reserve is asked instead.
     """
 
     route: str
@@ -77,6 +78,8 @@ class SetReport(msgspec.Struct, frozen=True):
     cause: Cause | None = Cause.SILENT
     detail: str = ""
     results: tuple[Result, ...] = ()
+    is_reserve: bool = False
+    is_replaced: bool = False
 
     @property
     def who(self) -> str:
@@ -84,6 +87,8 @@ class SetReport(msgspec.Struct, frozen=True):
         as ``root server (198.41.0.4, …)``."""
         if self.route:
             who = f"server of the route for {self.route}"
+        elif self.is_reserve:
+            who = "reserve upstream"
         elif self.are_forwarders:
             who = "upstream" if self.view else "resolver in recursion.upstreams"
         else:
@@ -105,7 +110,8 @@ class SetReport(msgspec.Struct, frozen=True):
         """Advice to the operator on how to fix the cause."""
         assert self.cause is not None, "the set is lost"
         section = f"views.{self.view}" if self.view else "recursion"
-        key = f"{section}.{'routes' if self.route else 'upstreams'}"
+        upstreams = "reserve_upstreams" if self.is_reserve else "upstreams"
+        key = f"{section}.{'routes' if self.route else upstreams}"
         is_root = not self.route and not self.are_forwarders
         return REMEDIES[self.cause].format(
             key="recursion.root_hints" if is_root and self.cause in UNREACHABLE else key
@@ -121,14 +127,26 @@ class SetReport(msgspec.Struct, frozen=True):
 
 class ServerSet:
     """One worker's health state for the servers of *delegation*. *is_root*: they are the root
-    servers. *answered* is the last question that they answered."""
+    servers. *answered* is the last question that they answered. The set *reserve* replaces them
+    while they are lost."""
 
     __slots__ = (
         "_asked_s", "_domain_labels", "_is_probing", "_next_probe_s", "_results", "answered",
-        "delegation", "finding", "is_root", "since_s", "unanswered",
+        "delegation", "finding", "is_reserve", "is_root", "reserve", "since_s", "unanswered",
     )  # fmt: skip
 
-    def __init__(self, delegation: Delegation, *, is_root: bool = False):
+    def __init__(
+        self,
+        delegation: Delegation,
+        *,
+        is_root: bool = False,
+        is_reserve: bool = False,
+        reserve: Delegation | None = None,
+    ):
+        self.is_reserve = is_reserve
+        self.reserve: ServerSet | None = (
+            None if reserve is None else ServerSet(reserve, is_reserve=True)
+        )
         self.delegation, self.is_root = delegation, is_root
         self.finding = Finding()
         self.answered: Question | None = None
@@ -143,6 +161,11 @@ class ServerSet:
     def is_lost(self) -> bool:
         """Whether the last conclusive probe failed."""
         return self.finding.cause is not None
+
+    @property
+    def active(self) -> "ServerSet":
+        """The set that gets the questions now: this one, or its reserve."""
+        return self.reserve if self.reserve is not None and self.is_lost else self
 
     def note_failure(self, question: Question, error: int, now_s: float) -> None:
         """Record a question that failed with the info code *error*."""
@@ -185,7 +208,7 @@ class ServerSet:
         """Update the state of the set with the probe result *finding* (None: inconclusive), and
         schedule the next probe."""
         is_good = finding is not None and finding.cause is None
-        if is_good or now_s > self._asked_s + FORGOTTEN_S:
+        if is_good or (self.reserve is None and now_s > self._asked_s + FORGOTTEN_S):
             if self.is_lost:
                 self._results.clear()  # The recorded failures no longer apply.
             self.finding, self.unanswered = Finding(), 0
@@ -208,23 +231,38 @@ class ServerSet:
             self.unanswered,
             cause=self.finding.cause,
             detail=self.finding.detail,
+            is_reserve=self.is_reserve,
+            is_replaced=self.active is not self,
             results=tuple(one for one in self._results.values() if now_s - one.at_s <= FORGOTTEN_S),
         )
 
 
 class ServerSets:
     """All server sets of one worker. *root* is the set of root servers, or None if names are never
-    resolved iteratively from the root."""
+    resolved iteratively from the root. *with_reserve* is the set of upstreams, if they have a
+    *reserve*."""
 
-    def __init__(self, root: Delegation | None, configured: Iterable[Delegation]):
+    def __init__(
+        self,
+        root: Delegation | None,
+        configured: Iterable[Delegation],
+        reserve: Delegation | None = None,
+    ):
         self.root = None if root is None else ServerSet(root, is_root=True)
-        self._configured = {each.apex: ServerSet(each) for each in configured}
+        self._configured = {
+            each.apex: ServerSet(each, reserve=reserve if each.apex == ROOT else None)
+            for each in configured
+        }
+        self.with_reserve = None if reserve is None else self._configured[ROOT]
 
     def __iter__(self) -> Iterator[ServerSet]:
         if self.root is not None:
             yield self.root
         yield from self._configured.values()
+        if self.with_reserve is not None and self.with_reserve.is_lost:
+            yield self.with_reserve.active
 
     def of_route(self, route: WireName) -> ServerSet | None:
         """Return the servers configured for the suffix *route*, or else the root servers."""
-        return self._configured.get(route) or self.root
+        found = self._configured.get(route)
+        return self.root if found is None else found.active

@@ -488,7 +488,11 @@ class _Pool:
     def tls_context(self) -> ssl.SSLContext:
         """The TLS settings that the connections share."""
         server, transport = self.key
-        return make_context(transport, is_authenticated=bool(server.tls_name))
+        return make_context(
+            transport,
+            is_authenticated=bool(server.tls_name),
+            ignores_dates=self.streams.ignores_dates,
+        )
 
     def put(self, inquiry: StreamQuery, timeout_s: float, *, needs_new: bool = False) -> None:
         """Send *inquiry*, or add it to the backlog. Raises OSError if neither is possible."""
@@ -563,10 +567,11 @@ class _Pool:
 
 
 class Streams:
-    """One worker's outgoing connections. *clock* is the reactor."""
+    """One worker's outgoing connections. *clock* is the reactor. With *ignores_dates*,
+    certificates are accepted outside their validity period."""
 
-    def __init__(self, clock: Any):
-        self.clock = clock
+    def __init__(self, clock: Any, *, ignores_dates: bool = False):
+        self.clock, self.ignores_dates = clock, ignores_dates
         self._pools: dict[_Key, _Pool] = {}
 
     def __len__(self) -> int:
@@ -587,6 +592,8 @@ class Streams:
 
         Raises OSError if no connection can be opened.
         """
+        if self.ignores_dates and transport is QUIC:
+            transport = TLS  # aioquic always checks dates. Most servers offer both on one port.
         inquiry = StreamQuery(query, on_reply, on_failure)
         self._put((server, transport), inquiry, timeout_s)
         return inquiry

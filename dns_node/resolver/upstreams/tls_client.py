@@ -13,11 +13,16 @@ from dns_node.wire.transport import Transport
 
 _RECORD_OCTETS_MAX: Final = 16_384
 
+_NO_CHECK_TIME: Final = 0x200000
+"""OpenSSL's X509_V_FLAG_NO_CHECK_TIME."""
+
 _NAME_MISMATCHES: Final = (62, 64)
 """OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH."""
 
 
-def make_context(transport: Transport, *, is_authenticated: bool) -> ssl.SSLContext:
+def make_context(
+    transport: Transport, *, is_authenticated: bool, ignores_dates: bool = False
+) -> ssl.SSLContext:
     """Return the TLS settings for *transport*. Unless the server *is_authenticated*, any
     certificate is accepted (RFC 8310 section 5). Reading the trusted certificates is slow, so
     connections should share the result."""
@@ -29,6 +34,8 @@ def make_context(transport: Transport, *, is_authenticated: bool) -> ssl.SSLCont
     if is_authenticated:
         context.hostname_checks_common_name = False  # RFC 8310 section 8.1
         context.load_default_certs()
+        if ignores_dates:
+            context.verify_flags |= _NO_CHECK_TIME
     else:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     return context

@@ -69,6 +69,7 @@ class ValidatorState(msgspec.Struct):
     zone_statuses: ZoneStatusCache
     failure_ttl_s: float
     anchors_changed: bool = False
+    ignores_dates: bool = False
 
     def observe(self, dnskeys: OwnedRRset, revoked: Sequence[ZoneKey], now_s: float) -> None:
         """Update the trust anchors from the RRset *dnskeys*, which was verified with one of them at
@@ -90,6 +91,9 @@ class ChainOfTrust:
         self._found: dict[WireName, ZoneStatus] = {}
         # The zone whose last responses were bad; other servers may have better ones.
         self._suspect_zone: WireName | None = None
+
+    def _verify(self, owned: OwnedRRset, zone: WireName, keys: Sequence[ZoneKey]) -> Checked:
+        return check_rrset(owned, zone, keys, self.budget, self.now_s, self.state.ignores_dates)
 
     # The status of a zone.
 
@@ -192,11 +196,11 @@ class ChainOfTrust:
         """Verify the signatures of *owned* with the keys of a SECURE zone."""
         if owned.security is Security.SECURE:
             return Checked(owned)
-        checked = check_rrset(owned, status.zone, status.keys, self.budget, self.now_s)
+        checked = self._verify(owned, status.zone, status.keys)
         if checked.owned is None and checked.lacks_key:
             renewed = yield from self.renew(status)
             if renewed is not status and renewed.security is Security.SECURE:
-                checked = check_rrset(owned, status.zone, renewed.keys, self.budget, self.now_s)
+                checked = self._verify(owned, status.zone, renewed.keys)
         return checked
 
     def check_proofs(
@@ -372,7 +376,7 @@ class ChainOfTrust:
         if owned.security is Security.SECURE:
             checked = Checked(owned)
         else:
-            checked = check_rrset(owned, zone, entries, self.budget, self.now_s)
+            checked = self._verify(owned, zone, entries)
         if checked.owned is None:
             return self._bogus(zone, checked.error, checked.describe("its DNSKEY"))
         if is_anchor and owned.security is not Security.SECURE:
@@ -391,7 +395,7 @@ class ChainOfTrust:
             for key in keys
             if key.is_revoked
             and self.state.anchors.is_anchor(zone, key)
-            and check_rrset(owned, zone, [key], self.budget, self.now_s).owned is not None
+            and self._verify(owned, zone, [key]).owned is not None
         ]
         self.state.observe(checked, revoked, self.now_s)
 

@@ -89,7 +89,12 @@ def parse_signatures(owned: OwnedRRset) -> list[Signature]:
 
 
 def check_rrset(
-    owned: OwnedRRset, zone: WireName, keys: Sequence[ZoneKey], budget: Budget, now_s: float
+    owned: OwnedRRset,
+    zone: WireName,
+    keys: Sequence[ZoneKey],
+    budget: Budget,
+    now_s: float,
+    ignores_dates: bool = False,
 ) -> Checked:
     """Verify *owned* with *keys*, the valid keys of *zone*.
 
@@ -99,7 +104,7 @@ def check_rrset(
     owner_labels = _label_count(owned.owner)
     signatures = parse_signatures(owned)
     possible, error, lacks_key = _select_signatures(
-        signatures, owned, zone, keys, owner_labels, now_s
+        signatures, owned, zone, keys, owner_labels, None if ignores_dates else now_s
     )
     checks = failures = 0
     for signature, candidates in possible[: limits.signatures_per_rrset_max]:
@@ -171,11 +176,11 @@ def _select_signatures(
     zone: WireName,
     keys: Sequence[ZoneKey],
     owner_labels: int,
-    now_s: float,
+    now_s: float | None,
 ) -> tuple[list[tuple[Signature, list[ZoneKey]]], int, bool]:
     """Select the *signatures* that are worth verifying. Return three values: those signatures, each
     with the keys to try; the extended error code to report if none verifies; and whether a
-    signature refers to a key that is not in *keys*."""
+    signature refers to a key that is not in *keys*. Without *now_s*, dates are ignored."""
     possible = []
     error, lacks_key = RRSIGS_MISSING, False
     zone_labels = len(labels(zone))
@@ -187,7 +192,7 @@ def _select_signatures(
             if error is RRSIGS_MISSING:
                 error = DNSSEC_BOGUS
             continue
-        wrong_time = _validity_error(signature, now_s)
+        wrong_time = None if now_s is None else _validity_error(signature, now_s)
         if wrong_time is not None:
             error = wrong_time
             continue

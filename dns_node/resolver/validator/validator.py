@@ -56,6 +56,7 @@ class Validator:
             self.negative_anchors,
             zone_statuses,
             settings.cache.failure_ttl_s,
+            ignores_dates=settings.ignores_dates,
         )
 
     @property

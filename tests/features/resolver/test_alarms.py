@@ -1,5 +1,6 @@
 """When servers that don't answer are worth an alarm."""
 
+from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
 import msgspec
@@ -47,7 +48,9 @@ def watch(recursion, reply):
     settings = SimpleNamespace(is_resolving=True, recursion=read(recursion))
     api = SimpleNamespace(settings=settings, ask_workers=ask_workers, alarms=Alarms())
     made = ResolverWatch(api, SimpleNamespace(totals=lambda names: dict.fromkeys(names, 1)))
-    run_tasks(api, made)
+    with TemporaryDirectory() as data_dir:
+        api.launch = SimpleNamespace(node=SimpleNamespace(data_dir=data_dir))
+        run_tasks(api, made)
     assert not api.alarms.texts() and made.has_news == bool(made.problems())
     return set(made.problems())
 

@@ -133,7 +133,7 @@ dns:
   bootstrap_dns:
     - 192.0.2.9
     - 2001:db8::9
-  fallback_dns: []
+  fallback_dns: [192.0.2.10]
   allowed_clients: []
   disallowed_clients:
     - 192.168.1.66

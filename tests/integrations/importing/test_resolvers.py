@@ -102,6 +102,7 @@ def test_adguard_home_brings_upstreams_lists_rules_and_clients(tmp_path: Path) -
     done = Imported(tmp_path, "AdGuardHome.yaml", ADGUARD_HOME)
     expected = {
         "recursion.upstreams": ["https://dns.example/dns-query", "tls://dns.example"],
+        "recursion.reserve_upstreams": ["192.0.2.10"],
         "recursion.bootstrap": ["192.0.2.9", "2001:db8::9"],
         "recursion.routes": [{"suffix": "office.internal.", "servers": ["192.168.7.1"]}],
         "recursion.policy.block_lists": ["adguard-home-rules.rpz", "https://lists.example/ads"],

@@ -9,11 +9,11 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 
-def write_certificate(path: Path, host: str) -> None:
+def write_certificate(path: Path, host: str, days_ahead: int = 0) -> None:
     """Write a certificate for *host* that has signed itself, and its key, into one file."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, host)])
-    now = datetime.datetime.now(datetime.UTC)
+    now = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=days_ahead)
     made = (
         x509.CertificateBuilder()
         .subject_name(name)

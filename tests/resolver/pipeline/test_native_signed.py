@@ -26,9 +26,9 @@ BRIEF = "".join(f"n{number} 1 A 192.0.2.{number}\n" for number in range(1, 9))
 class SignedUpstream(Upstream):
     """The server of a zone that is signed today."""
 
-    def __init__(self, lines=LINES):
+    def __init__(self, lines=LINES, days_ahead=0):
         super().__init__()
-        now_s = time.time()
+        now_s = time.time() + days_ahead * DAY_S
         times = {"inception_s": now_s - DAY_S, "expiration_s": now_s + DAY_S}
         self.zone = SignedZone("example.", lines, **times)
         self.host = SignedHost(self.zone, {})

@@ -7,9 +7,9 @@ import type { Route } from "../views";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { readRoutes, Routes, wordsOf } from "./routes";
 
-type Values = { mode: string; upstreams: string[]; upstream_tls: boolean; fallback: boolean; routes: Route[] };
+type Values = { mode: string; upstreams: string[]; reserve_upstreams: string[]; upstream_tls: boolean; fallback: boolean; routes: Route[] };
 type Key = keyof Values;
-const KEYS: Key[] = ["mode", "upstreams", "upstream_tls", "fallback", "routes"];
+const KEYS: Key[] = ["mode", "upstreams", "reserve_upstreams", "upstream_tls", "fallback", "routes"];
 
 async function load() {
   const { settings } = await get<{ settings: Setting[] }>("/v1/settings");
@@ -42,12 +42,12 @@ function Fields({ values, fixed, isSaved, note }: { values: Values; fixed: Key[]
     event.preventDefault();
     const form = new FormData(event.target as HTMLFormElement);
     const edited = { ...values, mode, routes: readRoutes(form) };
-    if (hasUpstreams) Object.assign(edited, { upstreams: wordsOf(String(form.get("upstreams"))), upstream_tls: form.has("tls"), fallback: form.has("fallback") });
-    else if (mode !== values.mode && !fixed.includes("upstreams")) Object.assign(edited, { upstreams: [] }); // The node warns of unused ones.
-    const { upstreams, upstream_tls, routes } = edited;
+    if (hasUpstreams) Object.assign(edited, { upstreams: wordsOf(String(form.get("upstreams"))), reserve_upstreams: wordsOf(String(form.get("reserve"))), upstream_tls: form.has("tls"), fallback: form.has("fallback") });
+    else if (mode !== values.mode && !fixed.includes("upstreams")) Object.assign(edited, { upstreams: [], reserve_upstreams: [] }); // The node warns of unused ones.
+    const { upstreams, reserve_upstreams, upstream_tls, routes } = edited;
     const tryThem = async () => {
       setTried(undefined);
-      setTried(await ask<TriedServers>("POST", "/v1/resolver/trials", { upstreams: hasUpstreams ? upstreams : [], upstream_tls, routes }));
+      setTried(await ask<TriedServers>("POST", "/v1/resolver/trials", { upstreams: hasUpstreams ? [...upstreams, ...reserve_upstreams] : [], upstream_tls, routes }));
     };
     const save = async () => {
       const changed = KEYS.filter((key) => JSON.stringify(edited[key]) !== JSON.stringify(values[key]));
@@ -81,6 +81,10 @@ function Fields({ values, fixed, isSaved, note }: { values: Values; fixed: Key[]
           <label>
             {t.upstreams.list}
             <textarea name="upstreams" rows={3} spellcheck={false} autocapitalize="none" placeholder={t.upstreams.hint} defaultValue={values.upstreams.join("\n")} />
+          </label>
+          <label>
+            {t.upstreams.reserve}
+            <textarea name="reserve" rows={2} spellcheck={false} autocapitalize="none" placeholder={t.upstreams.perLine} defaultValue={values.reserve_upstreams.join("\n")} />
           </label>
           <label><input type="checkbox" name="tls" defaultChecked={values.upstream_tls} /> {t.upstreams.tls}</label>
           <label><input type="checkbox" name="fallback" defaultChecked={values.fallback} /> {t.upstreams.fallback}</label>

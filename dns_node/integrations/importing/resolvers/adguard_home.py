@@ -134,6 +134,9 @@ class _Reader:
                     found.leave(self._path, f"{value} can't be read, so its upstreams are missing.")
                 else:
                     found.upstreams += self._convert_upstreams(lines, may_route=True)
+            case "dns.fallback_dns" if value:
+                reserve = self._convert_upstreams(value, may_route=False)
+                settings["recursion.reserve_upstreams"] = reserve
             case "dns.bootstrap_dns":
                 settings["recursion.bootstrap"] = self._convert_upstreams(value, may_route=False)
             case "dns.upstream_mode" | "dns.all_servers" if value in ("parallel", True):
@@ -246,7 +249,7 @@ class _Reader:
                 continue
             for domain in domains.split("/")[1:] or [""]:
                 if not may_route:
-                    found.leave(self._path, "upstreams for one client's domains are not asked.")
+                    found.leave(self._path, "these servers for single domains are not asked.")
                     continue
                 if not domain:
                     found.leave(self._path, *SHORT_NAMES)
