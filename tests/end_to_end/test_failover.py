@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import uuid
 from contextlib import ExitStack, contextmanager
 
 import dns.exception
@@ -12,6 +13,7 @@ import pytest
 from tests.end_to_end.cluster import ROOT, Cluster, environment
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.waiting import eventually
+from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("root", "netns")]
 
@@ -34,13 +36,15 @@ class Network:
             machine.run("ip", "address", "add", f"{OWN[n]}/24", "dev", "eth0")
             machine.run("ip", "link", "set", "eth0", "up")
 
-    def start_nodes(self, *query_locs):
+    def start_nodes(self, *query_locs, **settings):
         entries = {
             n: {"raft_loc": f"{OWN[n]}:4321", "query_loc": places}
             for n, places in enumerate(query_locs)
         }
         identity = {"identity": {"server_id": "node{id}"}}
-        cluster = Cluster(self.folder, len(entries), settings=identity, node_settings=entries)
+        cluster = Cluster(
+            self.folder, len(entries), settings=identity | settings, node_settings=entries
+        )
         self._stack.callback(cluster.stop)
         for n in entries:
             cluster.wrapper = list(self.machines[n].prefix)
@@ -51,6 +55,17 @@ class Network:
 
     def start(self, namespace, *words):
         self._stack.enter_context(running([*namespace.prefix, *map(str, words)]))
+
+    def start_upstream(self, machine):
+        """Return a resolver that only *machine* can reach."""
+        return self._stack.enter_context(machine.inside(Upstream))
+
+    def resolves(self, address):
+        query = dns.message.make_query(f"{uuid.uuid4()}.example", "A")
+        try:
+            return self.router.inside(lambda: dns.query.udp(query, address, timeout=0.5)).answer
+        except (OSError, dns.exception.Timeout):
+            return []
 
     def who_answers(self, address):
         """Return the number of the node that answers at *address*, as text; '' if none does."""
@@ -77,7 +92,10 @@ def health_command(cluster, n):
 
 def is_healthy(network, cluster, n):
     words = [*network.machines[n].prefix, *health_command(cluster, n).split()]
-    return subprocess.run(words, env=environment(), check=False).returncode == 0
+    status = subprocess.run(words, env=environment(), check=False).returncode
+    words = [*network.machines[n].prefix, FILES / "check-node", cluster.data_dir(n)]
+    assert subprocess.run(words, check=False).returncode == status
+    return status == 0
 
 
 @pytest.fixture
@@ -100,16 +118,23 @@ def test_a_node_waits_for_its_only_address_and_is_not_healthy_without_it(network
 
 
 @pytest.mark.needs("keepalived")
-def test_keepalived_moves_the_address_when_a_node_stops_and_when_a_machine_fails(network):
-    cluster = network.start_nodes(*([f"{FLOATING}:53", f"{own}:53"] for own in OWN))
+def test_keepalived_moves_the_address_when_resolving_a_node_or_a_machine_fails(network):
+    upstreams = [network.start_upstream(machine) for machine in network.machines]
+    servers = [f"127.0.0.1:{each.port}" for each in upstreams]
+    cluster = network.start_nodes(
+        *([f"{FLOATING}:53", f"{own}:53"] for own in OWN),
+        access={"recursion": ["192.0.2.0/24"]},
+        recursion={"mode": "forwarding", "upstreams": servers, "validation": False},
+    )
     # While its file exists, the check of a machine fails, and counts its runs there.
     failures = [network.folder / f"failures{n}" for n in range(2)]
     for n, machine in enumerate(network.machines):
         text = (FILES / "keepalived.conf").read_text()
-        shipped = "/opt/dns-node/bin/dns-node health -c /etc/dns-node/dns-config.json -n 0"
+        text = text.replace("/var/lib/dns-node/node-0", str(cluster.data_dir(n)))
+        shipped = "/usr/share/dns-node/failover/check-node"
         check = network.folder / f"check{n}"
         check.write_text(
-            f"#!/bin/sh\n[ -e {failures[n]} ] || exec {health_command(cluster, n)}\n"
+            f"#!/bin/sh\n[ -e {failures[n]} ] || exec {FILES}/check-node $1\n"
             f"printf x >>{failures[n]}\nexit 1\n"
         )
         text = text.replace(shipped, f"/bin/sh {check}")
@@ -120,10 +145,21 @@ def test_keepalived_moves_the_address_when_a_node_stops_and_when_a_machine_fails
     first = int(eventually(lambda: network.who_answers(FLOATING), 60, "the address"))
     other = 1 - first
     eventually(lambda: cluster.ctl(other, "STATUS").status == 0, 30, "a healthy standby node")
+    upstreams[first].rcode = 2
+    eventually(lambda: network.resolves(FLOATING), 60, "the address to move to a working resolver")
+    assert network.who_answers(FLOATING) == str(other) and is_healthy(network, cluster, first)
+    first, other = other, first
+    upstreams[first].rcode = 2
+    marks = [cluster.data_dir(n) / "not-resolving" for n in (first, other)]
+    eventually(lambda: not network.resolves(FLOATING) and marks[0].exists(), 60, "both to fail")
+    assert network.who_answers(FLOATING) and marks[1].exists()
     cluster.down(first)
     eventually(lambda: network.who_answers(FLOATING) == str(other), 60, "the address to move")
+    for upstream in upstreams:
+        upstream.rcode = 0
     cluster.wrapper = list(network.machines[first].prefix)
     cluster.restart(first)
+    eventually(lambda: not any(mark.exists() for mark in marks), 60, "both to resolve again")
     network.router.run("ip", "link", "set", f"port{other}", "nomaster")
     eventually(lambda: network.who_answers(FLOATING) == str(first), 60, "the address to return")
     network.router.run("ip", "link", "set", f"port{other}", "master", "switch")
