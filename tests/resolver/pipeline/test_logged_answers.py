@@ -88,3 +88,15 @@ def test_only_probes_from_the_loopback_address_are_neither_logged_nor_counted(st
     assert [line["client"] for line in lines] == ["127.0.0.2"] * 2
     counters = ("queries_udp", "replies_udp", "queries_tcp", "replies_tcp", "noerror")
     assert [count[name] for name in counters] == [1, 1, 1, 1, 2]
+
+
+@pytest.mark.parametrize(("mode", "rcode"), [("null", "noerror"), ("refused", "refused")])
+def test_blocks_in_other_modes_differ_from_local_names(start, tmp_path, mode, rcode):
+    policy = {"blocked_names": ["ads.example"], "blocking_mode": mode}
+    names = [{"name": "nas.lan", "type": "A", "value": "192.168.1.9"}]
+    with Upstream() as server, start(local_names=names, **forward(server, policy=policy)) as worker:
+        for name in ("nas.lan.", "ads.example.") * 2:
+            ask(worker, name)
+        count, lines = worker.count(), final_lines(worker, tmp_path)
+    assert [line["source"] for line in lines] == ["local", "blocked"] * 2
+    assert count["recursion_blocked"] == count[f"blocked_{rcode}"] == 2
