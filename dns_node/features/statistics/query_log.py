@@ -173,7 +173,7 @@ class QueryActions:
         return WithHeaders(stream, (("Content-Disposition", 'attachment; filename="queries.csv"'),))
 
     async def _export(
-        self, call: Call, search: Search, found: Queries
+        self, call: Call[Filter], search: Search, found: Queries
     ) -> AsyncGenerator[bytes, None]:
         yield codecs.BOM_UTF8 + compose_csv([_COLUMNS])
         missing: dict[str, str] = {}
@@ -248,7 +248,7 @@ class QueryActions:
             raise ActionError.of(Code.CONFLICT, what, hint if problems[own] == NO_LOG else "")
         return await self._present(call, search, page)
 
-    async def _present(self, call: Call, search: Search, page: Page) -> Queries:
+    async def _present(self, call: Call[Filter], search: Search, page: Page) -> Queries:
         own = call.api.node_id
         is_local = call.query.node == own or all(one.node == own for one in call.api.members())
         if is_local and page.next:
