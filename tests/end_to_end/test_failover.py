@@ -1,5 +1,6 @@
 """One address stays up with the shipped files for keepalived and BIRD (docs/failover.md)."""
 
+import socket
 import subprocess
 import sys
 import uuid
@@ -10,6 +11,7 @@ import dns.message
 import dns.query
 import pytest
 
+from dns_node.wire.health_probe import is_probe
 from tests.end_to_end.cluster import ROOT, Cluster, environment
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.waiting import eventually
@@ -115,6 +117,24 @@ def test_a_node_waits_for_its_only_address_and_is_not_healthy_without_it(network
     assert eventually(lambda: network.who_answers(FLOATING), 10, "an answer") == "0"
     assert is_healthy(network, cluster, 0)
     eventually(lambda: cluster.ctl(0, "STATUS").status == 0, 30, "the end of the alarm")
+
+
+@pytest.mark.parametrize("host", ["0.0.0.0", "192.0.2.1", "::", "::1", "2001:db8::a:1"])
+def test_the_check_sends_the_unlogged_probe_and_retries_after_servfail(tmp_path, host):
+    (tmp_path / "lock").write_text(f"1\n{FLOATING} 53\n{host} 53\n")
+    family = socket.AF_INET6 if ":" in host else socket.AF_INET
+    with Namespace() as machine:
+        machine.run("ip", "address", "add", "192.0.2.1", "dev", "lo")
+        machine.run("ip", "address", "add", "2001:db8::a:1", "dev", "lo", "nodad")
+        with machine.inside(lambda: socket.socket(family, socket.SOCK_DGRAM)) as server:
+            server.bind((host, 53))
+            server.settimeout(10)
+            with subprocess.Popen([*machine.prefix, FILES / "check-node", tmp_path]) as check:
+                for rcode in 2, 0:
+                    query, peer = server.recvfrom(512)
+                    assert is_probe(query, peer[0])
+                    server.sendto(query[:2] + bytes([128, rcode]) + query[4:], peer)
+            assert check.returncode == 0
 
 
 @pytest.mark.needs("keepalived")
