@@ -3,6 +3,8 @@
 from importlib import import_module
 from typing import Final
 
+from dns_node.system.gc_pauses import without_collection
+
 COMMANDS: Final = {
     "": ("dns_node.cli.node_commands", "run_command"),
     "ctl": ("dns_node.cli.ctl_command", "run"),
@@ -24,4 +26,6 @@ COMMANDS: Final = {
 def run_subcommand(name: str, words: list[str]) -> int:
     """Run the subcommand *name* with the arguments *words*; return the exit status."""
     module, function = COMMANDS[name]
-    return int(getattr(import_module(module), function)(words))
+    with without_collection():
+        run = getattr(import_module(module), function)
+    return int(run(words))

@@ -12,7 +12,6 @@ from typing import Final, NamedTuple
 import dns.exception
 import dns.flags
 import dns.message
-import dns.query
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.config.address import Address
@@ -110,9 +109,11 @@ def _run_check(resolved: Mapping[str, Sequence[str]], sources: Sources, check: C
 
 
 def _ask(check: Check, address: str, source: str) -> Finding:
+    from dns.query import udp_with_fallback  # Late, because it loads libraries for HTTP and QUIC.
+
     query = dns.message.make_query(name_text(check.challenge.owner), "TXT", flags=0)
     local, _ = bind_address(source, address)
-    reply, _ = dns.query.udp_with_fallback(query, address, TIMEOUT_S, check.server.port, local)
+    reply, _ = udp_with_fallback(query, address, TIMEOUT_S, check.server.port, local)
     if not reply.flags & dns.flags.AA:
         return Finding.SILENT
     rdatas = (each.to_wire() for rrset in reply.answer if rrset.rdtype == TXT for each in rrset)

@@ -4,6 +4,7 @@ Its start parameters come from the supervisor (`system.launch`); its stdin is th
 """
 
 import contextlib
+import gc
 import logging
 import mmap
 import os
@@ -15,6 +16,9 @@ from functools import partial
 from inspect import iscoroutine
 from pathlib import Path
 from typing import Any, Final
+
+if __name__ == "__main__":
+    gc.disable()  # Imports create little garbage. `NodeProcess.run` enables the collector again.
 
 from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import deferLater
@@ -177,6 +181,7 @@ class NodeProcess:
         reactor.callWhenRunning(lambda: self._watch(ensureDeferred(self._start())))
         gc_pauses.exclude_existing_objects()
         gc_pauses.raise_gc_threshold()
+        gc.enable()
         reactor.run(installSignalHandlers=False)
         return self._exit_status
 

@@ -11,7 +11,6 @@ import dns.exception
 import dns.flags
 import dns.message
 import dns.name
-import dns.query
 import dns.rcode
 import dns.rdatatype
 
@@ -92,9 +91,11 @@ def _ask_server(name: dns.name.Name, sources: Sources, addresses: Sequence[str])
 
 
 def _ask_address(name: dns.name.Name, address: str, source: str) -> ParentDs:
+    from dns.query import udp_with_fallback  # Late, because it loads libraries for HTTP and QUIC.
+
     local, _ = bind_address(source, address)
     query = dns.message.make_query(name, dns.rdatatype.DS, flags=0)
-    reply, _ = dns.query.udp_with_fallback(query, address, TIMEOUT_S, 53, local)
+    reply, _ = udp_with_fallback(query, address, TIMEOUT_S, 53, local)
     if reply.rcode() not in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
         raise dns.exception.DNSException(dns.rcode.to_text(reply.rcode()))
     if not reply.flags & dns.flags.AA:
