@@ -9,6 +9,7 @@ its closed sockets.
 Hypothesis judges no times: they are those of a machine that does other things too.  In CI
 it tries the same examples in every run, so that a change fails there only for its own faults."""
 
+import gc
 import os
 import shutil
 import threading
@@ -18,6 +19,8 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+import dns_node.version  # noqa: F401  # It may run git, which must not count for a test.
+from dns_node.system import gc_pauses
 from tests.examples import QUICK
 from tests.needs import how_to_get, missing, named, note_programs, programs_of
 
@@ -36,10 +39,16 @@ settings.register_profile("quick", settings.get_profile("dns-node"), max_example
 settings.load_profile("dns-node")
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Let the modules with long tests come first, so that parallel runs end together."""
-    long = {item.path for item in items if item.get_closest_marker("long")}
-    items.sort(key=lambda item: item.path not in long)
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Iterator[object]:
+    """Keep the garbage collector away from the modules and tests: a visit to all takes a second."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc_pauses.exclude_existing_objects()
+        gc_pauses.raise_gc_threshold()
+        gc.enable()
 
 
 _folder: Path | None = None

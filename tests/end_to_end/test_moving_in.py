@@ -1,19 +1,21 @@
 """Whole servers move in, and both answer the same afterwards."""
 
 import contextlib
+import io
 import sqlite3
 import subprocess
-import sys
+from contextlib import chdir, redirect_stderr, redirect_stdout
 from pathlib import Path
 
 import pytest
 
+from dns_node.__main__ import main
 from dns_node.diagnostics.printable import counted
 from dns_node.transfers.client import Primary, TransferError, transfer
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.transfers.zone_copy import build_zone
 from dns_node.wire.names import parse_name
-from tests.end_to_end.cluster import Cluster, environment
+from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.dns_client import ask, values
 from tests.end_to_end.other_servers import INCLUDED, OldServer, run, write_zones
 from tests.end_to_end.ports import free_ports
@@ -98,13 +100,12 @@ class Newcomer:
         return done.stdout
 
     def bring(self, *words: str) -> subprocess.CompletedProcess[str]:
-        """Run `dns-node import` with *words*."""
-        return subprocess.run(
-            [sys.executable, "-m", "dns_node", "import", "-n", "0",
-             "-c", str(self.cluster.config_file), *words],
-            cwd=self.cluster.folder, env=environment(), timeout=120, capture_output=True, text=True,
-            stdin=subprocess.DEVNULL,
-        )  # fmt: skip
+        """Run `dns-node import` with *words*, in this process: a new one takes seconds to start."""
+        command = ["import", "-n", "0", "-c", str(self.cluster.config_file), *map(str, words)]
+        out, err = io.StringIO(), io.StringIO()
+        with chdir(self.cluster.folder), redirect_stdout(out), redirect_stderr(err):
+            status = main(command)
+        return subprocess.CompletedProcess(command, status, out.getvalue(), err.getvalue())
 
 
 @pytest.fixture
