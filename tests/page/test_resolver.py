@@ -1,10 +1,14 @@
 """The resolver on the web page: its upstreams, its block lists, and the queries of its clients."""
 
 import datetime
+import json
 import socketserver
 import subprocess
 import threading
 from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+from zoneinfo import ZoneInfo
 
 import dns.message
 import dns.query
@@ -136,7 +140,7 @@ def test_a_household_is_set_up_on_the_blocking_screen(person: Person, api: Ask) 
     page.route("**/v1/blocking/catalog", lambda route: route.fulfill(json={"lists": [known]}))
     person.open("blocking")
     person.click("Choose from well-known lists")
-    page.get_by_label("Few ads").check()
+    page.get_by_role("checkbox", name="Few ads").check()
     person.click("Done")
     wait_answer(person, "ads.example.net")
     page.locator("tr", has_text="Few ads").get_by_text("active").wait_for()
@@ -167,7 +171,7 @@ def test_a_household_is_set_up_on_the_blocking_screen(person: Person, api: Ask) 
 
     eventually(is_safe, 30, "safe search", ignore=dns_client.NOT_YET)
     enter("school.example.net", "Allow")
-    person.click("Add a bedtime or period")
+    person.click("Add a bedtime")
     for label, hours in {"From": -1, "To": 1}.items():
         time = datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=hours)
         page.get_by_label(label, exact=True).fill(f"{time:%H:%M}")
@@ -198,8 +202,107 @@ def test_a_device_is_named_and_put_into_a_view_from_its_query(person: Person, ap
     page.locator(".explanation", has_text="view screens").wait_for()
     person.click("Queries from this client")
     page.locator(".query-row", has_text="films.example.net").first.wait_for()
-    (device,) = api("GET", "/v1/devices")["devices"]
+    device = api("GET", "/v1/devices")["devices"][-1]
     assert (device["name"], device["addresses"], device["view"]) == ("<b>TV", [tv], "screens")
+    person.click(page.locator(".query-row", has_text="films.example.net").first)
+    person.click("Bedtime and blocking for this device")
+    page.get_by_role("heading", name="<b>TV", level=1).wait_for()
+
+
+def test_a_parent_starts_at_the_device(
+    browser: Any, cluster: tuple[Cluster, list[int]], api: Ask, tmp_path: Path
+) -> None:
+    phone, zone, source = "127.0.0.79", "Asia/Tokyo", tmp_path / "services.json"
+    services = [
+        {"id": name, "name": name.title(), "rules": [f"||{name}.example.net^"]}
+        for name in ("chat", "clips")
+    ]
+    source.write_text(json.dumps({"blocked_services": services}))
+    api("POST", "/v1/blocking/services/source", {"url": source.as_uri()})
+    api("POST", "/v1/blocking/block", {"names": ["banner.example.net"]})
+    api("PUT", "/v1/settings/views", {"value": []})
+    api("PUT", "/v1/settings/recursion.policy.time_zone", {"value": None})
+    person = Person(browser, *cluster, timezone_id=zone, viewport={"width": 390, "height": 844})
+    page = person.page
+    # Clients on loopback have no MAC address.
+    neighbour = {"mac": "02:00:00:00:00:20", "addresses": ["192.0.2.20"], "name": "tablet.lan"}
+    page.route("**/v1/lan", lambda route: route.fulfill(json={"clients": [neighbour]}))
+
+    def schedule_for_now() -> None:
+        for label, hours in {"From": -1, "To": 1}.items():
+            time = datetime.datetime.now(ZoneInfo(zone)) + datetime.timedelta(hours=hours)
+            page.get_by_label(label, exact=True).fill(f"{time:%H:%M}")
+        person.click("Add to the schedule")
+        page.locator("dialog").wait_for(state="detached")
+
+    def is_seen() -> bool:
+        wait_answer(person, "news.example.net", "127.0.0.1", client=phone)
+        return phone in str(api("GET", "/v1/statistics")["history"]["top"])
+
+    eventually(is_seen, 30, "the client in the statistics")
+    person.click("Choose a device")
+    person.click(page.get_by_role("button", name=phone))
+    page.get_by_label("Name of the device").fill("Kid's phone")
+    person.click("Continue")
+    person.click("Add a bedtime")
+    schedule_for_now()
+    person.click("Block services")
+    person.click(page.get_by_role("checkbox", name="Clips"))
+    person.click("Done")
+    assert person.clicks <= 8
+    wait_answer(person, "news.example.net", client=phone)
+    person.click("Block at certain hours")
+    page.get_by_role("checkbox", name="Chat").check()
+    page.get_by_label("Sites").fill("quiz.example.net")
+    assert not person.find_barriers()
+    schedule_for_now()
+    assert "view" not in page.locator("main").inner_text().lower()
+    assert page.locator("main").evaluate("main => main.scrollWidth <= main.clientWidth")
+
+    person.open("home")
+    person.click(page.locator(".home").get_by_role("button", name="30 more minutes"))
+    wait_answer(person, "news.example.net", "127.0.0.1", client=phone)
+    for name in ("clips", "chat", "quiz"):
+        wait_answer(person, f"{name}.example.net", client=phone)
+        wait_answer(person, f"{name}.example.net", "127.0.0.1")
+    person.click("End extra time for Kid's phone")
+    wait_answer(person, "news.example.net", client=phone)
+
+    person.click("Choose a device")
+    person.click(page.get_by_role("button", name="tablet.lan"))
+    person.click("Continue")
+    page.get_by_label("Safe search").select_option("withoutYoutube")
+    eventually(lambda: len(api("GET", "/v1/blocking")["views"]) == 2, 20, "the second view")
+    (rules,) = api("GET", f"/v1/blocking?device={neighbour['mac']}")["views"]
+    assert (rules["safe_search"], rules["safe_search_youtube"]) == (True, False)
+    assert not person.faults
+    person.context.close()
+
+
+def test_a_list_is_updated_and_switched_and_answers_in_the_chosen_mode(
+    person: Person, api: Ask, tmp_path: Path
+) -> None:
+    page, source = person.page, tmp_path / "hosts.txt"
+    source.write_text("one.example.net\n")
+    api("POST", "/v1/blocking/lists", {"add": [source.as_uri()]})
+    wait_answer(person, "one.example.net")
+    person.open("blocking")
+    source.write_text("one.example.net\ntwo.example.net\n")
+    with page.expect_response("**/lists/update") as update:
+        person.click(f"Update {source.as_uri()}")
+    assert update.value.ok
+    wait_answer(person, "two.example.net")
+    switch = page.get_by_role("switch", name="hosts.txt")
+    person.click(switch)
+    wait_answer(person, "two.example.net", "127.0.0.1")
+    page.locator("tr", has=switch).get_by_text("off", exact=True).wait_for()
+    person.click(switch)
+    page.get_by_label("Answer to blocked queries").select_option("address")
+    page.get_by_label("IPv4 and IPv6 addresses").fill("192.0.2.9")
+    person.click("Save")
+    wait_answer(person, "two.example.net", "192.0.2.9")
+    assert not person.find_barriers()
+    api("POST", "/v1/blocking/mode", {"mode": "nxdomain"})
 
 
 def test_the_switch_starts_a_log_that_is_followed_and_exported(person: Person) -> None:

@@ -60,7 +60,7 @@ def test_views_are_made_and_ordered_with_errors_at_their_fields(person: Person, 
     page = person.page
     person.open("views")
     person.click("New view")
-    page.get_by_label("Name", exact=True).fill("office")
+    page.get_by_label("Name", exact=True).fill("Office")
     page.get_by_label("Networks").fill("127.0.1.0/24")
     page.get_by_label("Countries").fill("New Zealand")
     person.click("Save")

@@ -31,6 +31,12 @@ export type View = {
   upstreams?: string[] | null;
 };
 
+/** Return *label*, such as "Kids’ room", as the name of a view, or unchanged if it has no usable letters. */
+export function viewNameFor(label: string): string {
+  const letters = label.toLowerCase().replaceAll("ß", "ss").normalize("NFKD").replace(/[^ -~]|'/g, "");
+  return letters.match(/[a-z0-9_-]+/g)?.join("-") ?? label;
+}
+
 /** Return *views* with *view* before the one called *next*, or else at the end. */
 export function placed(views: View[], view: View, next?: string): View[] {
   const at = views.findIndex(({ name }) => name === next);

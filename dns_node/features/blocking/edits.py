@@ -397,10 +397,11 @@ def change_schedule(draft: Draft, view_name: str | None, wanted: requests.Schedu
         )
     periods = [(_read(period(), each), each) for each in draft.get(view_name, "schedule") or ()]
     for pattern in wanted.remove:
-        kept = [pair for pair in periods if not _matches(pair[0], pattern)]
-        if len(kept) == len(periods):
+        found = [each for each, _ in periods if _matches(each, pattern)]
+        if not found:
             raise _missing(draft, view_name, "schedule", f"{pattern.start[:9]}-{pattern.end[:9]}")
-        periods = kept
+        exact = [each for each in found if _blocked_kinds(each) == _blocked_kinds(pattern)]
+        periods = [pair for pair in periods if pair[0] not in (exact or found)]
     for added in wanted.add:
         _require(
             added.block_all
@@ -452,6 +453,11 @@ def _sort_domains(draft: Draft, given: requests.SchedulePeriod) -> requests.Sche
     return msgspec.structs.replace(
         given, block_lists=kept, blocked_names=given.blocked_names + domains
     )
+
+
+def _blocked_kinds(one: Period | requests.SchedulePeriod) -> list[bool]:
+    kinds = (one.block_all, one.block_lists, one.blocked_names, one.blocked_services)
+    return list(map(bool, kinds))
 
 
 def _matches(stored: Period, pattern: requests.SchedulePeriod) -> bool:

@@ -37,7 +37,8 @@ class BlockingGroup(Struct):
 
     *block_lists* are the group's own; a view also uses those of the cluster if it *follows_lists*.
     *safe_search* and *safe_search_youtube* are null if the view follows the cluster. The
-    *disabled_lists* of all clients are also off in every view.
+    *disabled_lists* of all clients are also off in every view. A view *has_only_devices* if it
+    selects no clients by network, place or key.
     """
 
     view: str | None
@@ -50,6 +51,7 @@ class BlockingGroup(Struct):
     safe_search: bool | None
     schedule: list[ScheduledPeriod]
     devices: list[str]
+    has_only_devices: bool
     blocked_services: list[str]
     disabled_lists: list[str]
     safe_search_youtube: bool | None
@@ -115,6 +117,8 @@ def _group(policy: PolicySection, view: ViewSection | None, now_s: float) -> Blo
         safe_search=section.safe_search,
         schedule=schedule,
         devices=list(view.devices) if view else [],
+        has_only_devices=view is not None
+        and not (view.networks or view.countries or view.continents or view.keys),
         blocked_services=list(section.blocked_services),
         disabled_lists=list(section.disabled_lists),
         safe_search_youtube=section.safe_search_youtube,

@@ -103,7 +103,8 @@ class SchedulePeriod(Struct, forbid_unknown_fields=True):
 
 class ScheduleChange(Struct, forbid_unknown_fields=True):
     """The periods to *add* and to *remove*. A period is removed if it has all values that are
-    given. *time_zone*, if given, becomes the time zone of all schedules."""
+    given; if one blocks exactly what is given, those that block more are kept. *time_zone*, if
+    given, becomes the time zone of all schedules."""
 
     add: Annotated[list[SchedulePeriod], Meta(max_length=100)] = []
     remove: Annotated[list[SchedulePeriod], Meta(max_length=100)] = []

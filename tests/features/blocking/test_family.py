@@ -152,3 +152,11 @@ def test_the_choice_for_youtube_lasts_until_the_default_is_restored(home: Home) 
     assert home.group("kids")["safe_search_youtube"] is False
     home.do("BLOCKING safe-search default view=kids")
     assert home.group("kids")["safe_search_youtube"] is None
+
+
+def test_removing_a_period_keeps_one_that_blocks_more_at_the_same_hours(home: Home) -> None:
+    period = "15:00-17:00 name=games.example device=02:00:00:00:00:20"
+    home.do(f"BLOCKING schedule add {period}", f"BLOCKING schedule add {period} service=chat")
+    home.do(f"BLOCKING schedule remove {period}")
+    (kept,) = views(home)["02-00-00-00-00-20"]["schedule"]
+    assert kept["blocked_services"] == ["chat"]

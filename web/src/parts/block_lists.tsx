@@ -10,7 +10,16 @@ import {
   ONLY_NEW,
   type PolicyZone,
 } from "../api";
-import { changeBlocking, type Group, type KnownList, type Overview, titleOf } from "../blocking";
+import {
+  changeBlocking,
+  type Group,
+  isForAll,
+  type KnownList,
+  labelOf,
+  type Overview,
+  titleOf,
+  useTicks,
+} from "../blocking";
 import { describe, preview } from "../preview";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
@@ -20,37 +29,70 @@ import { Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 
 const LOADING_MS = 2000;
+/** How long the states are watched after an update was requested. */
+const UPDATE_MS = 30_000;
 /** The policy zones that are made from settings, which other parts of the screen show. */
-const GENERATED = /(^|\.)(allowed|blocked)-names\.$|^(bedtime|canary-domains|safe-search)\.$/;
+const GENERATED =
+  /(^|\.)((allowed|blocked|scheduled)-names|blocked-service)\.$|^(bedtime|canary-domains|safe-search)\.$/;
 
 const words = texts.lists;
 
-type Props = { of: Group; all: Overview; catalog: KnownList[]; onChanged: () => void };
-/** A list that is not the group's *own* comes from the configuration, a view or a schedule. */
-type Row = { list: string; zone: PolicyZone | undefined; isOwn: boolean; isAllowList: boolean };
+type Props = {
+  of: Group;
+  all: Overview;
+  catalog: KnownList[];
+  servicesUrl: string | undefined;
+  onChanged: () => void;
+};
+/** A list that is not the group's *own* comes from the configuration, another group or a schedule. */
+type Row = {
+  list: string;
+  zone: PolicyZone | undefined;
+  isOwn: boolean;
+  isAllowList: boolean;
+  isOn: boolean;
+};
 
 const loadZones = async (): Promise<PolicyZone[]> =>
   may("resolver") ? (await get<{ zones: PolicyZone[] }>("/v1/resolver/policy")).zones : [];
 
-function rowsOf(group: Group, zones: PolicyZone[]): Row[] {
-  const row = (list: string, isOwn: boolean, isAllowList: boolean): Row => {
-    const name = `${list.replace(/\.$/, "")}.`;
-    const zone = zones.find(
-      (each) => (each.url === list || each.name === name) && !each.is_allow_list === !isAllowList,
-    );
-    return { list, zone, isOwn, isAllowList };
+const keyOf = (list: string) =>
+  list.includes("://") ? list : list.toLowerCase().replace(/\.$/, "");
+const hasList = (lists: string[], list: string) => lists.map(keyOf).includes(keyOf(list));
+const scheduledLists = ({ schedule }: Group) =>
+  schedule.flatMap(({ period }) => period.block_lists ?? []);
+const listsOf = (group: Group) => [
+  ...group.block_lists,
+  ...group.allow_lists,
+  ...scheduledLists(group),
+];
+
+function rowsOf(
+  { of: group, all: { everybody, views }, servicesUrl }: Props,
+  zones: PolicyZone[],
+): Row[] {
+  const rows = new Map<string, Row>();
+  const add = (lists: string[], isOwn: boolean, isAllowList: boolean) => {
+    for (const list of lists) {
+      const zone = zones.find(
+        (each) =>
+          hasList([each.url ?? "", each.name], list) && !each.is_allow_list === !isAllowList,
+      );
+      const isOn = !hasList([...everybody.disabled_lists, ...group.disabled_lists], list);
+      const key = `${isAllowList} ${keyOf(list)}`;
+      if (!rows.has(key)) rows.set(key, { list, zone, isOwn, isAllowList, isOn });
+    }
   };
-  const own = [
-    ...[...new Set(group.block_lists)].map((list) => row(list, true, false)),
-    ...group.allow_lists.map((list) => row(list, true, true)),
-  ];
-  const scheduled = group.schedule.flatMap(({ period }) => period.block_lists ?? []);
-  const others = group.view
-    ? [...new Set(scheduled)].map((list) => row(list, false, false))
-    : zones
-        .filter(({ name }) => !GENERATED.test(name))
-        .map((zone) => row(zone.url ?? zone.name, false, Boolean(zone.is_allow_list)));
-  return [...own, ...others.filter(({ zone }) => zone && !own.some((each) => each.zone === zone))];
+  for (const each of [group, ...(isForAll(group) ? views : [everybody])]) {
+    const isOwn = each === group;
+    if (isOwn || isForAll(group) || group.follows_lists) add(each.block_lists, isOwn, false);
+    add(each.allow_lists, isOwn, true);
+    add(scheduledLists(each), false, false);
+  }
+  for (const { name, url, is_allow_list } of isForAll(group) ? zones : [])
+    if (!GENERATED.test(name) && !(url && url === servicesUrl))
+      add([url ?? name], false, Boolean(is_allow_list));
+  return [...rows.values()];
 }
 
 /** Store a file as a list; if there is one of its name, the user is asked before it is replaced. */
@@ -78,8 +120,15 @@ async function store(file: File, note: (job: Job) => void): Promise<void> {
 export function BlockLists(props: Props) {
   const { of: group, all, catalog, onChanged } = props;
   const zones = useLoad(loadZones, [all]);
-  const rows = rowsOf(group, zones.value ?? []);
-  const isLoading = may("resolver") && rows.some(({ zone }) => !zone || zone.serial === null);
+  const rows = rowsOf(props, zones.value ?? []);
+  const [updated, setUpdated] = useState<string[]>([]);
+  useEffect(() => {
+    if (!updated.length) return;
+    const timer = setTimeout(() => setUpdated([]), UPDATE_MS);
+    return () => clearTimeout(timer);
+  }, [updated]);
+  const isMissing = ({ zone, isOn, isOwn }: Row) => isOn && (zone ? zone.serial === null : isOwn);
+  const isLoading = may("resolver") && (updated.length > 0 || rows.some(isMissing));
   useEffect(() => {
     // Workers take a moment to follow a change, so ask once more in any case.
     const timer = (isLoading ? setInterval : setTimeout)(zones.reload, LOADING_MS);
@@ -97,7 +146,7 @@ export function BlockLists(props: Props) {
       is_allow_list: given.get("kind") === "allow",
     };
     void run(async () => {
-      await changeBlocking("lists", body, group.view);
+      await changeBlocking("lists", body, group);
       form.reset();
       onChanged();
     });
@@ -116,15 +165,24 @@ export function BlockLists(props: Props) {
       const title = words.removeSure(titleOf(list, catalog));
       const lines = [words.removeMeans(zone?.rules ?? 0)];
       if (!(await isConfirmed({ title, lines, yes: t.remove }))) return;
-      await changeBlocking("lists", { remove: [list], is_allow_list: isAllowList }, group.view);
+      await changeBlocking("lists", { remove: [list], is_allow_list: isAllowList }, group);
       onChanged();
     });
-  const hasUsers = !group.view && all.views.length > 0;
+  const turn = ({ list, isOn }: Row) =>
+    run(() =>
+      changeBlocking("lists", { [isOn ? "disable" : "enable"]: [list] }, group).then(onChanged),
+    );
+  const update = ({ list }: Row) =>
+    run(async () => {
+      await changeBlocking("lists/update", { lists: [list] });
+      setUpdated((before) => [...before, list]);
+    });
+  const hasUsers = isForAll(group) && all.views.length > 0;
   return (
     <>
       <h2>{words.title}</h2>
       <p class="dim">
-        {group.view && (group.follows_lists ? words.inView : words.onlyOwn)}{" "}
+        {!isForAll(group) && (group.follows_lists ? words.inView : words.onlyOwn)}{" "}
         {rows.length ? may("resolver") && words.ofNode : words.none}
       </p>
       <Problems of={[...zones.problems, ...problems]} />
@@ -148,7 +206,11 @@ export function BlockLists(props: Props) {
                 key={`${row.isAllowList} ${row.list}`}
                 of={row}
                 title={titleOf(row.list, catalog)}
-                view={group.view}
+                group={group}
+                all={all}
+                isUpdated={updated.includes(row.list)}
+                onTurn={() => turn(row)}
+                onUpdate={() => update(row)}
                 hasUsers={hasUsers}
                 onRemove={() => remove(row)}
               />
@@ -177,7 +239,7 @@ export function BlockLists(props: Props) {
             </select>
             <button type="submit">{words.add}</button>
           </form>
-          {!group.view && (
+          {isForAll(group) && (
             <label>
               {words.upload}
               <input
@@ -198,11 +260,19 @@ export function BlockLists(props: Props) {
 function ListRow(props: {
   of: Row;
   title: string;
-  view: string | null;
+  group: Group;
+  all: Overview;
+  isUpdated: boolean;
+  onTurn: () => void;
+  onUpdate: () => void;
   hasUsers: boolean;
   onRemove: () => void;
 }) {
-  const { list, zone, isOwn, isAllowList } = props.of;
+  const { list, zone, isOwn, isAllowList, isOn } = props.of;
+  const { group, all } = props;
+  const hasSwitch = hasList([all.everybody, ...all.views].flatMap(listsOf), list);
+  const isOffForAll = !isForAll(group) && hasList(all.everybody.disabled_lists, list);
+  const users = all.views.filter(({ view }) => view && zone?.views?.includes(view)).map(labelOf);
   const hits = Object.values(zone?.hits ?? {}).reduce((sum, number) => sum + number, 0);
   return (
     <tr>
@@ -217,11 +287,26 @@ function ListRow(props: {
           <div class="dim">{words.leftOut(zone.left_out, zone.example ?? "")}</div>
         ) : null}
       </td>
-      <td>{may("resolver") && <State of={zone} view={props.view} />}</td>
+      <td>
+        {hasSwitch && (
+          <input
+            type="checkbox"
+            role="switch"
+            aria-label={words.use(props.title)}
+            checked={isOn}
+            aria-checked={isOn}
+            disabled={isOffForAll || !may("settings")}
+            onChange={props.onTurn}
+          />
+        )}
+        {!isOn && <span class="badge">{isOffForAll ? words.offForAll : words.off}</span>}
+        {isOn && may("resolver") && <State of={zone} view={group.view} />}
+        <div class="dim" aria-live="polite">
+          {props.isUpdated && words.updating}
+        </div>
+      </td>
       {props.hasUsers && (
-        <td data-label={words.clients}>
-          {(zone && words.users(zone.is_default, zone.views)) || "–"}
-        </td>
+        <td data-label={words.clients}>{(zone && words.users(zone.is_default, users)) || "–"}</td>
       )}
       <td class="number" data-label={words.rules}>
         {zone && zone.serial !== null ? zone.rules.toLocaleString("en") : "–"}
@@ -230,6 +315,16 @@ function ListRow(props: {
         {zone ? hits.toLocaleString("en") : "–"}
       </td>
       <td class="number">
+        {isOn && zone?.url && (
+          <button
+            type="button"
+            class="quiet"
+            aria-label={`${words.update} ${props.title}`}
+            onClick={props.onUpdate}
+          >
+            {words.update}
+          </button>
+        )}
         {isOwn && may("settings") && (
           <button
             type="button"
@@ -272,22 +367,11 @@ function State({ of: zone, view }: { of: PolicyZone | undefined; view: string | 
 
 /** Each tick adds or removes a well-known list at once. */
 function Catalog({ of: group, all, catalog, onChanged, onClose }: Props & { onClose: () => void }) {
-  const { problems, run } = useAction();
-  // A tick shows before the node's reply has come.
-  const [ticks, setTicks] = useState<Record<string, boolean>>({});
-  const toggle = (url: string, isWanted: boolean) =>
-    run(async () => {
-      setTicks((before) => ({ ...before, [url]: isWanted }));
-      try {
-        await changeBlocking("lists", isWanted ? { add: [url] } : { remove: [url] }, group.view);
-      } catch (error) {
-        setTicks((before) => ({ ...before, [url]: !isWanted }));
-        throw error;
-      }
-      onChanged();
-    });
+  const { isTicked, toggle, problems } = useTicks(group.block_lists, (body) =>
+    changeBlocking("lists", body, group).then(onChanged),
+  );
   const item = ({ url, title, description }: KnownList) => {
-    const isOwn = ticks[url] ?? group.block_lists.includes(url);
+    const isOwn = isTicked(url);
     const isInherited = !isOwn && group.follows_lists && all.everybody.block_lists.includes(url);
     return (
       <label key={url} title={url}>

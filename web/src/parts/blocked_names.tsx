@@ -1,7 +1,7 @@
 // The names that are blocked or allowed one by one for a group of clients.
 import { useState } from "preact/hooks";
 import { may } from "../api";
-import { changeBlocking, type Group, setName } from "../blocking";
+import { changeBlocking, type Group, isForAll, setName } from "../blocking";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
 import { Problems, useAction } from "./loading";
@@ -21,14 +21,14 @@ export function BlockedNames({ of: group, onChanged }: { of: Group; onChanged: (
     const names = String(given.get("names")).split(/[\s,]+/);
     const kind = given.get("kind") === "allow" ? "allow" : "block";
     void run(async () => {
-      await setName(kind, names.filter(Boolean), Number(given.get("seconds")), group.view);
+      await setName(kind, names.filter(Boolean), Number(given.get("seconds")), group);
       form.reset();
       onChanged();
     });
   };
   const column = (kind: "blocked" | "allowed") => {
     const remove = (name: string) =>
-      run(() => changeBlocking("remove", { [kind]: [name] }, group.view).then(onChanged));
+      run(() => changeBlocking("remove", { [kind]: [name] }, group).then(onChanged));
     const entries = group[`${kind}_names`].filter(({ name }) =>
       name.toLowerCase().includes(filter),
     );
@@ -66,7 +66,7 @@ export function BlockedNames({ of: group, onChanged }: { of: Group; onChanged: (
   return (
     <>
       <h2>{words.title}</h2>
-      <p class="dim">{group.view ? words.meansInView : words.means}</p>
+      <p class="dim">{isForAll(group) ? words.means : words.meansInView}</p>
       {may("settings") && (
         <form class="row-form" onSubmit={submit}>
           <label>

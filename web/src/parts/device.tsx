@@ -1,19 +1,26 @@
 // Devices: their list, and the dialog that names one and chooses its view.
 import { useState } from "preact/hooks";
-import { ApiError, ask, type Device, get, may, ONLY_NEW, type Query } from "../api";
+import { ApiError, ask, type Device, may, ONLY_NEW, type Query } from "../api";
+import {
+  type Candidate,
+  IDENTIFIERS,
+  identifiersOf,
+  listDevices,
+  NEW,
+  pathOf,
+  rulesLink,
+  senderOf,
+  withoutPath,
+} from "../devices";
+import { queriesLink } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/devices";
 import { knownViews } from "../views";
+import { NameDevice } from "./device_picker";
 import { Dialog } from "./dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { wordsOf } from "./routes";
-
-const IDENTIFIERS = ["addresses", "macs", "ids"] as const;
-const NEW: Device = { name: "", addresses: [], macs: [], ids: [], roaming: false, view: null };
-
-const listDevices = async () => (await get<{ devices: Device[] }>("/v1/devices")).devices;
-const pathOf = (name: string) => `/v1/devices/${encodeURIComponent(name)}`;
 
 /** All devices that have a name. They are loaded again when *views* changes. */
 export function Devices({ views, onChanged }: { views: unknown; onChanged: () => void }) {
@@ -43,9 +50,11 @@ export function Devices({ views, onChanged }: { views: unknown; onChanged: () =>
           devices.map((device) => (
             <div class="device" key={device.name}>
               <div>
-                <strong>{device.name}</strong>{" "}
+                <a href={rulesLink(device.name)}>
+                  <strong>{device.name}</strong>
+                </a>{" "}
                 {device.view && <span class="badge">{texts.inView(device.view)}</span>}
-                <div class="dim">{IDENTIFIERS.flatMap((key) => device[key]).join(", ")}</div>
+                <div class="dim">{identifiersOf(device).join(", ")}</div>
               </div>
               {may("settings") && (
                 <>
@@ -95,14 +104,7 @@ export function DeviceChoices({ id }: { id: string }) {
   );
 }
 
-/** Return a new device for the client of *query*. */
-function newDevice({ client, mac, device_id: id, device }: Query): Device {
-  // Where there is an id or a MAC address, the address may be that of a router or change soon.
-  const identifier = id ? { ids: [id] } : mac ? { macs: [mac] } : { addresses: [client] };
-  return { ...NEW, ...identifier, name: device ?? "" };
-}
-
-/** Opens the dialog for the client of *query*. *onSaved* gets the device's name. */
+/** Opens the rules or the dialog for the client of *query*. *onSaved* gets the device's name. */
 export function DeviceButton({
   query,
   onSaved,
@@ -110,23 +112,64 @@ export function DeviceButton({
   query: Query;
   onSaved: (name: string) => void;
 }) {
-  const [edited, setEdited] = useState<{ device: Device; isNew: boolean }>();
+  const [edited, setEdited] = useState<Candidate>();
+  const [unnamed, setUnnamed] = useState<Candidate>();
   const { problems, isBusy, run } = useAction();
   if (!may("settings")) return null;
-  const open = () =>
+  const open = () => run(async () => setEdited(await senderOf(query)));
+  const openRules = () =>
     run(async () => {
-      const known =
-        query.is_named && (await listDevices()).find(({ name }) => name === query.device);
-      setEdited({ device: known || newDevice(query), isNew: !known });
+      const sender = await senderOf(query);
+      if (sender.isNew) setUnnamed(sender);
+      else location.hash = rulesLink(sender.device.name);
     });
   return (
     <>
+      <button type="button" disabled={isBusy} onClick={openRules}>
+        {texts.rules}
+      </button>
+      {unnamed && <NameDevice of={unnamed} onClose={() => setUnnamed(undefined)} />}
       <button type="button" disabled={isBusy} onClick={open}>
         {query.is_named ? texts.editThis : texts.name}
       </button>
       <Problems of={problems} />
       {edited && (
         <DeviceEditor {...edited} onChanged={onSaved} onClose={() => setEdited(undefined)} />
+      )}
+    </>
+  );
+}
+
+/** The addresses of the device *name*, and a button to edit it, for the screen of its rules. */
+export function DeviceDetails({ name }: { name: string }) {
+  const found = useLoad(listDevices, [name]);
+  const [isEditing, setEditing] = useState(false);
+  const device = found.value?.find((each) => each.name.toLowerCase() === name.toLowerCase());
+  if (!device) return null;
+  const onChanged = (saved: string) => {
+    found.reload();
+    location.replace(rulesLink(saved));
+  };
+  return (
+    <>
+      <h2>{texts.one}</h2>
+      <p class="dim">{identifiersOf(device).join(" · ")}</p>
+      <div class="tools">
+        {may("settings") && (
+          <button type="button" onClick={() => setEditing(true)}>
+            {texts.editThis}
+          </button>
+        )}
+        <a href={queriesLink({ client: device.name })}>{t.queries.ofClient}</a>
+      </div>
+      {isEditing && (
+        <DeviceEditor
+          device={device}
+          isNew={false}
+          hasViews={false}
+          onChanged={onChanged}
+          onClose={() => setEditing(false)}
+        />
       )}
     </>
   );
@@ -153,11 +196,12 @@ async function saveChanges(seen: Device, typed: Device): Promise<void> {
 type EditorProps = {
   device: Device;
   isNew: boolean;
+  hasViews?: boolean;
   onChanged: (name: string) => void;
   onClose: () => void;
 };
 
-function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
+function DeviceEditor({ device, isNew, hasViews = true, onChanged, onClose }: EditorProps) {
   const { problems, isBusy, run } = useAction();
   const [view, setView] = useState(device.view ?? "");
   const views = (knownViews.value ?? []).filter(({ configured }) => configured);
@@ -197,15 +241,17 @@ function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
     <Dialog title={isNew ? texts.new : texts.edit(device.name)} onClose={onClose} isWide>
       <form class="pairs" onSubmit={save}>
         {field("name", device.name)}
-        <label>
-          {texts.view}
-          <select value={view} onChange={(event) => setView(event.currentTarget.value)}>
-            <option value="">{texts.byNetwork}</option>
-            {views.map(({ name }) => (
-              <option key={name}>{name}</option>
-            ))}
-          </select>
-        </label>
+        {hasViews && views.length > 0 && (
+          <label>
+            {texts.view}
+            <select value={view} onChange={(event) => setView(event.currentTarget.value)}>
+              <option value="">{texts.byNetwork}</option>
+              {views.map(({ name }) => (
+                <option key={name}>{name}</option>
+              ))}
+            </select>
+          </label>
+        )}
         {IDENTIFIERS.map((key) => field(key, device[key].join(" ")))}
         <div class="whole">
           <label>
@@ -214,12 +260,7 @@ function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
           </label>
         </div>
         <div class="whole">
-          <Problems
-            of={problems.map((problem) => ({
-              ...problem,
-              detail: problem.detail.replace(/^devices\.\d+\S*: /, ""),
-            }))}
-          />
+          <Problems of={problems.map(withoutPath)} />
           <button type="submit" class="main" disabled={isBusy}>
             {t.save}
           </button>

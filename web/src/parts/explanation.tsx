@@ -55,9 +55,9 @@ function Steps(asked: Asked) {
     return <button disabled={isBusy} onClick={() => run(act)}>{label}</button>;
   };
   const allowing = (label: string, hours: number, success: string, view?: string) =>
-    button(label, () => setName("allow", [name], hours * 3600, view), false, success, texts.remedies.stillBlocked(name));
+    button(label, () => setName("allow", [name], hours * 3600, { view }), false, success, texts.remedies.stillBlocked(name));
   const blocking = (label: string, view?: string) =>
-    button(label, () => setName("block", [name], 0, view), true, texts.remedies.blocked(name, view), texts.remedies.stillAnswered(name));
+    button(label, () => setName("block", [name], 0, { view }), true, texts.remedies.blocked(name, view), texts.remedies.stillAnswered(name));
   if (first.problems.length) return <Problems of={first.problems} />;
   return (
     <Contents of={later ? { ...first, value: later } : first}>

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError } from "../api";
 import { t } from "../texts";
-import { changeViews, locate, placed, type View } from "../views";
+import { changeViews, locate, placed, viewNameFor, type View } from "../views";
 import { Dialog } from "./dialog";
 import { Problems, useAction } from "./loading";
 import { readRoutes, Routes, wordsOf } from "./routes";
@@ -16,7 +16,7 @@ const OPTIONAL = ["block_lists", "upstreams", "routes"] as const;
 /** Return the view that *form* describes, without what is as usual. The keys that have no field come from *before*. */
 function readView(form: FormData, before: View | undefined): View {
   const kept = Object.entries(before ?? {}).filter(([key]) => !(key in t.views.fields));
-  const view: View = { ...Object.fromEntries(kept), name: String(form.get("name")).trim() };
+  const view: View = { ...Object.fromEntries(kept), name: viewNameFor(String(form.get("name"))) };
   for (const key of LISTS) {
     const text = String(form.get(key) ?? "");
     const isCodes = key === "countries" || key === "continents";

@@ -1,63 +1,74 @@
-// What is blocked, for all clients or for one view: #/blocking, or #/blocking/VIEW.
-import { useEffect } from "preact/hooks";
+// What is blocked: #/blocking for all clients, #/blocking/VIEW, or #/blocking?device=NAME.
 import { ask, get, may } from "../api";
-import { changeBlocking, type Group, type KnownList, type Overview } from "../blocking";
-import { changes } from "../live";
+import {
+  blocksAnything,
+  changeBlocking,
+  type Group,
+  hasBedtime,
+  isForAll,
+  type KnownList,
+  type KnownServices,
+  labelOf,
+  linkOf,
+  type Overview,
+  timedStateOf,
+  useOverview,
+} from "../blocking";
 import { BlockLists } from "../parts/block_lists";
 import { BlockedNames } from "../parts/blocked_names";
+import { BlockingMode } from "../parts/blocking_mode";
+import { DeviceDetails } from "../parts/device";
+import { Family, MoreTime } from "../parts/family";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { time } from "../parts/revision";
 import { Schedule } from "../parts/schedule";
-import { link, route } from "../route";
+import { Services } from "../parts/services";
+import { parameters, route } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
 
 const PAUSE_S = 300;
-/** Timers overflow after some weeks, and stand still while a computer sleeps. */
-const WAIT_MS_MAX = 60_000;
 
 type Props = { of: Group; all: Overview; onChanged: () => void };
 
 export function Blocking() {
-  const revision = changes.value.find(({ text }) => text.some(isOfSetting))?.revision;
-  const found = useLoad(() => get<Overview>("/v1/blocking"), [revision]);
+  const { device } = parameters.value;
+  // The key keeps the rules of one device from showing under the address of another.
+  return <Rules key={device} device={device} view={route.value[1] ?? null} />;
+}
+
+function Rules({ device, view }: { device: string | undefined; view: string | null }) {
+  const found = useOverview(device);
   const known = useLoad(() => get<{ lists: KnownList[] }>("/v1/blocking/catalog"), []);
-  const all = found.value;
-  useEffect(() => {
-    if (!all?.changes_at) return;
-    // The node's clock decides, which may differ from that of this computer.
-    const waitMs = Date.parse(all.changes_at) - Date.parse(all.now);
-    const timer = setTimeout(found.reload, Math.min(Math.max(waitMs, 500), WAIT_MS_MAX));
-    return () => clearTimeout(timer);
-  }, [all]);
-  const view = route.value[1] ?? null;
+  const services = useLoad(() => get<KnownServices>("/v1/blocking/services"), []);
   const catalog = known.value?.lists ?? [];
+  const groups = found.value ? [found.value.all.everybody, ...found.value.all.views] : [];
+  const group = found.value?.ofDevice ?? groups.find((each) => each.view === view);
   return (
     <section class="screen scroll blocking">
       <header>
-        <h1>{t.screens.blocking}</h1>
-        {all?.views.length ? <Tabs groups={[all.everybody, ...all.views]} view={view} /> : null}
+        <h1>{device || t.screens.blocking}</h1>
+        <Tabs groups={groups} shown={group} />
       </header>
       <Contents of={found}>
-        {(all) => {
-          const group = view ? all.views.find((each) => each.view === view) : all.everybody;
+        {({ all }) => {
           if (!group) return <Problems of={[{ detail: t.views.gone(view ?? "") }]} />;
-          const props = { of: group, all, onChanged: found.reload };
+          const props = { of: group, all, catalog, services, onChanged: found.reload };
+          const lists = <BlockLists {...props} servicesUrl={services.value?.url} />;
           return (
             <div key={view}>
-              <Pause {...props} />
-              {view && <Schedule {...props} catalog={catalog} />}
-              <BlockLists {...props} catalog={catalog} />
+              <State {...props} />
+              {isForAll(group) ? <Family {...props} /> : <Schedule {...props} />}
+              {isForAll(group) && lists}
+              <Services {...props} />
               <BlockedNames {...props} />
               <Switches {...props} />
-              {!all.views.length && (
-                <>
-                  <h2>{texts.schedule.title}</h2>
-                  <p class="dim">
-                    {texts.noViews} <a href={link("views")}>{texts.toViews}</a>
-                  </p>
-                </>
+              {isForAll(group) ? (
+                <BlockingMode key={`${all.blocking_mode} ${all.blocking_addresses}`} {...props} />
+              ) : (
+                lists
               )}
+              {device && <DeviceDetails name={device} />}
             </div>
           );
         }}
@@ -66,18 +77,14 @@ export function Blocking() {
   );
 }
 
-const isOfSetting = (line: string): boolean => line.includes("setting ");
-
-function Tabs({ groups, view }: { groups: Group[]; view: string | null }) {
+function Tabs({ groups, shown }: { groups: Group[]; shown: Group | undefined }) {
+  const tabs = new Map([...groups, ...(shown ? [shown] : [])].map((each) => [linkOf(each), each]));
+  if (tabs.size < 2) return null;
   return (
     <nav class="tabs" aria-label={texts.groups}>
-      {groups.map((group) => (
-        <a
-          key={group.view}
-          href={group.view ? link("blocking", group.view) : link("blocking")}
-          aria-current={group.view === view ? "page" : undefined}
-        >
-          {group.view ?? texts.everybody}
+      {[...tabs].map(([href, group]) => (
+        <a key={href} href={href} aria-current={group === shown ? "page" : undefined}>
+          {labelOf(group)}
         </a>
       ))}
     </nav>
@@ -87,57 +94,78 @@ function Tabs({ groups, view }: { groups: Group[]; view: string | null }) {
 /** Return one sentence on the state of *group*. */
 function stateOf(group: Group, all: Overview): string {
   const words = texts.pause;
-  const bedtime = group.schedule.find(({ is_active, period }) => is_active && period.block_all);
-  const common = all.everybody.paused_until;
-  if (group.paused_until) return words.paused(time(Date.parse(group.paused_until)));
-  if (bedtime) return words.bedtime(bedtime.period.to);
+  const [timed, common] = [timedStateOf(group), all.everybody.paused_until];
+  if (timed) return timed;
   if (common) return words.pausedForAll(time(Date.parse(common)));
-  const blocks = (each: Group) =>
-    each.block_lists.length + each.blocked_names.length + each.schedule.length > 0;
-  return [all.everybody, ...all.views].some(blocks) ? words.on(group.view) : words.nothing;
+  return blocksAnything(all) ? words.on(isForAll(group) ? null : labelOf(group)) : words.nothing;
 }
 
-function Pause({ of: group, all, onChanged }: Props) {
+function State(props: Props) {
+  const { of: group, all } = props;
+  const { devices, has_only_devices, paused_until } = group;
   const words = texts.pause;
-  const { problems, isBusy, run } = useAction();
-  const pause = (duration_s: number) =>
-    run(() => changeBlocking("pause", { duration_s }, group.view).then(onChanged));
-  const resume = () => run(() => changeBlocking("resume", undefined, group.view).then(onChanged));
-  const others = group.view ? [] : all.views.filter((each) => each.paused_until);
-  const isPaused = group.paused_until || all.everybody.paused_until;
+  const others = isForAll(group) ? all.views.filter((each) => each.paused_until) : [];
+  const isShared = devices.length > (has_only_devices ? 1 : 0);
+  // A pause lifts much more than extra time does, so its buttons are one step further away.
+  const isPauseFolded = !paused_until && (hasBedtime(group) || Boolean(group.device));
+  const means = <p class="dim">{isForAll(group) ? words.means : words.meansInView}</p>;
   return (
-    <div class={`card blocking-state ${isPaused ? "paused" : ""}`}>
+    <div
+      class={`card blocking-state ${paused_until || all.everybody.paused_until ? "paused" : ""}`}
+    >
       <div>
         <p role="status">
           <b>{stateOf(group, all)}</b>{" "}
-          {others.length > 0 && words.pausedViews(others.map(({ view }) => view).join(", "))}
+          {others.length > 0 && words.pausedViews(others.map(labelOf).join(", "))}
         </p>
-        <p class="dim">{group.view ? words.meansInView : words.means}</p>
+        {isShared && <p>{texts.family.shared(devices, !has_only_devices)}</p>}
+        {isPauseFolded
+          ? hasBedtime(group) && <p class="dim">{texts.family.moreTimeMeans}</p>
+          : means}
       </div>
-      {may("settings") && (
-        <div class="tools">
+      <MoreTime {...props} />
+      {may("settings") &&
+        (isPauseFolded ? (
+          <details>
+            <summary>{words.title}</summary>
+            {means}
+            <Pause {...props} />
+          </details>
+        ) : (
+          <Pause {...props} />
+        ))}
+    </div>
+  );
+}
+
+function Pause({ of: group, onChanged }: Props) {
+  const words = texts.pause;
+  const { problems, isBusy, run } = useAction();
+  const pause = (duration_s: number) =>
+    run(() => changeBlocking("pause", { duration_s }, group).then(onChanged));
+  const resume = () => run(() => changeBlocking("resume", undefined, group).then(onChanged));
+  return (
+    <div class="tools">
+      <button
+        type="button"
+        class="main"
+        disabled={isBusy}
+        onClick={group.paused_until ? resume : () => pause(PAUSE_S)}
+      >
+        {group.paused_until ? words.resume : words.start}
+      </button>
+      {!group.paused_until &&
+        Object.entries(words.longer).map(([seconds, label]) => (
           <button
+            key={seconds}
             type="button"
-            class="main"
             disabled={isBusy}
-            onClick={group.paused_until ? resume : () => pause(PAUSE_S)}
+            aria-label={words.startFor(label)}
+            onClick={() => pause(Number(seconds))}
           >
-            {group.paused_until ? words.resume : words.start}
+            {label}
           </button>
-          {!group.paused_until &&
-            Object.entries(words.longer).map(([seconds, label]) => (
-              <button
-                key={seconds}
-                type="button"
-                disabled={isBusy}
-                aria-label={words.startFor(label)}
-                onClick={() => pause(Number(seconds))}
-              >
-                {label}
-              </button>
-            ))}
-        </div>
-      )}
+        ))}
       <Problems of={problems} />
     </div>
   );
@@ -146,9 +174,16 @@ function Pause({ of: group, all, onChanged }: Props) {
 function Switches({ of: group, all, onChanged }: Props) {
   const words = texts.switches;
   const { problems, run } = useAction();
+  const hasYoutube = (each: Group) => each.safe_search_youtube ?? all.everybody.safe_search_youtube;
+  const choiceOf = (each: Group) => {
+    if (!(each.safe_search ?? all.everybody.safe_search)) return "off";
+    return hasYoutube(each) ? "on" : "withoutYoutube";
+  };
   const setSafeSearch = (choice: string) => {
-    const enabled = choice ? choice === "true" : null;
-    return run(() => changeBlocking("safe-search", { enabled }, group.view).then(onChanged));
+    const enabled = choice ? choice !== "off" : null;
+    // Older nodes in the cluster don't know the setting for YouTube, so send it only if it changes.
+    const youtube = enabled && hasYoutube(group) !== (choice === "on") ? choice === "on" : null;
+    return run(() => changeBlocking("safe-search", { enabled, youtube }, group).then(onChanged));
   };
   const setCanary = (value: boolean) =>
     run(() =>
@@ -161,19 +196,20 @@ function Switches({ of: group, all, onChanged }: Props) {
         <label>
           {words.safeSearch}
           <select
-            value={String(group.safe_search ?? "")}
+            value={(group.safe_search ?? group.safe_search_youtube) === null ? "" : choiceOf(group)}
             disabled={!may("settings")}
             onChange={(event) => setSafeSearch(event.currentTarget.value)}
           >
-            {group.view && (
-              <option value="">{words.follows(Boolean(all.everybody.safe_search))}</option>
+            {!isForAll(group) && (
+              <option value="">{words.follows(words[choiceOf(all.everybody)])}</option>
             )}
-            <option value="true">{words.on}</option>
-            <option value="false">{words.off}</option>
+            <option value="on">{words.on}</option>
+            <option value="withoutYoutube">{words.withoutYoutube}</option>
+            <option value="off">{words.off}</option>
           </select>
           <small>{words.safeSearchMeans}</small>
         </label>
-        {!group.view && (
+        {isForAll(group) && (
           <label>
             <input
               type="checkbox"

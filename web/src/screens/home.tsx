@@ -2,6 +2,7 @@ import { get, may, type Revisions, type Zones } from "../api";
 import { changes } from "../live";
 import { Alarms } from "../parts/alarms";
 import { BackupButton } from "../parts/backups";
+import { HomeFamily } from "../parts/family";
 import { FirstRun, SetupButton } from "../parts/first_run";
 import { Contents, Empty, useLoad } from "../parts/loading";
 import { RefusedClients } from "../parts/refused_clients";
@@ -25,6 +26,7 @@ export function Home() {
         <Alarms />
         <RefusedClients />
         <FirstRun />
+        <HomeFamily />
       </Traffic>
       <h2>{t.home.recent}</h2>
       {may("all") && found.value?.isEmpty === false && <BackupButton />}

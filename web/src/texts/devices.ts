@@ -7,6 +7,25 @@ export const texts = {
   edit: (name: string) => `Edit the device ${name}`,
   editThis: "Edit this device",
   name: "Name this device",
+  one: "This device",
+  rules: "Bedtime and blocking for this device",
+  picker: {
+    open: "Choose a device",
+    named: "Your devices",
+    lan: "Seen in your network",
+    recent: "Recent clients",
+    missing:
+      "A device shows its address in its Wi-Fi settings. If it is missing here, open a site on it, and look again.",
+    reload: "Look again",
+    enter: "Enter an address",
+    name: "Name of the device",
+    example: "Tablet",
+    address: "MAC or IP address",
+    byMac:
+      "Its rules hold at any IP address. In its Wi-Fi settings, turn off a private address that rotates.",
+    byAddress: "Its rules hold only at this IP address, so reserve the address in your router.",
+    next: "Continue",
+  },
   fields: {
     name: ["Name", "Living room TV"],
     addresses: ["IP addresses", "192.168.1.20"],

@@ -1,0 +1,64 @@
+// The answer that all clients get for a blocked name.
+import { useState } from "preact/hooks";
+import { may } from "../api";
+import { changeBlocking, type Overview } from "../blocking";
+import { t } from "../texts";
+import { texts } from "../texts/blocking";
+import { Problems, useAction } from "./loading";
+import { wordsOf } from "./routes";
+
+const words = texts.mode;
+
+type Mode = keyof typeof words.modes;
+
+export function BlockingMode({ all, onChanged }: { all: Overview; onChanged: () => void }) {
+  const { problems, isBusy, run } = useAction();
+  const stored = all.blocking_addresses.join(" ");
+  const [mode, setMode] = useState(all.blocking_mode as Mode);
+  const [typed, setTyped] = useState(stored);
+  const hasAddresses = mode === "address";
+  const save = (event: SubmitEvent) => {
+    event.preventDefault();
+    const addresses = hasAddresses ? wordsOf(typed) : [];
+    void run(() => changeBlocking("mode", { mode, addresses }).then(onChanged));
+  };
+  return (
+    <>
+      <h2>{words.title}</h2>
+      <form class="row-form" onSubmit={save}>
+        <label>
+          {words.answer}
+          <select
+            value={mode}
+            disabled={!may("settings")}
+            onChange={(event) => setMode(event.currentTarget.value as Mode)}
+          >
+            {Object.entries(words.modes).map(([value, label]) => (
+              <option key={value} value={value}>
+                {label}
+              </option>
+            ))}
+          </select>
+        </label>
+        {hasAddresses && (
+          <label>
+            {words.addresses}
+            <input
+              required
+              value={typed}
+              disabled={!may("settings")}
+              autocapitalize="none"
+              onInput={(event) => setTyped(event.currentTarget.value)}
+            />
+          </label>
+        )}
+        {(mode !== all.blocking_mode || (hasAddresses && typed !== stored)) && (
+          <button type="submit" class="main" disabled={isBusy}>
+            {t.save}
+          </button>
+        )}
+      </form>
+      <Problems of={problems} />
+    </>
+  );
+}
