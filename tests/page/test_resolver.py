@@ -227,6 +227,9 @@ def test_a_parent_starts_at_the_device(
     # Clients on loopback have no MAC address.
     neighbour = {"mac": "02:00:00:00:00:20", "addresses": ["192.0.2.20"], "name": "tablet.lan"}
     page.route("**/v1/lan", lambda route: route.fulfill(json={"clients": [neighbour]}))
+    # A node that really has no source would download the default one from the Internet.
+    unsubscribed = {"url": source.as_uri(), "is_subscribed": False, "services": []}
+    page.route("**/v1/blocking/services", lambda route: route.fulfill(json=unsubscribed), times=1)
 
     def schedule_for_now() -> None:
         for label, hours in {"From": -1, "To": 1}.items():
@@ -247,9 +250,10 @@ def test_a_parent_starts_at_the_device(
     person.click("Add a bedtime")
     schedule_for_now()
     person.click("Block services")
+    person.click("Download the list of services")
     person.click(page.get_by_role("checkbox", name="Clips"))
     person.click("Done")
-    assert person.clicks <= 8
+    assert person.clicks <= 9
     wait_answer(person, "news.example.net", client=phone)
     person.click("Block at certain hours")
     page.get_by_role("checkbox", name="Chat").check()

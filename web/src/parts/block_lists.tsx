@@ -273,6 +273,7 @@ function ListRow(props: {
   const hasSwitch = hasList([all.everybody, ...all.views].flatMap(listsOf), list);
   const isOffForAll = !isForAll(group) && hasList(all.everybody.disabled_lists, list);
   const users = all.views.filter(({ view }) => view && zone?.views?.includes(view)).map(labelOf);
+  const isUsedByAll = zone?.is_default && users.length === all.views.length;
   const hits = Object.values(zone?.hits ?? {}).reduce((sum, number) => sum + number, 0);
   return (
     <tr>
@@ -306,7 +307,9 @@ function ListRow(props: {
         </div>
       </td>
       {props.hasUsers && (
-        <td data-label={words.clients}>{(zone && words.users(zone.is_default, users)) || "–"}</td>
+        <td data-label={words.clients}>
+          {isUsedByAll ? words.allUsers : (zone && words.users(zone.is_default, users)) || "–"}
+        </td>
       )}
       <td class="number" data-label={words.rules}>
         {zone && zone.serial !== null ? zone.rules.toLocaleString("en") : "–"}
@@ -315,7 +318,7 @@ function ListRow(props: {
         {zone ? hits.toLocaleString("en") : "–"}
       </td>
       <td class="number">
-        {isOn && zone?.url && (
+        {isOn && zone?.url?.includes("://") && (
           <button
             type="button"
             class="quiet"

@@ -25,7 +25,7 @@ export function BlockingMode({ all, onChanged }: { all: Overview; onChanged: () 
   return (
     <>
       <h2>{words.title}</h2>
-      <form class="row-form" onSubmit={save}>
+      <form class="row-form blocking-mode" onSubmit={save}>
         <label>
           {words.answer}
           <select

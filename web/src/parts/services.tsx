@@ -143,7 +143,7 @@ function Subscription({ of: known, reload }: { of: KnownServices; reload: () => 
     const timer = setInterval(reload, LOADING_MS);
     return () => clearInterval(timer);
   }, [is_subscribed]);
-  const subscribe = () => run(() => changeBlocking("services/source", {}).then(reload));
+  const subscribe = () => run(() => changeBlocking("services/source", { url }).then(reload));
   const retry = () => run(() => changeBlocking("lists/update", { lists: [url] }));
   return (
     <div class="service-choices">

@@ -84,6 +84,7 @@ export const texts = {
     loaded: (time: string) => `loaded ${time}`,
     users: (isDefault = true, views: string[] = []) =>
       [...(isDefault ? ["clients without their own rules"] : []), ...views].join(", "),
+    allUsers: "all clients",
     ofNode: "States and matches are those of this node.",
     leftOut: (lines: number, example: string) =>
       `${t.count(lines, "line")} left out, such as ${example}`,
