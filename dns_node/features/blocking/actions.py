@@ -99,9 +99,7 @@ class BlockLists:
         settings, view_name, device = call.api.settings, _view_name(call), None
         if call.query.device is not None:
             may_read = call.read_filter().may_read_all
-            device = await locate_device(
-                current_settings(call), call.query.device, may_read=may_read
-            )
+            device = locate_device(current_settings(call), call.query.device, may_read=may_read)
         if view_name is not None and is_in_file(settings, VIEWS):
             _require_in_file(settings, apex, view_name)
         with call.api.store.snapshot() as snapshot:

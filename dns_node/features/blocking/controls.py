@@ -42,7 +42,7 @@ async def show_blocking(call: Call[requests.DeviceFilter]) -> BlockingOverview:
     settings = current_settings(call)
     found = describe_blocking(settings, call.api.store.now_ms() / 1000)
     if call.query.device is not None:
-        view = (await locate_device(settings, call.query.device, may_read=True)).view
+        view = locate_device(settings, call.query.device, may_read=True).view
         found.views = [each for each in found.views if view and each.view == view.name]
     return found
 

@@ -9,8 +9,6 @@ from dataclasses import dataclass
 from itertools import chain, count
 from typing import Any, Final
 
-from twisted.internet.threads import deferToThread
-
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import Devices, parse_address, parse_mac
@@ -41,7 +39,7 @@ class PlacedDevice:
     is_certain: bool = True
 
 
-async def locate_device(settings: Settings, text: str, *, may_read: bool) -> PlacedDevice:
+def locate_device(settings: Settings, text: str, *, may_read: bool) -> PlacedDevice:
     """Return the device with the name, address or id *text*. Raises ActionError, whose hint names
     other devices only if the caller *may_read* the settings."""
     devices = Devices(settings.devices)
@@ -55,7 +53,7 @@ async def locate_device(settings: Settings, text: str, *, may_read: bool) -> Pla
     if listing := next(filter(None, map(views.by_identifier.get, identifiers)), None):
         return PlacedDevice(name, frozenset(identifiers), views.section(listing), True)
     has_networks = any(view.networks for view in settings.views)
-    names = list(map(views.name_of, await _addresses(identifiers))) if has_networks else [""]
+    names = list(map(views.name_of, _addresses(identifiers))) if has_networks else [""]
     catch_all = (view.name for view in settings.views if "any" in view.networks)
     view = views.section(next(filter(None, names or catch_all), ""))
     is_by_place = any(each.countries or each.continents for each in settings.views)
@@ -63,12 +61,12 @@ async def locate_device(settings: Settings, text: str, *, may_read: bool) -> Pla
     return PlacedDevice(name, frozenset(identifiers), view, False, is_certain)
 
 
-async def _addresses(identifiers: tuple[str, ...]) -> list[str]:
+def _addresses(identifiers: tuple[str, ...]) -> list[str]:
     """Return the IP addresses among *identifiers*, or else those of its MAC addresses."""
     addresses = list(filter(parse_address, identifiers))
     if not addresses and any(map(parse_mac, identifiers)):
         with suppress(OSError):
-            neighbours = await deferToThread(read_neighbours)
+            neighbours = read_neighbours()
             return sorted(each.address for each in neighbours if each.mac in identifiers)
     return addresses
 

@@ -110,9 +110,7 @@ async def change_blocking(
     async def plan() -> Edits:
         view_name, device = call.query.view and read_view_name(call.query.view), None
         if call.query.device is not None:
-            device = await locate_device(
-                current_settings(call), call.query.device, may_read=may_read
-            )
+            device = locate_device(current_settings(call), call.query.device, may_read=may_read)
         snapshot, now_s = store.shared_snapshot(), store.now_ms() / 1000
         draft = Draft(snapshot, call.api.settings, now_s, directory, may_read=may_read)
         if device is None:
