@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
-SEEDS = 300
 JOBS = min(4, len(os.sched_getaffinity(0)))
 
 
@@ -24,10 +23,11 @@ def simulate(*options: str) -> subprocess.CompletedProcess:
 
 
 @pytest.mark.long
-def test_no_seed_breaks_a_promise():
-    ended = simulate("--seeds", str(SEEDS), "--jobs", str(JOBS))
+@pytest.mark.parametrize("seeds", [60, pytest.param(300, marks=pytest.mark.soak)])
+def test_no_seed_breaks_a_promise(seeds):
+    ended = simulate("--seeds", str(seeds), "--jobs", str(JOBS))
     assert ended.returncode == 0, ended.stdout + ended.stderr
-    assert f"{SEEDS} seeds from 1, 0 violations" in ended.stdout
+    assert f"{seeds} seeds from 1, 0 violations" in ended.stdout
 
 
 @pytest.mark.long
