@@ -24,7 +24,6 @@ PACKAGES = {
     "bird": "bird2",
     "caddy": "caddy",
     "certbot": "python3-certbot-dns-rfc2136",
-    "chromium": "chromium",
     "curl": "curl",
     "delv": "bind9-dnsutils",
     "dhclient": "isc-dhcp-client",
@@ -156,6 +155,11 @@ CONDITIONS = {
     "acme.sh": _program("acme.sh", "install acme.sh"),
     "cc": Condition(
         "install gcc and libc6-dev", lambda: bool(shutil.which("cc")), package="gcc libc6-dev"
+    ),
+    "chromium": Condition(
+        "install chromium-headless-shell",
+        lambda: bool(shutil.which("chromium-headless-shell")),
+        package="chromium chromium-headless-shell",
     ),
     "docker-compose": Condition(
         "install Docker Compose 2 as docker-compose",

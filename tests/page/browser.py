@@ -7,13 +7,14 @@ from typing import Any
 from tests.end_to_end.cluster import Cluster
 
 CHROMIUM = {
-    "executable_path": "/usr/bin/chromium",
+    "executable_path": "/usr/bin/chromium-headless-shell",
     "args": [
         "--no-sandbox", "--disable-background-networking", "--disable-component-update",
         "--disable-sync",
     ],
 }  # fmt: skip
-"""How the system's Chromium is started: also as root, and asking for nothing by itself."""
+"""How the system's Chromium is started: also as root, and asking for nothing by itself.  The
+headless shell opens a tab in a third of the time that the whole browser needs."""
 
 Ask = Callable[..., Any]
 """Sends an HTTP request: method, path and body."""

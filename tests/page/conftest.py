@@ -17,12 +17,15 @@ RESOLVER = {"mode": "forwarding", "upstreams": ["127.0.0.1:9"], "fallback": Fals
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Cluster, list[int]]]:
-    """Three nodes with the page, and the ports of their HTTP interfaces."""
+def cluster(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[tuple[Cluster, list[int]]]:
+    """Nodes with the page (three, or the module's `NODES`), and their HTTP ports."""
     subprocess.run([ROOT / "scripts" / "build-page"], check=True)
-    ports = free_ports(3)
+    ports = free_ports(getattr(request.module, "NODES", 3))
     cluster = Cluster(
         tmp_path_factory.mktemp("page"),
+        nodes=len(ports),
         settings={"recursion": RESOLVER, "access": {"recursion": ["127.0.0.1"]}},
         node_settings={n: {"http_loc": f"127.0.0.1:{port}"} for n, port in enumerate(ports)},
     )

@@ -5,6 +5,7 @@ import pytest
 from tests.page.browser import Ask, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+NODES = 1
 
 PATH = "/v1/zones/lab.a.test/delegation"
 

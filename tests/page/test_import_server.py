@@ -6,6 +6,7 @@ from tests.integrations.importing.resolver_files import gravity, teleporter_6
 from tests.integrations.importing.test_uploads import ZONE, zone_statement
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+NODES = 1
 
 
 def test_a_folder_is_checked_and_then_imported(person, api, tmp_path):

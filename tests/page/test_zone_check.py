@@ -5,6 +5,7 @@ import pytest
 from tests.page.browser import Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+NODES = 1
 
 
 def test_a_mistake_is_shown_at_the_zone_until_it_is_corrected(person: Person) -> None:

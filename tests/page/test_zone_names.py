@@ -5,6 +5,7 @@ import pytest
 from tests.page.browser import Ask, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+NODES = 1
 
 EXPORT = (
     "{0}\t3600\tIN\tSOA\ta.example.net. b.example.net. 1 9 9 9 9\n{0}.\t9\tIN\tNS\ta.example.net.\n"
