@@ -19,7 +19,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.consequences import IneffectiveSetting
+from dns_node.service.changes.consequences import Consequence, IneffectiveSetting
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.system.lan import Neighbour, read_connected_networks, read_neighbours
 
@@ -64,7 +64,7 @@ class LanActions:
             connected, neighbours = read_connected_networks(), read_neighbours()
         except OSError as error:
             what = f"This node can't read its networks over netlink: {error}."
-            raise ActionError(Code.CONFLICT, what) from None
+            raise ActionError.of(Code.CONFLICT, what) from None
         networks = [
             LanNetwork(each.network, each.address, each.interface, each.is_public_ipv4)
             for each in connected
@@ -130,9 +130,9 @@ def warn_of_public_networks(change: AcceptedChange) -> Iterator[IneffectiveSetti
 
 
 @warning(Occasion.DRY_RUN)
-def preview_public_networks(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+def preview_public_networks(change: AcceptedChange) -> Iterator[Consequence]:
     """Yield the warning of `warn_of_public_networks` for a dry run."""
-    return warn_of_public_networks(change)
+    yield from warn_of_public_networks(change)
 
 
 def _risk() -> str:
