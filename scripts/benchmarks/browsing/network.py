@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from scripts.benchmarks import machine
+from scripts.benchmarks.browsing import home
 from scripts.benchmarks.browsing.internet import NETWORK, SHORT_TTL_S, SIGNED_NAME, Host
 from scripts.benchmarks.browsing.resolvers import (
     UPSTREAM_ADDRESS,
@@ -23,11 +24,12 @@ _CLONE_NEWNET = 0x40000000
 
 
 def enter_namespace() -> None:
-    """Move this process into a new network namespace, which has only a loopback interface."""
+    """Move this process into a new network namespace, which has no link to the outside."""
     if ctypes.CDLL(None).unshare(_CLONE_NEWNET):
         sys.exit("bench browsing: cannot create a network namespace. Run it as root.")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     subprocess.run(["ip", "address", "add", str(NETWORK), "dev", "lo"], check=True)
+    home.add_neighbours()
 
 
 @contextlib.contextmanager

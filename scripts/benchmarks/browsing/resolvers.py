@@ -18,6 +18,7 @@ import dns.rcode
 
 from dns_node.transports import kept_queries
 from scripts.benchmarks import machine
+from scripts.benchmarks.browsing import home
 from scripts.benchmarks.browsing.clients import FIRST_ADDRESS, VIEWS
 from scripts.benchmarks.browsing.internet import SIGNED_NAME, Internet
 from scripts.benchmarks.real_cluster import until
@@ -41,6 +42,8 @@ class Setup:
     has_views: bool = False
     """Whether the block list belongs to the clients' views instead of the whole resolver."""
     has_log: bool = False
+    is_home: bool = False
+    """Whether dns-node also has the features of `home.py`; the peers don't."""
 
 
 SETUPS = {
@@ -50,6 +53,7 @@ SETUPS = {
     "forward+list": Setup("udp", has_list=True),
     "tls+list": Setup("tls", has_list=True),
     "views+log": Setup(has_list=True, has_views=True, has_log=True),
+    "home": Setup("udp", has_list=True, has_views=True, has_log=True, is_home=True),
 }
 
 
@@ -111,7 +115,9 @@ def count_logged(server: Server) -> int:
     """Return the number of queries about sites in the query log of *server*."""
     kept = kept_queries.list_files(server.directory / "data" / kept_queries.DIRECTORY)
     paths = [path for path in (server.directory / _QUERY_LOG, *kept) if path.exists()]
-    return sum(b"site" in line for path in paths for line in path.read_bytes().splitlines())
+    mark = b" query[" if server.name == "dnsmasq" else b""  # It also logs each step.
+    lines = (line for path in paths for line in path.read_bytes().splitlines())
+    return sum(b"site" in line and mark in line for line in lines)
 
 
 def _configure_dns_node(server: Server, setup: Setup, environment: Environment) -> list[str]:
@@ -142,6 +148,8 @@ def _configure_dns_node(server: Server, setup: Setup, environment: Environment) 
             config["views"] = [{"name": key, "networks": [VIEWS[key]], **policy} for key in VIEWS]
         else:
             recursion["policy"] = policy
+    if setup.is_home:
+        home.add_features(config, server.directory)
     path = write_file(server.directory / "dns-config.json", json.dumps(config))
     return [sys.executable, "-P", "-m", "dns_node", "-n", "0", "-c", path, "-s"]
 
@@ -241,10 +249,14 @@ def _configure_dnsmasq(server: Server, setup: Setup, environment: Environment) -
     ds = ",".join(environment.internet.anchor.read_text().split()[-4:])
     lines = [
         f"port={server.port}", "listen-address=127.0.0.1", "bind-interfaces", "pid-file=",
-        "log-facility=-", "no-resolv", "no-hosts", f"server={UPSTREAM_ADDRESS}",
+        "no-resolv", "no-hosts", f"server={UPSTREAM_ADDRESS}",
         "dnssec", f"trust-anchor=.,{ds}", "cache-size=200000", "cache-rr=ANY",
         "dns-forward-max=4096",
     ]  # fmt: skip
+    if setup.has_log:
+        lines += ["log-queries", f"log-facility={server.directory / _QUERY_LOG}"]
+    else:
+        lines.append("log-facility=-")
     if setup.has_list:
         lines.append(environment.format_list("address=/{}/"))
     return ["dnsmasq", "-k", "-C", _write_config(server, lines)]
