@@ -32,10 +32,11 @@ CREATE TABLE supermasters (ip TEXT, nameserver TEXT, account TEXT);
 
 
 class PowerDns(Server):
-    """PowerDNS with an empty database."""
+    """PowerDNS with an empty database, and further command line *options*."""
 
-    def __init__(self, folder: Path):
+    def __init__(self, folder: Path, *options: str):
         super().__init__(folder)
+        self._options = options
         self.port, self.dns_port = free_ports(2)
         database = sqlite3.connect(folder / "pdns.db")
         database.executescript(SCHEMA)
@@ -50,6 +51,7 @@ class PowerDns(Server):
             "--local-address=127.0.0.1", f"--local-port={self.dns_port}", "--api=yes",
             f"--api-key={KEY}", "--webserver=yes", "--webserver-address=127.0.0.1",
             f"--webserver-port={self.port}", "--loglevel=3", "--security-poll-suffix=",
+            *self._options,
         ]  # fmt: skip
 
     def is_up(self) -> bool:
