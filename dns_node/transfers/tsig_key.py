@@ -8,7 +8,7 @@ from typing import Final
 
 from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.wire.names import ParseError, parse_name
-from dns_node.wire.tsig import ALGORITHMS, TsigKey
+from dns_node.wire.tsig import TsigKey, parse_algorithm
 
 _KEY: Final = re.compile(
     r'key\s+"?(?P<name>[^\s"{]+)"?\s*\{\s*'
@@ -31,8 +31,8 @@ class TsigKeyText:
 
     def parse(self) -> TsigKey:
         """Return the decoded key. Raises BadKey if its name, algorithm or secret is invalid."""
-        algorithm = parse_name(f"{self.algorithm.lower().removesuffix('.')}.")
-        if algorithm not in ALGORITHMS:
+        algorithm = parse_algorithm(self.algorithm)
+        if algorithm is None:
             raise BadKey(f"the algorithm {self.algorithm} is not supported")
         try:
             secret = base64.b64decode(self.secret, validate=True)

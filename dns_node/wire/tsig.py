@@ -18,7 +18,7 @@ from dns_node.wire.codes import (
     NOTAUTH,
 )
 from dns_node.wire.compression import NameReader, skip_name
-from dns_node.wire.names import NAME_OCTETS_MAX, end_of_name, parse_name
+from dns_node.wire.names import NAME_OCTETS_MAX, end_of_name, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import TSIG
 
@@ -29,10 +29,11 @@ MAC_SIZE_OCTETS_MIN: Final = 10
 SIGNATURE_OCTETS_MAX: Final = 400
 """Upper bound on the size of the TSIG records that we generate, for any key name."""
 
+HMAC_MD5: Final = parse_name("hmac-md5.sig-alg.reg.int.")
 ALGORITHMS: Final = {
     parse_name(f"hmac-{digest}."): digest
     for digest in ("sha1", "sha224", "sha256", "sha384", "sha512")
-}
+} | {HMAC_MD5: "md5"}
 
 GSS_ALGORITHMS: Final = (parse_name("gss-tsig."), parse_name("gss.microsoft.com."))
 """The algorithm of keys that are negotiated with Kerberos (RFC 3645), and its older name."""
@@ -46,6 +47,18 @@ PEER_ERRORS: Final = {
 """Explanations of the TSIG errors in another server's reply (RFC 8945 section 5.4)."""
 
 _CLASS_AND_TTL: Final = (ANY_CLASS << 32).to_bytes(6, "big")
+
+
+def parse_algorithm(text: str) -> WireName | None:
+    """Return the member of `ALGORITHMS` whose short or full name is *text*, or None."""
+    wanted = text.lower().removesuffix(".")
+    found = (each for each in ALGORITHMS if wanted in (algorithm_text(each), name_text(each)[:-1]))
+    return next(found, None)
+
+
+def algorithm_text(algorithm: WireName) -> str:
+    """Return *algorithm* as configuration files write it, such as ``hmac-md5``."""
+    return "hmac-md5" if algorithm == HMAC_MD5 else name_text(algorithm)[:-1]
 
 
 class Key(Protocol):
@@ -224,8 +237,12 @@ def check(
     and *is_continuation* are as in `sign`.  *unsigned* holds the messages of a transfer that
     arrived without TSIG since the last signed one.
     """
-    if key is None or (key.name, key.algorithm) != (tsig.key_name, tsig.algorithm):
+    if key is None or key.name != tsig.key_name:
         raise TsigError("the key is not known", BADKEY)
+    if key.algorithm != tsig.algorithm:
+        used, own = algorithm_text(tsig.algorithm), algorithm_text(key.algorithm)
+        what = f"the message is signed with {used}, but the key's algorithm is {own}"
+        raise TsigError(f"{what}; choose the same algorithm on both sides", BADKEY)
     covered = _covered(unsigned + _before_signing(octets, tsig), tsig, earlier_mac, is_continuation)
     is_whole = key.check_mac(covered, tsig.mac)
     # Windows allows ten hours, far longer than a repeated update is recognized.

@@ -14,7 +14,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts import accounts
 from dns_node.features.accounts.logins import Logins
-from dns_node.features.accounts.tsig_keys import make_tsig_key, new_secret, parse_secret
+from dns_node.features.accounts.tsig_keys import MD5, make_tsig_key, new_secret, parse_secret
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
@@ -54,6 +54,7 @@ class NewAccount(Struct, forbid_unknown_fields=True):
     new account.  *password* sets a login password and ends the account's sessions.  *reset_totp*
     turns off one-time passwords.  *tsig* gives the account a TSIG key, either with the given secret
     (`ALGORITHM:BASE64`) or, if empty, with a generated one; the token is then left unchanged.
+    `hmac-md5` alone generates a key with that obsolete algorithm.
     """
 
     rules: Annotated[list[str], Meta(min_length=1)]
@@ -219,7 +220,10 @@ async def _share_key(
         before = snapshot.account(name)
         had_key = before is not None and snapshot.secret(f"{TSIG_SECRETS}{name}") is not None
     try:
-        shared = parse_secret(text) if text else new_secret()
+        if text.lower() == MD5:
+            shared = new_secret(MD5)
+        else:
+            shared = parse_secret(text) if text else new_secret()
         made = await make_tsig_key(
             call.api.store, call.actor, name, rules, shared, options, is_new=is_new
         )
@@ -231,9 +235,10 @@ async def _share_key(
         *_describe_rules(call, name, before, rules),
         *_describe_secret(call, "TSIG key", is_replaced=had_key),
     )
+    credentials = messages.Credentials(name, None, rules, warnings=list(shared.warnings))
     if options.is_dry_run:
-        return AccountSaved(messages.Credentials(name, None, rules), made, effects)
-    credentials = messages.Credentials(name, None, rules, shared.option(name))
+        return AccountSaved(credentials, made, effects)
+    credentials = structs.replace(credentials, tsig=shared.option(name))
     return AccountSaved(credentials, made, effects, shared.clause(name))
 
 

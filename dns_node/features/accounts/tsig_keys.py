@@ -15,6 +15,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.secrets import TSIG_SECRETS, PutSecret
 from dns_node.diagnostics.errors import InputError, Problem
@@ -33,14 +34,17 @@ from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow
 from dns_node.wire.key_names import is_key_text
 from dns_node.wire.names import parse_name
-from dns_node.wire.tsig import ALGORITHMS, TsigKey
+from dns_node.wire.tsig import ALGORITHMS, TsigKey, algorithm_text, parse_algorithm
 
 ALGORITHM: Final = "hmac-sha256"
+MD5: Final = "hmac-md5"
+MD5_SINCE: Final = 9
+"""Releases before this schema can't use a key with `MD5`."""
 SECRET_OCTETS: Final = 32
 SECRET_OCTETS_MIN: Final = 10
 SECRET_OCTETS_MAX: Final = 512
 
-_TEXT = re.compile(r"(?:(hmac-[a-z0-9]+)\.?:)?([a-z0-9+/]+={0,2})", re.ASCII | re.IGNORECASE)
+_TEXT = re.compile(r"(?:(hmac-[a-z0-9.-]+):)?([a-z0-9+/]+={0,2})", re.ASCII | re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +59,12 @@ class SharedSecret:
         """The secret in Base64."""
         return base64.b64encode(self.secret).decode()
 
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """Warnings for the person who stores this key."""
+        what = f"{MD5} is obsolete (RFC 8945). Change to {ALGORITHM} if the client supports it."
+        return (what,) if self.algorithm == MD5 else ()
+
     def clause(self, name: str) -> str:
         """Return the key as a BIND ``key`` statement."""
         return f'key "{name}" {{ algorithm {self.algorithm}; secret "{self.text}"; }};'
@@ -64,17 +74,17 @@ class SharedSecret:
         return f"{self.algorithm}:{name}:{self.text}"
 
 
-def new_secret() -> SharedSecret:
+def new_secret(algorithm: str = ALGORITHM) -> SharedSecret:
     """Return a new random secret."""
-    return SharedSecret(ALGORITHM, os.urandom(SECRET_OCTETS))
+    return SharedSecret(algorithm, os.urandom(SECRET_OCTETS))
 
 
 def parse_secret(text: str) -> SharedSecret:
     """Parse a secret of the form ``[ALGORITHM:]BASE64``. Raises InputError if it is invalid."""
     match = _TEXT.fullmatch(text)
-    algorithm = ((match and match[1]) or ALGORITHM).lower()
-    known = ", ".join(f"hmac-{digest}" for digest in ALGORITHMS.values())
-    if match is None or parse_name(f"{algorithm}.") not in ALGORITHMS:
+    algorithm = parse_algorithm((match and match[1]) or ALGORITHM)
+    known = ", ".join(map(algorithm_text, ALGORITHMS))
+    if match is None or algorithm is None:
         what = "is not a TSIG secret: expected ALGORITHM:BASE64, without the name of the key."
         raise InputError([Problem("the secret", what, f"Algorithms: {known}.")])
     try:
@@ -84,7 +94,7 @@ def parse_secret(text: str) -> SharedSecret:
     if not SECRET_OCTETS_MIN <= len(secret) <= SECRET_OCTETS_MAX:
         what = f"has {len(secret)} octets; expected {SECRET_OCTETS_MIN} to {SECRET_OCTETS_MAX}."
         raise InputError([Problem("the secret", what)])
-    return SharedSecret(algorithm, secret)
+    return SharedSecret(algorithm_text(algorithm), secret)
 
 
 async def make_tsig_key(
@@ -105,6 +115,8 @@ async def make_tsig_key(
     texts = tuple(" ".join(rule.split()) for rule in rules)
     await store.begin()
     with store.snapshot() as snapshot:
+        if shared.algorithm == MD5 and (schema := snapshot.meta().schema) < MD5_SINCE:
+            raise InputError([Problem("", too_new(MD5_SINCE, schema))])
         before = snapshot.account(name)
         require_local(name, before)
         check_account(name, rules or (() if before is None else before.rules))
@@ -137,6 +149,6 @@ def open_key(
     if account is None or plain is None or not is_key_text(name):
         return None
     identity, algorithm, text = json.loads(plain)
-    if identity != account.identity:
+    if identity != account.identity or (known := parse_algorithm(algorithm)) is None:
         return None
-    return TsigKey(parse_name(name), parse_name(f"{algorithm}."), base64.b64decode(text))
+    return TsigKey(parse_name(name), known, base64.b64decode(text))

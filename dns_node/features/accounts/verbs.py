@@ -20,6 +20,7 @@ from dns_node.features.accounts.accounts import ADMINISTRATOR, NewAccount
 from dns_node.features.accounts.actions import AccountActions
 from dns_node.features.accounts.logins import LINK_S, Logins
 from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
+from dns_node.features.accounts.tsig_keys import MD5
 from dns_node.service.access.rule_warnings import find_rule_warnings
 from dns_node.service.access.rules import (
     INTERFACES,
@@ -55,7 +56,8 @@ ACCOUNT: Final = Verb(
     "list or change accounts, their tokens and TSIG keys",
     "A new account gets a token for the HTTP interface, which is shown only once. A TSIG key is "
     "for transfers and updates, and is named after its account. To use a key that you have "
-    "already, give its SECRET as ALGORITHM:BASE64.\n\n"
+    "already, give its SECRET as ALGORITHM:BASE64. For a client that needs the obsolete "
+    "hmac-md5, write that word as the SECRET.\n\n"
     "RULES are separated by semicolons, or one of these roles stands for them:\n\n"
     f"  {', '.join(name for name, rules in TEMPLATES.items() if '{' not in rules[0])}\n"
     "  zone ZONE            read and change the records of one zone\n"
@@ -97,7 +99,7 @@ def _read_new_name(text: str) -> str:
 
 
 def _read_secret(text: str) -> str:
-    if ":" not in text or " " in text:
+    if text.lower() != MD5 and (":" not in text or " " in text):
         raise bad_line("a TSIG secret is written as ALGORITHM:BASE64.")
     return text
 
@@ -336,6 +338,7 @@ def _render_saved(saved: actions.AccountSaved, call: Call, warning: str = "") ->
     if saved.keeps_token:
         yield f"the token stays; ACCOUNT set {name} token makes a new one"
     yield from map(Detail, filter(None, (*saved.effects, warning)))
+    yield from (Detail(f"warning: {each}") for each in saved.credentials.warnings)
     yield from map(Detail, _warn_of_missing_zones(call, saved.credentials.rules))
     yield from reply_to(saved.done, f"ACCOUNT {name}", options_of(call)).lines
 

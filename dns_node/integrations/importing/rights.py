@@ -407,15 +407,13 @@ def _import_key(
         why = "the configuration does not have its secret"
     elif _UNSAFE.search(f"{key.algorithm}{key.secret}"):
         why = "its secret is not in Base64"
-    elif key.algorithm.lower().startswith("hmac-md5"):
-        why = "hmac-md5 must not be used (RFC 8945); give its clients the new key that "
-        why += f'dns-node ctl ACCOUNT add {_word(name)} tsig "{text}" prints'
     elif len(text) > RULES_OCTETS_MAX:
         why = "it has rights to too many single zones; make the account yourself, with a pattern"
     else:
         try:
             check_account(name, rules)
-            parse_secret(f"{key.algorithm}:{key.secret}")
+            shared = parse_secret(f"{key.algorithm}:{key.secret}")
+            text += "".join(f". Warning: {each}" for each in shared.warnings)
             if not node.is_dry_run:
                 node.put_account(name, key, rules)
         except InputError as error:

@@ -409,6 +409,7 @@ class Credentials(Struct):
     token: str | None
     rules: list[str]
     tsig: str | None = None
+    warnings: list[str] = []
 
 
 class ProblemItem(Struct):

@@ -23,6 +23,7 @@ from tests.dns.answer.example_zones import EXAMPLE
 NAME = dns.name.from_text("key.example")
 SECRET = b"0123456789abcdef0123456789abcdef"
 ALGORITHMS = [dns.tsig.HMAC_SHA1, dns.tsig.HMAC_SHA256, dns.tsig.HMAC_SHA384, dns.tsig.HMAC_SHA512]
+ALGORITHMS += [dns.tsig.HMAC_MD5]
 
 
 def signed_query(algorithm=dns.tsig.HMAC_SHA256, secret=SECRET):
@@ -139,3 +140,11 @@ def test_a_damaged_request_gets_a_reply(data):
     for at in data.draw(st.lists(st.integers(4, len(wire) - 1), max_size=3)):
         wire[at] = data.draw(st.sampled_from([0, 1, 12, 0xC0, 0xFF]))
     assert ask_octets(VIEW, bytes(wire))[:2] == wire[:2]
+
+
+def test_a_known_key_with_another_algorithm_is_refused_and_both_are_named():
+    with pytest.raises(BadSignature) as refusal:
+        check(signed_query(dns.tsig.HMAC_MD5)[1])
+    assert "hmac-md5" in refusal.value.reason and "hmac-sha256" in refusal.value.reason
+    reply = dns.message.from_wire(refusal.value.reply, keyring=False)
+    assert reply.tsig[0].error == dns.rcode.BADKEY
