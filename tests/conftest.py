@@ -24,7 +24,7 @@ from dns_node.system import gc_pauses
 from tests.examples import QUICK
 from tests.needs import how_to_get, missing, named, note_programs, programs_of
 
-pytest_plugins = ["tests.retries", "tests.time_limits"]
+pytest_plugins = ["tests.long_modules", "tests.retries", "tests.time_limits"]
 
 # Not every user has the folders of the system's programs on the PATH.
 os.environ["PATH"] += ":/usr/local/sbin:/usr/sbin:/sbin"

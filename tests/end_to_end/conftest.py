@@ -9,15 +9,6 @@ from tests.end_to_end.cluster import Cluster
 
 ClusterOf = Callable[..., Cluster]
 
-QUICK_MODULES = ("test_http.py", "test_pages.py", "test_serve.py")
-"""The modules whose unmarked tests are among the quick ones."""
-
-
-def pytest_itemcollected(item: pytest.Item) -> None:
-    """Mark the tests of this folder as long: each node takes seconds of processor time to start."""
-    if item.path.name not in QUICK_MODULES:
-        item.add_marker("long")
-
 
 @pytest.fixture()
 def cluster_of(tmp_path: Path) -> Iterator[ClusterOf]:
