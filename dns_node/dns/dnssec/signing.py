@@ -87,6 +87,16 @@ class SigningKey(msgspec.Struct, frozen=True):
         return self.dnskey[3]
 
     @property
+    def tag(self) -> int:
+        """The key tag (RFC 4034 appendix B)."""
+        return key_tag(self.dnskey)
+
+    @property
+    def is_sep(self) -> bool:
+        """Whether the key has the Secure Entry Point flag."""
+        return bool(self.dnskey[1] & 1)
+
+    @property
     def is_deprecated(self) -> bool:
         """Whether the key's algorithm is one that no new key may have."""
         return self.algorithm not in ALGORITHMS.values()
@@ -107,7 +117,7 @@ class BadSignatureError(DnsNodeError):
     """A new signature does not verify with the published key, so nothing was signed."""
 
 
-def make_key(algorithm: int, role: str = CSK) -> SigningKey:
+def make_key(algorithm: int, role: str = CSK, rsa_bits: int = RSA_BITS) -> SigningKey:
     """Return a new random key of *algorithm*, one of `ALGORITHMS`."""
     assert algorithm in ALGORITHMS.values()
     if algorithm in _CURVES:
@@ -116,7 +126,7 @@ def make_key(algorithm: int, role: str = CSK) -> SigningKey:
         return pair_of(ed448.Ed448PrivateKey.generate(), role)
     if algorithm == ED25519:
         return pair_of(ed25519.Ed25519PrivateKey.generate(), role)
-    return pair_of(rsa.generate_private_key(EXPONENT, RSA_BITS), role, rsa_algorithm=algorithm)
+    return pair_of(rsa.generate_private_key(EXPONENT, rsa_bits), role, rsa_algorithm=algorithm)
 
 
 def read_key(algorithm: int, secret: bytes) -> SigningKey:

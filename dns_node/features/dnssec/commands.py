@@ -133,12 +133,17 @@ async def change_signing(
 def _plan_off(
     snapshot: LmdbReader, api: NodeApi, apex: WireName, now_s: int, found: ParentDs
 ) -> Edits | None:
-    """Plan the order ``off``. A managed DS record that is due counts as published: it may be added
-    at any moment, or still be cached after an earlier ``off`` that was cancelled."""
+    found = with_due_ds(snapshot, api, apex, found)
+    return plan_off_if_alone(snapshot, apex, api.store.keys(), now_s, found)
+
+
+def with_due_ds(snapshot: LmdbReader, api: NodeApi, apex: WireName, found: ParentDs) -> ParentDs:
+    """Return *found* with the managed DS records that are due. These count as published: they may
+    be added at any moment, or still be cached after an ``off`` that was cancelled."""
     keys = api.store.keys()
     if cut := find_managed_cut(snapshot, apex, api.settings, keys):
         found = replace(found, records=found.records | compute_due_ds(snapshot, cut, keys).own)
-    return plan_off_if_alone(snapshot, apex, keys, now_s, found)
+    return found
 
 
 def _warn_of_children(snapshot: LmdbReader, apex: WireName) -> list[str]:

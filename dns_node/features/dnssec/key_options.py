@@ -4,7 +4,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from dns_node.dns.dnssec.signing import CSK, KSK, ZSK, SigningKey, make_key, name_of
+from dns_node.dns.dnssec.records import key_tag
+from dns_node.dns.dnssec.signing import CSK, KSK, RSA_BITS, ZSK, SigningKey, make_key
 from dns_node.service.signing.zone_keys import ZoneKeys
 
 
@@ -15,7 +16,8 @@ class KeyOptions:
 
     An *algorithm* of 0 and an *is_separate* of None keep the current choice. *only* is KSK or ZSK
     to replace just that key. *other_key* is the DNSKEY rdata of another signer, to add or remove.
-    *lifetime_s* is the lifetime to set, or 0 for an unlimited one.
+    *lifetime_s* is the lifetime to set, or 0 for an unlimited one. *denial* is ``nsec``,
+    ``nsec3`` or ``opt-out``, for a zone that is not signed yet.
     """
 
     algorithm: int = 0
@@ -24,6 +26,7 @@ class KeyOptions:
     given: tuple[SigningKey, ...] = ()
     other_key: bytes = b""
     lifetime_s: int = 0
+    denial: str = ""
 
     def roles(self, *, is_separate: bool) -> tuple[str, ...]:
         """Return the roles of the keys to generate. *is_separate* is the default if none was
@@ -40,13 +43,15 @@ class KeyOptions:
 ANY_KEYS: Final = KeyOptions()
 
 
-def make_keys(algorithm: int, roles: Iterable[str], others: Iterable[bytes]) -> list[SigningKey]:
-    """Return a new key for each of *roles*, avoiding key tag collisions among the new keys and with
-    *others* (DNSKEY RDATA)."""
-    names, made = {name_of(dnskey) for dnskey in others}, []
+def make_keys(
+    algorithm: int, roles: Iterable[str], others: Iterable[bytes], rsa_bits: int = RSA_BITS
+) -> list[SigningKey]:
+    """Return a new key for each of *roles*. Key tags serve as ids, so they are not 0, and differ
+    from each other and from those of *others* (DNSKEY RDATA)."""
+    tags, made = {0, *map(key_tag, others)}, []
     for role in roles:
-        while (fresh := make_key(algorithm, role)).name in names:
+        while (fresh := make_key(algorithm, role, rsa_bits)).tag in tags:
             pass
-        names.add(fresh.name)
+        tags.add(fresh.tag)
         made.append(fresh)
     return made

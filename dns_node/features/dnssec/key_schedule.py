@@ -57,7 +57,7 @@ def schedule_of(zone_keys: ZoneKeys) -> tuple[ScheduledRollover, ...]:
     return tuple(
         ScheduledRollover(key.pair.role, key.lifetime_s, key.since_ms + key.lifetime_s * 1000)
         for key in zone_keys.newest
-        if key.lifetime_s and zone_keys.delegation != ENDING
+        if key.lifetime_s and zone_keys.delegation != ENDING and not zone_keys.is_custom
     )
 
 
@@ -89,6 +89,9 @@ def plan_lifetime(
 def _check_schedulable(snapshot: LmdbReader, name: str, zone_keys: ZoneKeys) -> None:
     if (schema := snapshot.meta().schema) < LIFETIMES_SINCE:
         raise InputError([Problem("", too_new(LIFETIMES_SINCE, schema))])
+    if zone_keys.is_custom:
+        what = "its keys are managed through the PowerDNS API."
+        raise InputError([Problem(name, what, "First delete the keys that it no longer needs.")])
     if zone_keys.delegation == ENDING:
         what, order = "its signatures are about to be removed.", "on"
     elif zone_keys.is_deprecated:

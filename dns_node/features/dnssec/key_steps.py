@@ -75,7 +75,7 @@ def event_times_ms(zone_keys: ZoneKeys, now_ms: int) -> Iterator[int]:
         yield 0
     if zone_keys.delegation == EARLY:
         yield zone_keys.delegation_ms
-    if zone_keys.is_rolling:
+    if zone_keys.is_rolling and not zone_keys.is_custom:
         yield zone_keys.until_ms
         return
     for each in schedule_of(zone_keys):
@@ -93,7 +93,11 @@ def overdue_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: Pare
     if zone_keys.is_deprecated and not is_ending:
         what = f"{name} is still signed with SHA-1"
         return AlarmText(f"ROLLOVER WAITS: {what}; DNSSEC {name} shows the next step.", f"{what}.")
-    if not is_stuck:
+    is_blocking_schedule = zone_keys.is_custom and any(
+        key.is_active and 0 < key.lifetime_s * 1000 <= now_ms - key.since_ms
+        for key in zone_keys.keys
+    )
+    if not is_stuck and not is_blocking_schedule:
         return ""
     what = f"removing the signatures of {name}" if is_ending else f"the new key of {name}"
     cause = f" The DS records can't be checked: {problem}." if problem else ""

@@ -42,8 +42,10 @@ from dns_node.service.changes.zone_signing import (
     open_keys,
     put_keys,
     sign_nodes,
+    unseal_keys,
 )
 from dns_node.service.signing import zone_digests
+from dns_node.service.signing.custom_keys import begin_beside
 from dns_node.service.signing.delegation import begin_early, describe_ending, with_delegation
 from dns_node.service.signing.signature_life import lifetime_for
 from dns_node.service.signing.zone_keys import (
@@ -105,7 +107,7 @@ def plan_signing(
     header = snapshot.zone(apex)
     published = () if header is None else _published(snapshot, apex, header)
     wish = replace(wish, given=tuple(as_published(key, published) for key in wish.given))
-    _check_algorithms(snapshot, apex, wish)
+    check_algorithms(snapshot, apex, wish)
     if header is None:
         return plan_awaiting(snapshot, apex, _choose_keys(snapshot, apex, wish, keys), keys)
     had = find_keys(snapshot, apex, keys)
@@ -127,6 +129,8 @@ def plan_signing(
         zone_keys = msgspec.structs.replace(zone_keys, is_hashed=is_hashed)
     else:
         zone_keys = _choose_keys(snapshot, apex, wish, keys, published)
+        if wish.denial:
+            zone_keys = _with_denial(zone_keys, wish.denial)
         if knows_delegations(snapshot):
             zone_keys = begin_early(zone_keys, ttl_s, now_s * 1000)
         if is_signed(snapshot.node(header.zone_id, apex)):
@@ -136,7 +140,7 @@ def plan_signing(
     return replace(edits, operations=(*edits.operations, *note))
 
 
-def _check_algorithms(snapshot: LmdbReader, apex: WireName, wish: KeyOptions) -> None:
+def check_algorithms(snapshot: LmdbReader, apex: WireName, wish: KeyOptions) -> None:
     """Raise InputError if a member may be unable to sign with an algorithm in *wish*."""
     for algorithm in (wish.algorithm, *(key.algorithm for key in wish.given)):
         if (schema := snapshot.meta().schema) < (needed := _ALGORITHM_SCHEMAS.get(algorithm, 0)):
@@ -171,16 +175,37 @@ def _choose_keys(
     if any(key.is_deprecated for key in wish.given):
         what = "does not publish this key, and SHA-1 keys serve only to take over a signed zone."
         raise InputError([Problem(name_text(apex), what, "Load the signed zone first.")])
-    if wish.given:
-        return active_keys(wish.given)
-    if snapshot.secret(secret_name(apex)) is not None:
+    if snapshot.secret(secret_name(apex)) is not None and not wish.given:
         had = open_keys(snapshot, apex, keys)
-        if wish.fits(had) and not any(key.is_deprecated for key in had.signing):
+        if had.signing and wish.fits(had) and not any(key.is_deprecated for key in had.signing):
             unlimited = tuple(msgspec.structs.replace(key, lifetime_s=0) for key in had.keys)
             return with_delegation(
                 msgspec.structs.replace(had, keys=unlimited, other_keys=()), UNKNOWN
             )
-    return active_keys(make_keys(wish.algorithm or P256, wish.roles(is_separate=False), published))
+    inactive = find_inactive_keys(snapshot, apex, keys)
+    others = (*published, *(key.pair.dnskey for key in inactive.keys))
+    fresh = wish.given or make_keys(wish.algorithm or P256, wish.roles(is_separate=False), others)
+    return begin_beside(inactive, fresh) if inactive.keys else active_keys(fresh)
+
+
+def find_inactive_keys(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> ZoneKeys:
+    """Return the keys of the unsigned zone at *apex* that wait to be activated; usually none."""
+    name = secret_name(apex)
+    found = unseal_keys(sealed, name, keys) if (sealed := snapshot.secret(name)) else None
+    return ZoneKeys(()) if found is None or found.signing else found
+
+
+def plan_first_keys(
+    snapshot: LmdbReader, apex: WireName, zone_keys: ZoneKeys, keys: Mapping[str, bytes], now_s: int
+) -> Edits:
+    """Return the edits that sign the unsigned zone at *apex* with exactly *zone_keys*. Raises
+    InputError if the zone can't be signed."""
+    header = find_zone(snapshot, apex)
+    _check_signable(snapshot, apex, header, keys, is_known=False)
+    if knows_delegations(snapshot):
+        zone_keys = begin_early(zone_keys, _longest_ttl_s(snapshot, header), now_s * 1000)
+    reason = f"{name_text(apex)} is signed from now on"
+    return plan_keys(snapshot, apex, zone_keys, keys, now_s, reason)
 
 
 def plan_arrived(
@@ -267,11 +292,11 @@ def plan_rollover(
     """Return the edits that start a key rollover of the zone at *apex*, as specified by *wish*.
     Raises InputError if a rollover is in progress or this cluster does not sign the zone."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
-    _check_not_ending(apex, zone_keys, now_s)
+    check_not_ending(apex, zone_keys, now_s)
     if zone_keys.is_rolling:
         what = f"its key is being replaced already: {describe_step(zone_keys, now_s * 1000)}."
         raise InputError([Problem(name, what)])
-    _check_algorithms(snapshot, apex, wish)
+    check_algorithms(snapshot, apex, wish)
     before = zone_keys.keys[-1].pair.algorithm
     algorithm = wish.algorithm or (P256 if zone_keys.is_deprecated else before)
     if zone_keys.other_keys and algorithm != before:
@@ -293,7 +318,7 @@ def plan_rollover(
     return plan_keys(snapshot, apex, rolling, keys, now_s, f"a new key for {name}")
 
 
-def _check_not_ending(apex: WireName, zone_keys: ZoneKeys, now_s: int) -> None:
+def check_not_ending(apex: WireName, zone_keys: ZoneKeys, now_s: int) -> None:
     if zone_keys.delegation == ENDING:
         name = name_text(apex)
         what = (
@@ -302,17 +327,17 @@ def _check_not_ending(apex: WireName, zone_keys: ZoneKeys, now_s: int) -> None:
         raise InputError([Problem(name, what, f"DNSSEC {name} on keeps them.")])
 
 
+def _with_denial(zone_keys: ZoneKeys, how: str) -> ZoneKeys:
+    return msgspec.structs.replace(zone_keys, is_hashed=how != "nsec", has_opt_out=how == "opt-out")
+
+
 def plan_denial(
     snapshot: LmdbReader, apex: WireName, how: str, keys: Mapping[str, bytes], now_s: int
 ) -> Edits:
     """Return the edits that switch the zone at *apex* to the denial of existence *how*: ``nsec``,
     ``nsec3`` or ``opt-out`` (NSEC3 with opt-out). Raises InputError unless this cluster signs the
     zone."""
-    changed = msgspec.structs.replace(
-        require_zone_keys(snapshot, apex, keys),
-        is_hashed=how != "nsec",
-        has_opt_out=how == "opt-out",
-    )
+    changed = _with_denial(require_zone_keys(snapshot, apex, keys), how)
     if changed.is_hashed and any(key.algorithm == RSASHA1 for key in changed.signing):
         what = "algorithm 5 does not allow NSEC3 (RFC 5155 section 2)."
         raise InputError([Problem(name_text(apex), what, "Replace its keys first.")])
@@ -389,7 +414,7 @@ def plan_ordered_step(
     """Return the edits for a rollover step that the operator requested. Raises InputError if no
     step is due yet."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
-    _check_not_ending(apex, zone_keys, now_s)
+    check_not_ending(apex, zone_keys, now_s)
     edits = plan_step(snapshot, apex, keys, now_s, parent, is_ordered=True)
     if edits is None:
         why = describe_step(zone_keys, now_s * 1000)

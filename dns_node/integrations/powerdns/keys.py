@@ -1,133 +1,234 @@
 """The PowerDNS API endpoints for DNSSEC keys (cryptokeys).
 
-Adding a key turns signing on for the zone; deleting a key turns signing off.
+The id of a key is its key tag. Private keys can be uploaded, but are never returned.
 """
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Any, Final
+
+import msgspec
+from cryptography.exceptions import UnsupportedAlgorithm
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.dnssec.keys import digest_of
-from dns_node.dns.dnssec.records import key_tag
-from dns_node.dns.dnssec.signing import ALGORITHMS, CSK, FLAGS, KSK, ZSK
-from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.features.dnssec.commands import change_signing
-from dns_node.features.dnssec.key_options import KeyOptions
+from dns_node.dns.dnssec.keys import RSA_BITS_MAX, RSA_HASHES, digest_of
+from dns_node.dns.dnssec.signing import ALGORITHMS, CSK, FLAGS, KSK, RSA_BITS, ZSK, SigningKey
+from dns_node.features.dnssec.key_edits import KeyEdit, edit_key
+from dns_node.features.dnssec.key_options import make_keys
+from dns_node.features.dnssec.signing_plans import find_inactive_keys
+from dns_node.integrations.importing.model.key_files import parse_key_files
 from dns_node.integrations.powerdns import replies
-from dns_node.integrations.powerdns.changes import REASON, answered
+from dns_node.integrations.powerdns.changes import REASON, answered, options_of
 from dns_node.integrations.powerdns.lookup import AnyQuery, find_variant, find_zone, refuse_signing
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.request import Options
-from dns_node.service.changes.zone_signing import is_ours
-from dns_node.store.reader import LmdbReader
+from dns_node.service.changes.zone_signing import find_keys, is_ours
+from dns_node.service.signing.zone_keys import ACTIVE, STANDBY, ZoneSigningKey
+from dns_node.wire.dnssec_codes import ED448, ED25519, P256, P384, RSASHA1, RSASHA1_NSEC3
 from dns_node.wire.rdata import rdata_text
-from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import CDNSKEY, DNSKEY
+from dns_node.wire.rrset import Node, WireName
+from dns_node.wire.rrtypes import CDNSKEY, DNSKEY, SOA
 
-_BITS: Final = {
-    "ECDSAP256SHA256": 256,
-    "ED25519": 256,
-    "RSASHA256": 2048,
-    "ECDSAP384SHA384": 384,
-    "ED448": 456,
-    "RSASHA512": 2048,
-}
+RSA_BITS_MIN: Final = 1024
+PRIVATE_KEY_CHARACTERS_MAX: Final = 4096
+"""Enough for the largest RSA key that can sign. Longer keys take very long to validate."""
+_CURVE_BITS: Final = {P256: 256, P384: 384, ED25519: 256, ED448: 456}
+_NUMBERS: Final = {
+    **ALGORITHMS, "ECDSA256": P256, "ECDSA384": P384,
+    **{str(number): number for number in ALGORITHMS.values()},
+}  # fmt: skip
+_NAMES: Final = {
+    **{number: name for name, number in ALGORITHMS.items()},
+    RSASHA1: "RSASHA1", RSASHA1_NSEC3: "RSASHA1-NSEC3-SHA1",
+}  # fmt: skip
+
+_invalid: Final = partial(ActionError.of, Code.INVALID)
 
 
-def _search_keys(
-    call: Call, snapshot: LmdbReader, apex: WireName, header: ZoneHeader
-) -> Iterator[dict[str, Any]]:
-    """Yield the keys of a zone that this cluster signs; `cds` marks the one whose DS record the
-    parent should have now."""
-    node = snapshot.node(header.zone_id, apex) or {}
-    if DNSKEY not in node or not is_ours(snapshot, apex, header, call.api.store.keys()):
+class KeyQuery(msgspec.Struct):
+    """With *force*, a key is changed whatever DS records the parent zone has."""
+
+    force: bool = False
+
+
+class _Fields(msgspec.Struct):
+    """The fields of a request for a key. *content* is the former name of *privatekey*."""
+
+    keytype: str | None = None
+    active: bool | None = None
+    published: bool | None = None
+    algorithm: str | int | None = None
+    bits: int | None = None
+    flags: int | None = None
+    privatekey: str | None = None
+    content: str | None = None
+
+
+def _read_fields(call: Call) -> _Fields:
+    try:
+        return msgspec.convert(call.body or {}, _Fields, strict=False)
+    except msgspec.ValidationError as error:
+        raise _invalid(str(error)) from None
+
+
+def _find_keys(call: Call) -> dict[bytes, dict[str, Any]]:
+    """Return the documents of the keys of the zone in the request path, by DNSKEY rdata."""
+    secrets = call.api.store.keys()
+    with call.api.store.snapshot() as snapshot:
+        apex, header = find_zone(call, snapshot)
+        is_signed_here = is_ours(snapshot, apex, header, secrets)
+        node = snapshot.node(header.zone_id, apex) or {} if is_signed_here else {}
+        own = find_keys(snapshot, apex, secrets) or find_inactive_keys(snapshot, apex, secrets)
+    found: dict[bytes, dict[str, Any]] = {}
+    for key in (*own.keys, *_published_keys(node)):
+        found.setdefault(key.pair.dnskey, _describe(apex, node, key))
+    return found
+
+
+def _published_keys(node: Node) -> Iterator[ZoneSigningKey]:
+    """Yield the keys as the records at the apex show them. Nothing more is known about the keys of
+    other signers, or on a node that can't read private keys."""
+    if DNSKEY not in node:
         return
-    names = {number: name for name, number in ALGORITHMS.items()}
-    is_separate = any(rdata[1] == FLAGS[ZSK] & 0xFF for rdata in node[DNSKEY].rdatas)
-    for rdata in node[DNSKEY].rdatas:
-        algorithm, digest = names.get(rdata[3], str(rdata[3])), digest_of(apex, rdata)
-        text = f"{digest.tag} {digest.algorithm} {digest.digest_type} {digest.digest.hex()}"
-        role = (KSK if rdata[1] & 1 else ZSK) if is_separate else CSK
-        is_offered = CDNSKEY in node and rdata in node[CDNSKEY].rdatas
-        yield {
-            **({"cds": [text]} if is_offered else {}),
-            "active": True, "algorithm": algorithm, "bits": _BITS.get(algorithm, 0),
-            "dnskey": rdata_text(DNSKEY, rdata), "ds": [text],
-            "flags": int.from_bytes(rdata[:2]), "id": key_tag(rdata), "keytype": role,
-            "published": True, "type": "Cryptokey",
-        }  # fmt: skip
+    of_keys, of_data = (
+        {rdata[2:3] + rdata[16:18] for rdata in node[rrtype].signatures} for rrtype in (DNSKEY, SOA)
+    )
+    for dnskey in node[DNSKEY].rdatas:
+        public = SigningKey(dnskey, b"")
+        role = CSK if public.name in of_keys & of_data else KSK if public.is_sep else ZSK
+        state = ACTIVE if public.name in of_keys | of_data else STANDBY
+        yield ZoneSigningKey(SigningKey(dnskey, b"", role), state)
+
+
+def _describe(apex: WireName, node: Node, key: ZoneSigningKey) -> dict[str, Any]:
+    """Return the document of *key*. It has `cds` if the parent should have its DS record now."""
+    pair, digest = key.pair, digest_of(apex, key.pair.dnskey)
+    ds = [f"{digest.tag} {digest.algorithm} {digest.digest_type} {digest.digest.hex()}"]
+    is_offered = CDNSKEY in node and pair.dnskey in node[CDNSKEY].rdatas
+    return {
+        **({"cds": ds} if is_offered else {}), **({} if pair.role == ZSK else {"ds": ds}),
+        "active": key.is_active, "algorithm": _NAMES.get(pair.algorithm, str(pair.algorithm)),
+        "bits": _bits_of(pair), "dnskey": rdata_text(DNSKEY, pair.dnskey),
+        "flags": int.from_bytes(pair.dnskey[:2]), "id": pair.tag, "keytype": pair.role,
+        "published": key.is_published, "type": "Cryptokey",
+    }  # fmt: skip
+
+
+def _bits_of(pair: SigningKey) -> int:
+    if pair.algorithm not in RSA_HASHES:
+        return _CURVE_BITS.get(pair.algorithm, 0)
+    exponent_octets = int.from_bytes(pair.dnskey[4:5])  # RFC 3110 section 2.
+    return int.from_bytes(pair.dnskey[5 + exponent_octets :]).bit_length()
+
+
+def _find_key(call: Call, key_id: str) -> dict[str, Any]:
+    for key in _find_keys(call).values():
+        if str(key["id"]) == key_id:
+            return key
+    raise ActionError.of(Code.NOT_FOUND, "Not Found")
 
 
 async def list_keys(call: Call) -> HttpReply:
-    """List the keys of a zone, with the DS records for its parent."""
-    with call.api.store.snapshot() as snapshot:
-        return replies.reply(list(_search_keys(call, snapshot, *find_zone(call, snapshot))))
+    """List the keys of a zone, oldest first, with the DS records for its parent."""
+    return replies.reply(list(_find_keys(call).values()))
 
 
 async def show_key(call: Call) -> HttpReply:
     """Return one key of a zone."""
-    return replies.reply(_find_key(call))
+    return replies.reply(_find_key(call, call.path["key"]))
 
 
-def _find_key(call: Call) -> dict[str, Any]:
+def _authorize(call: Call) -> WireName:
+    """Return the apex of the zone in the request path, if the account may change its keys."""
     with call.api.store.snapshot() as snapshot:
-        for key in _search_keys(call, snapshot, *find_zone(call, snapshot)):
-            if str(key["id"]) == call.path["key"]:
-                return key
-    raise ActionError.of(Code.NOT_FOUND, "Not Found")
-
-
-async def add_key(call: Call) -> HttpReply:
-    """Turn on DNSSEC signing for a zone, and return its first key."""
-    given = call.body.get("algorithm") if isinstance(call.body, dict) else None
-    name = next((name for name, number in ALGORITHMS.items() if given == number), given or "")
-    if not isinstance(name, str) or name.upper() not in ("", *ALGORITHMS):
-        raise ActionError.of(Code.INVALID, f"The algorithm can be {', '.join(ALGORITHMS)}")
-    await order_signing(call, "on", name.upper())
-    with call.api.store.snapshot() as snapshot:
-        (key, *_) = _search_keys(call, snapshot, *find_zone(call, snapshot))
-    return replies.reply(key, 201)
-
-
-async def order_signing(
-    call: Call, order: str, algorithm: str = "", apex: WireName | None = None
-) -> None:
-    """Turn signing on or off (*order* is `on` or `off`) for the zone at *apex*, by default the zone
-    in the request path. Raises ActionError if that is refused."""
-    if apex is None:
-        with call.api.store.snapshot() as snapshot:
-            apex, _, view_name = find_variant(call, snapshot)
-        if view_name:
-            refuse_signing(apex)
+        apex, _, view_name = find_variant(call, snapshot)
+    if view_name:
+        refuse_signing(apex)
     call.require(Need("apex", plain(apex)))
-    options = Options(wait="all", reason=REASON)
-    wish = KeyOptions(ALGORITHMS.get(algorithm, 0))
-    answered(await change_signing(call.api, call.actor, apex, order, wish, options))
+    return apex
 
 
-async def change_key(call: Call) -> HttpReply:
-    """Accept a request to change a key without acting on it, because keys are always active and
-    published."""
-    _find_key(call)
+async def add_key(call: Call[KeyQuery]) -> HttpReply:
+    """Generate or import a key. By default, only the first key of a zone is active."""
+    apex, fields, others = _authorize(call), _read_fields(call), list(_find_keys(call))
+    pair = await call.api.store.plan(call.actor.name, lambda _: _make_pair(fields, others))
+    is_active = not others if fields.active is None else fields.active
+    await _edit(call, apex, KeyEdit(pair.tag, is_active, fields.published is not False, added=pair))
+    return replies.reply(_find_key(call, str(pair.tag)), 201)
+
+
+def _make_pair(fields: _Fields, others: list[bytes]) -> SigningKey:
+    """Return the key that *fields* ask for. This can take seconds, so call it in a thread."""
+    role = (fields.keytype or CSK).lower()
+    if role not in FLAGS:
+        raise _invalid("Invalid keytype: it can be ksk, zsk or csk")
+    algorithm = _NUMBERS.get(str(fields.algorithm or P256).upper())
+    if algorithm is None:
+        raise _invalid(f"The algorithm can be {', '.join(ALGORITHMS)}, ecdsa256 or ecdsa384")
+    bits = fields.bits or RSA_BITS
+    if text := fields.privatekey or fields.content:
+        pair = _parse_private_key(text, role)
+    elif algorithm in RSA_HASHES and not RSA_BITS_MIN <= bits <= RSA_BITS_MAX:
+        raise _invalid(f"An RSA key can have {RSA_BITS_MIN} to {RSA_BITS_MAX} bits")
+    else:
+        (pair,) = make_keys(algorithm, (role,), others, bits)
+    if fields.algorithm and algorithm != pair.algorithm:
+        raise _invalid(f"The private key has the algorithm {_NAMES[pair.algorithm]}")
+    if fields.bits and fields.bits != _bits_of(pair):
+        raise _invalid(f"This {_NAMES[pair.algorithm]} key has {_bits_of(pair)} bits")
+    if fields.flags and fields.flags != FLAGS[role]:
+        raise _invalid(f"A key of the keytype {role} has the flags {FLAGS[role]}")
+    return pair
+
+
+def _parse_private_key(text: str, role: str) -> SigningKey:
+    if len(text) > PRIVATE_KEY_CHARACTERS_MAX:
+        raise _invalid(f"The private key is longer than {PRIVATE_KEY_CHARACTERS_MAX} characters")
+    try:
+        (found,) = parse_key_files(text)
+    except (ValueError, TypeError, UnsupportedAlgorithm):  # Their messages may quote the key.
+        hint = f"Give one key as pdnsutil exports it, of the algorithms {', '.join(ALGORITHMS)}."
+        raise _invalid("Key could not be parsed.", hint) from None
+    if found.pair.algorithm in RSA_HASHES and _bits_of(found.pair) < RSA_BITS_MIN:
+        raise _invalid(f"An RSA key needs at least {RSA_BITS_MIN} bits")
+    return SigningKey(FLAGS[role].to_bytes(2) + found.pair.dnskey[2:], found.pair.private, role)
+
+
+async def change_key(call: Call[KeyQuery]) -> HttpReply:
+    """Set whether a key is active and published. As in PowerDNS, `published` is true by default."""
+    apex, tag, fields = (
+        _authorize(call),
+        _find_key(call, call.path["key"])["id"],
+        _read_fields(call),
+    )
+    if fields.active is None:
+        raise _invalid("Key 'active' not present or not a Bool")
+    if fields.privatekey or fields.content:
+        raise _invalid("The private key can't be changed.", "Add it as a new key.")
+    await _edit(call, apex, KeyEdit(tag, fields.active, fields.published is not False))
     return replies.NO_CONTENT
 
 
-async def delete_key(call: Call) -> HttpReply:
-    """Stop signing a zone as soon as its parent has no DS record for it."""
-    _find_key(call)
-    await order_signing(call, "off")
+async def delete_key(call: Call[KeyQuery]) -> HttpReply:
+    """Delete one key. A zone that has no active key left is no longer signed."""
+    apex, tag = _authorize(call), _find_key(call, call.path["key"])["id"]
+    await _edit(call, apex, KeyEdit(tag, is_deleted=True))
     return replies.NO_CONTENT
+
+
+async def _edit(call: Call, apex: WireName, edit: KeyEdit) -> None:
+    options = msgspec.structs.replace(options_of(call), reason=f"{REASON}: {edit}")
+    answered(await edit_key(call.api, call.actor, apex, edit, options))
 
 
 _KEYS: Final = f"{replies.ZONES}/{{zone}}/cryptokeys"
 ENDPOINTS: Final = (
     Endpoint("GET", _KEYS, list_keys, None, AnyQuery),
-    Endpoint("POST", _KEYS, add_key, None, AnyQuery, Any),
+    Endpoint("POST", _KEYS, add_key, None, KeyQuery, Any),
     Endpoint("GET", f"{_KEYS}/{{key}}", show_key, None, AnyQuery),
-    Endpoint("PUT", f"{_KEYS}/{{key}}", change_key, None, AnyQuery),
-    Endpoint("DELETE", f"{_KEYS}/{{key}}", delete_key, None, AnyQuery),
+    Endpoint("PUT", f"{_KEYS}/{{key}}", change_key, None, KeyQuery, Any),
+    Endpoint("DELETE", f"{_KEYS}/{{key}}", delete_key, None, KeyQuery),
 )

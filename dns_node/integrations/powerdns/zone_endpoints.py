@@ -36,18 +36,21 @@ from dns_node.integrations.powerdns.changes import (
     operations_for,
     write_note,
 )
-from dns_node.integrations.powerdns.keys import order_signing
 from dns_node.integrations.powerdns.lookup import (
     Variant,
     find_variant,
     find_variant_names,
     may_see,
-    refuse_signing,
     search_rrsets,
 )
 from dns_node.integrations.powerdns.new_zones import ZoneBody, compose_contents, note_of
 from dns_node.integrations.powerdns.notes import read_zone_note, search_keys
 from dns_node.integrations.powerdns.rrsets import read_rrsets
+from dns_node.integrations.powerdns.signing_fields import (
+    apply_signing_orders,
+    nsec3param_of,
+    read_signing_orders,
+)
 from dns_node.integrations.powerdns.variants import create_variant, delete_variant
 from dns_node.interfaces.http.router import JSON, HttpReply
 from dns_node.service.access.rules import Need
@@ -156,6 +159,7 @@ async def _show(call: Call, snapshot: LmdbReader, variant: Variant) -> HttpReply
     zone_note = read_zone_note(snapshot, variant.apex, variant.view_name)
     (shown,) = _describe(snapshot, variant.apex, variant.header, [variant.view_name])
     shown |= replies.describe_details(zone_note)
+    shown["nsec3param"] = nsec3param_of(call, snapshot, variant.apex)
     if not query.rrsets:
         return replies.reply(shown)
     # The keys are sorted, so other members come both before and after "rrsets".
@@ -236,6 +240,7 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
     with call.api.store.snapshot() as snapshot:
         if snapshot.zone(apex) is not None:
             raise ActionError.of(Code.ALREADY_EXISTS, "Conflict")
+        orders = read_signing_orders(call, snapshot, apex, body.members)
     edits = await read_rrsets(body.rrsets, apex, call.api.store.now_ms() // 1000, is_new=True)
     if servers := body.find_servers(edits):
         chosen = dataclasses.replace(settings.auto_zones, name_servers=servers)
@@ -261,8 +266,7 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
         await _load(files, call, apex, rows)
     for at in range(0, len(notes), NOTES_AT_ONCE):
         await make(call, notes[at : at + NOTES_AT_ONCE])
-    if body.members.get("dnssec") is True:
-        await order_signing(call, "on", apex=apex)
+    await apply_signing_orders(call, apex, orders)
 
 
 async def _load(
@@ -294,17 +298,13 @@ async def change_zone(call: Call) -> HttpReply:
     """Change a zone's attributes, such as its account, and turn signing on or off."""
     members = call.body if isinstance(call.body, dict) else {}
     with call.api.store.snapshot() as snapshot:
-        apex, header, view_name = find_variant(call, snapshot)
-        signed = is_signed(snapshot.node(header.zone_id, apex))
+        apex, _, view_name = find_variant(call, snapshot)
+        orders = read_signing_orders(call, snapshot, apex, members, view_name)
         note = note_of(members, read_zone_note(snapshot, apex, view_name))
         operations = tuple(write(snapshot, zone_key(apex, view_name), note))
-    is_switched = members.get("dnssec") in (True, False) and members["dnssec"] != signed
-    if is_switched and view_name:
-        refuse_signing(apex)
     if operations:
         await make(call, operations)
-    if is_switched:
-        await order_signing(call, "off" if signed else "on")
+    await apply_signing_orders(call, apex, orders)
     return replies.NO_CONTENT
 
 

@@ -123,6 +123,9 @@ def _find_restored(
     if not is_ours(snapshot, apex, dead.header, keys):
         if header is not None and is_ours(snapshot, apex, header, keys):
             raise _undo_error(apex, "it turned signing on.", "off")
+        was_signed = is_signed(snapshot.node(dead.header.zone_id, apex))
+        if was_signed and header is not None and _has_no_active_key(snapshot, apex, keys):
+            raise _undo_error(apex, "the keys that signed the zone are no longer active.", "on")
         return None
     zone_keys, node = (
         open_keys(snapshot, apex, keys),
@@ -140,6 +143,11 @@ def _find_restored(
         apex, dead.header.zone_id, dead.header.names, zone_keys, secret, dead.header.origin,
         is_followed=False,
     )  # fmt: skip
+
+
+def _has_no_active_key(snapshot: LmdbSnapshot, apex: WireName, keys: Mapping[str, bytes]) -> bool:
+    has_secret = snapshot.secret(secret_name(apex)) is not None
+    return has_secret and not open_keys(snapshot, apex, keys).signing
 
 
 def _undo_error(apex: WireName, what: str, orders: str) -> InputError:

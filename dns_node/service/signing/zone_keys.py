@@ -14,6 +14,8 @@ algorithm changes:
 
 Each step begins only when the previous state can no longer be cached anywhere. A ZSK has no DS
 record, so it skips step 3.
+
+No step is taken while the operator manages the keys one by one (`custom_keys`).
 """
 
 import base64
@@ -44,6 +46,8 @@ LIFETIME_S_MIN: Final = 86_400
 LIFETIME_S_MAX: Final = 100 * 365 * 86_400
 
 SIGNING, PUBLISHED, WANTED, ACTIVE, LEAVING = "signing", "published", "wanted", "active", "leaving"
+STANDBY, UNUSED = "standby", "unused"
+"""The states of a key that does not sign, with and without a DNSKEY record."""
 UNKNOWN, EARLY, OFFERED, SECURE, ENDING = "unknown", "early", "offered", "secure", "ending"
 """The states of a zone's DS record at its parent; the module `delegation` explains them."""
 
@@ -65,6 +69,16 @@ class ZoneSigningKey(msgspec.Struct, frozen=True):
     lifetime_s: int = 0
     since_ms: int = 0
 
+    @property
+    def is_active(self) -> bool:
+        """Whether the key signs."""
+        return self.state not in (STANDBY, UNUSED)
+
+    @property
+    def is_published(self) -> bool:
+        """Whether the key has a DNSKEY record while the zone is signed."""
+        return self.state not in (SIGNING, LEAVING, UNUSED)
+
 
 class ZoneKeys(msgspec.Struct, frozen=True):
     """The keys and the signing state of a zone. Times in ms are Unix times.
@@ -81,6 +95,7 @@ class ZoneKeys(msgspec.Struct, frozen=True):
     - *signal_domains*: the domains below which the zone has or had bootstrapping signals for other
       zones (`bootstrap_signals`).
     - *other_keys*: DNSKEY records of other signers (RFC 8901), kept until a user removes them.
+    - *is_custom*: the operator sets the state of each key (`custom_keys`); requires schema 9.
 
     *delegation*, *delegation_ms* and *signal_domains* require schema 2; *other_keys*, schema 5.
     """
@@ -98,17 +113,18 @@ class ZoneKeys(msgspec.Struct, frozen=True):
     delegation_ms: int = 0
     signal_domains: tuple[WireName, ...] = ()
     other_keys: tuple[bytes, ...] = ()
+    is_custom: bool = False
 
     @property
     def signing(self) -> list[SigningKey]:
-        """The keys that sign the zone. Every key does, whatever its rollover state."""
-        return [key.pair for key in self.keys]
+        """The keys that sign the zone."""
+        return [key.pair for key in self.keys if key.is_active]
 
     @property
     def published(self) -> set[bytes]:
         """The data of the zone's DNSKEY records."""
-        shown = (key.pair.dnskey for key in self.keys if key.state not in (SIGNING, LEAVING))
-        return {*shown, *self.guests, *self.other_keys}
+        shown = (key.pair.dnskey for key in self.keys if key.is_published)
+        return {*shown, *self.guests, *self.other_keys} if self.signing else set()
 
     @property
     def other_ksks(self) -> list[SigningKey]:
@@ -127,7 +143,8 @@ class ZoneKeys(msgspec.Struct, frozen=True):
     def for_parent(self) -> list[SigningKey]:
         """The keys whose DS records the parent should have."""
         wanted = self.select(WANTED) or self.select(ACTIVE)
-        return [key for key in wanted if key.role != ZSK]
+        entries = [key for key in wanted if key.role != ZSK]
+        return [key for key in entries if key.is_sep] or entries
 
     @property
     def is_separate(self) -> bool:
@@ -136,14 +153,17 @@ class ZoneKeys(msgspec.Struct, frozen=True):
 
     @property
     def newest(self) -> list[ZoneSigningKey]:
-        """The keys that remain after the current rollover: the CSK, or the KSK and the ZSK."""
+        """The keys that remain after the current rollover: the CSK, or the KSK and the ZSK. Any
+        key of a custom set may remain."""
+        if self.is_custom:
+            return list(self.keys)
         by_role = {key.pair.role: key for key in self.keys}
         return [by_role[role] for role in ((KSK, ZSK) if self.is_separate else (CSK,))]
 
     @property
     def is_rolling(self) -> bool:
         """Whether keys are being replaced."""
-        return bool(self.guests) or any(key.state != ACTIVE for key in self.keys)
+        return self.is_custom or bool(self.guests) or any(key.state != ACTIVE for key in self.keys)
 
     @property
     def is_deprecated(self) -> bool:
@@ -162,9 +182,10 @@ def compose_keys(keys: ZoneKeys) -> bytes:
     state = (keys.until_ms, keys.ds_ttl_s, keys.is_hashed, guests)
     later = (keys.since_ms, keys.is_manual, keys.is_adopted, keys.has_opt_out)
     newest = (keys.delegation, keys.delegation_ms, [_text(each) for each in keys.signal_domains])
-    if keys.other_keys:
+    if keys.other_keys or keys.is_custom:
         other_keys = [_text(each) for each in keys.other_keys]
-        return json.dumps([rows, *state, *later, *newest, other_keys]).encode()
+        custom = [True] if keys.is_custom else []
+        return json.dumps([rows, *state, *later, *newest, other_keys, *custom]).encode()
     # The release for schema 1 can't read more fields than it knows.
     is_plain = newest == (UNKNOWN, 0, [])
     return json.dumps([rows, *state, *later, *(() if is_plain else newest)]).encode()
@@ -316,12 +337,17 @@ def after_caches_ms(now_ms: int, ttl_s: int) -> int:
     return now_ms + (min(ttl_s, CACHED_S_MAX) + MARGIN_S) * 1000
 
 
+def _may_step(keys: ZoneKeys, now_ms: int) -> bool:
+    has_steps = keys.is_rolling and not keys.is_custom and keys.delegation != ENDING
+    return has_steps and now_ms >= keys.until_ms
+
+
 def next_step(
     apex: WireName, keys: ZoneKeys, now_ms: int, parent: ParentSet | None
 ) -> ZoneKeys | None:
     """Return *keys* after the next rollover step, or None if no step is due. *parent* is None if
     the parent's DS records are unknown."""
-    if not keys.is_rolling or keys.delegation == ENDING or now_ms < keys.until_ms:
+    if not _may_step(keys, now_ms):
         return None
     if keys.find(SIGNING):
         return _moved(keys, {SIGNING: PUBLISHED}, after_caches_ms(now_ms, KEY_TTL_S), now_ms)
@@ -393,8 +419,7 @@ def waits_for_parent(keys: ZoneKeys) -> bool:
 
 def needs_operator(keys: ZoneKeys, now_ms: int) -> bool:
     """Return whether a rollover, or unsigning the zone, is waiting for the operator."""
-    may_step = keys.is_rolling and keys.delegation != ENDING and now_ms >= keys.until_ms
-    return waits_for_parent(keys) or (keys.is_manual and may_step)
+    return waits_for_parent(keys) or (keys.is_manual and _may_step(keys, now_ms))
 
 
 def describe_step(keys: ZoneKeys, now_ms: int) -> str:
@@ -403,6 +428,11 @@ def describe_step(keys: ZoneKeys, now_ms: int) -> str:
     if not keys.is_rolling:
         return ""
     since = time_text(keys.since_ms)
+    if keys.is_custom:
+        return (
+            "the keys are managed through the PowerDNS API; automatic rollovers resume when only "
+            f"an active CSK, or an active KSK and ZSK, are left (since {since})"
+        )
     if not needs_operator(keys, now_ms):
         minutes = max(0, keys.until_ms - now_ms) // 60_000 + 1
         who = "nobody has to act yet" if keys.is_manual else "nobody has to act"
