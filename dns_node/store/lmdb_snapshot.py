@@ -349,12 +349,18 @@ class LmdbSnapshot:
         """Return the value of a cluster setting as JSON, None when it has its default."""
         if name.startswith(ENTRY_PREFIX):
             return find_entry(self.setting(LIST_NAME), name)
+        if len(name) > rows.KEY_OCTETS_MAX:
+            return None
         value = self._get(rows.compose_setting_key(name), self._tables.kv)
         return None if value is None else value.decode()
 
     def settings(self) -> Iterator[tuple[str, str]]:
         """Yield (name, JSON) of the cluster settings that don't have their defaults."""
         return _texts(self.rows_of("kv", b"s"), b"s")
+
+    def access_lists(self) -> Iterator[tuple[str, str]]:
+        """Yield (name, JSON) of the zones' access lists, which `settings` leaves out."""
+        return _texts(self.rows_of("kv", b"z"), b"z")
 
     def operation(self, operation_id: bytes) -> bytes | None:
         """Return the encoded outcome of *operation_id*, None when unknown or forgotten."""

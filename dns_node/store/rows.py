@@ -9,7 +9,7 @@ Values are these structs in msgpack (`history` has its own module). The keys are
 - `tokens`: ``t`` + public key
 - `dead`: the zone id u32
 - `retired`: as in `zones`
-- `kv`: ``k`` + key (UTF-8), or ``s`` + name for a cluster setting
+- `kv`: ``k`` + key (UTF-8), ``s`` + name for a cluster setting, ``z`` + name for an access list
 - `notes`: as in `kv`, for the keys that begin with `NOTE_PREFIX`
 - `secrets`: ``s`` + name for a sealed text, ``k`` for the keyring, ``a`` + name for an account
 - `stages`: length u8 + stage name; for a slice, followed by its number u32
@@ -24,6 +24,7 @@ import msgspec
 
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader, ZoneSnapshot
 from dns_node.store.history import HistoryRow
+from dns_node.store.setting_entries import ACCESS_PREFIX
 from dns_node.wire.rrset import WireName
 
 KEY_OCTETS_MAX = 500
@@ -336,7 +337,7 @@ def compose_key(key: str) -> bytes:
 
 def compose_setting_key(name: str) -> bytes:
     """Return the LMDB key for the cluster setting *name*."""
-    return b"s" + name.encode()
+    return (b"z" if name.startswith(ACCESS_PREFIX) else b"s") + name.encode()
 
 
 def compose_stage_key(stage: bytes, number: int | None = None) -> bytes:

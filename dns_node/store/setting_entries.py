@@ -1,7 +1,8 @@
-"""Single entries of the setting `reverse_records`, a JSON list with one object per zone.
+"""Settings of single zones: access lists, and the entries of the JSON list `reverse_records`.
 
 From schema 9 on, the setting ``reverse_records ZONE`` stands for the entry of that zone. The store
 has only the list, but the log and the history of a switch hold one entry instead of thousands.
+The setting ``zone_access ZONE`` is a row of its own, which is deleted with its zone.
 """
 
 from functools import lru_cache
@@ -15,10 +16,21 @@ from dns_node.wire.rrset import WireName
 ENTRIES_SINCE: Final = 9
 LIST_NAME: Final = "reverse_records"
 ENTRY_PREFIX: Final = f"{LIST_NAME} "
+ACCESS_PREFIX: Final = "zone_access "
 
 
 class _Entry(msgspec.Struct):
     zone: str
+
+
+def access_name(apex: WireName) -> str:
+    """Return the name of the setting that holds the access list of the zone at *apex*."""
+    return ACCESS_PREFIX + name_text(apex)
+
+
+def access_apex(name: str) -> WireName:
+    """Return the zone in an `access_name`."""
+    return parse_name(name.removeprefix(ACCESS_PREFIX))
 
 
 def entry_name(apex: WireName) -> str:

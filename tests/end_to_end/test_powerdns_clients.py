@@ -4,6 +4,7 @@ webhook and dnscontrol, and ExternalDNS."""
 import importlib.util
 import json
 import os
+import socket
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -11,17 +12,23 @@ from pathlib import Path
 from typing import Any
 
 import dns.message
+import dns.opcode
 import dns.query
+import dns.rcode
+import dns.tsig
+import dns.update
 import pytest
 
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.ports import free_ports
-from tests.end_to_end.powerdns_server import ZONES, ask
+from tests.end_to_end.powerdns_server import KEY, ZONES, PowerDns, ask
+from tests.end_to_end.waiting import eventually
 from tests.interfaces.programs import rrset
 
 pytestmark = pytest.mark.long
 
 HERE = Path(__file__).parent
+KEYS = "/api/v1/servers/localhost/tsigkeys"
 OCTODNS = """
 providers:
   files: {class: octodns.provider.yaml.YamlProvider, directory: ., default_ttl: 300}
@@ -129,6 +136,67 @@ def test_a_library_makes_a_zone_changes_it_and_deletes_it(
     rrsets = json.loads(run(clients, library, served.address, token, apex))
     assert [each["type"] for each in rrsets if each["name"] == f"www.{apex}"] == ["A"]
     assert served.cluster.values(2, apex, "SOA") == []
+
+
+@pytest.mark.needs("go", "pdns_server")
+def test_a_library_makes_a_secondary_zone_whose_primary_demands_a_key(
+    served: Served, clients: Path, tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
+    primary, apex = PowerDns(tmp_path, "--allow-axfr-ips="), "copied.test."
+    request.addfinalizer(primary.stop)
+    key = ask(primary.port, KEY, "POST", KEYS, {"name": "xfr", "algorithm": "hmac-sha256"})[2]
+    zone = {
+        "name": apex, "kind": "Master", "nameservers": [f"ns1.{apex}"],
+        "master_tsig_key_ids": [key["id"]], "rrsets": [rrset(f"www.{apex}", "A", "192.0.2.7")],
+    }  # fmt: skip
+    assert ask(primary.port, KEY, "POST", ZONES, zone)[0] == 201
+    unsigned = dns.query.tcp(dns.message.make_query(apex, "AXFR"), "127.0.0.1", 5, primary.dns_port)
+    assert not unsigned.answer
+
+    token, place = served.token("panel", "administrator"), f"127.0.0.1:{primary.dns_port}"
+    served.cluster.done_with_keys(0, "ACCOUNT", "panel", "tsig")
+    made = json.loads(run(clients, "secondary", served.address, token, apex, place, key["key"]))
+    assert (made["kind"], made["slave_tsig_key_ids"]) == ("Slave", [key["id"]])
+    served.cluster.wait_answer(2, f"www.{apex}", "A", ["192.0.2.7"], 60)
+    shown = ask(served.port, token, "GET", f"{ZONES}/{apex}/metadata/AXFR-MASTER-TSIG")[2]
+    assert shown["metadata"] == ["xfr"]
+    assert ask(served.port, token, "DELETE", f"{ZONES}/{apex}")[0] == 204
+
+
+def test_metadata_lets_a_key_update_and_transfer_and_signs_notify(served: Served) -> None:
+    cluster, token, apex = served.cluster, served.token("hoster", "administrator"), "meta.test."
+    cluster.done_with_keys(0, "ACCOUNT", "hoster", "tsig")
+    cluster.done(0, "SETTINGS", "transfers.notify_ns", "false")
+
+    def post(target: str, **body: Any) -> Any:
+        status, _, found = ask(served.port, token, "POST", target, body)
+        assert status == 201, found
+        return found
+
+    def is_accepted(message: dns.message.Message, n: int) -> bool:
+        message.use_tsig(key)
+        reply = dns.query.tcp(message, "127.0.0.1", 30, cluster.ports[n])
+        return reply.rcode() == dns.rcode.NOERROR
+
+    key = dns.tsig.Key("client", post(KEYS, name="client", algorithm="hmac-sha256")["key"])
+    post(ZONES, name=apex, kind="Master", nameservers=[f"ns1.{apex}"])
+    for kind in ("TSIG-ALLOW-AXFR", "TSIG-ALLOW-DNSUPDATE"):
+        post(f"{ZONES}/{apex}/metadata", kind=kind, metadata=["client"])
+    transfer = dns.message.make_query(apex, "AXFR")
+    for n in (1, 2):  # At least one of them is a follower.
+        eventually(lambda n=n: is_accepted(transfer, n), 60, ignore=(dns.tsig.PeerBadKey,))
+        update = dns.update.UpdateMessage(apex)
+        update.add("pc", 60, "A", f"192.0.2.{n}")
+        assert is_accepted(update, n)
+    assert cluster.values(0, f"pc.{apex}") == ["192.0.2.1", "192.0.2.2"]
+    with socket.socket(type=socket.SOCK_DGRAM) as secondary:
+        secondary.bind(("127.0.0.1", 0))
+        secondary.settimeout(60)
+        place = f"127.0.0.1:{secondary.getsockname()[1]}"
+        post(f"{ZONES}/{apex}/metadata", kind="ALSO-NOTIFY", metadata=[place])
+        notice = dns.message.from_wire(secondary.recv(4096), key)
+        assert ask(served.port, token, "DELETE", f"{ZONES}/{apex}")[0] == 204
+    assert (notice.opcode(), notice.keyname) == (dns.opcode.NOTIFY, key.name)
 
 
 @pytest.mark.needs("go")

@@ -16,7 +16,7 @@ from dns_node.cluster.operations.overlay_changes import (
     find_overlay_edits,
 )
 from dns_node.cluster.operations.records import find_additions
-from dns_node.cluster.operations.settings import zone_limits
+from dns_node.cluster.operations.settings import remove_access_lists, zone_limits
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
 from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
@@ -25,6 +25,7 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import AUTO, ZoneHeader, ZoneSnapshot
 from dns_node.dns.zone.zone_digest import parse_digests
 from dns_node.store.history import HistoryRow, KeyDiff, RRsetDiff, ZoneDiff, rrset_diffs
+from dns_node.store.setting_entries import ENTRIES_SINCE
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import DNAME, NS, NSEC3, SOA, ZONEMD
@@ -62,6 +63,8 @@ def finalize(draft: Draft, command: Command, store: ZoneSnapshot) -> tuple[Outco
             draft.release_rows(zone_id)
     if draft.meta.schema >= COMMENTS_SINCE:
         remove_orphans(draft, diffs)
+    if draft.meta.schema >= ENTRIES_SINCE:
+        remove_access_lists(draft)
     keys, settings = _key_diffs(draft.keys), _key_diffs(draft.settings)
     effects = draft.effects
     effects.keys = {diff.key: diff.after for diff in keys}

@@ -25,9 +25,12 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.store.setting_entries import (
+    ACCESS_PREFIX,
     ENTRIES_SINCE,
     ENTRY_PREFIX,
     LIST_NAME,
+    access_apex,
+    access_name,
     name_of_entry,
     with_entry,
 )
@@ -68,7 +71,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         return "" if is_right else "name or value is too long"
 
     def needed_schema(self) -> int:
-        if self.name.startswith(ENTRY_PREFIX):
+        if self.name.startswith((ENTRY_PREFIX, ACCESS_PREFIX)):
             return ENTRIES_SINCE
         if self.name == VIEWS and self.value is not None:
             return VIEWS_SINCE
@@ -91,6 +94,10 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         elif name.startswith(ENTRY_PREFIX):
             if value is not None and (why := _check_entry(draft, name, value)):
                 draft.refuse(why)
+                return
+        elif name.startswith(ACCESS_PREFIX):
+            if value is not None and not draft.zone_at(access_apex(name)).is_there:
+                draft.refuse(f"there is no zone {name.removeprefix(ACCESS_PREFIX)} yet")
                 return
         elif (
             value is not None
@@ -115,7 +122,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
 
     def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:
         yield Need("resolver" if self.name.startswith(ORDERS) else "settings")
-        if self.name.startswith("openid."):
+        if self.name.startswith(("openid.", ACCESS_PREFIX)):
             yield Need("accounts")  # These settings grant rights.
         if self.name.startswith(LIST_NAME):
             # It lets other accounts cause PTR records in any reverse zone, even in a future one.
@@ -125,6 +132,13 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
 def changed_settings(operations: Iterable[LogOperation]) -> dict[str, str | None]:
     """Return the values of the settings that *operations* change, by their names."""
     return {each.name: each.value for each in operations if isinstance(each, PutSetting)}
+
+
+def remove_access_lists(draft: Draft) -> None:
+    """Delete the access lists of the zones that the command deletes."""
+    for zone in draft.zones.values():
+        if not zone.is_there and draft.setting(name := access_name(zone.apex)) is not None:
+            draft.settings[name] = draft.snapshot.setting(name), None
 
 
 def _check_entry(draft: Draft, name: str, entry: str) -> str:

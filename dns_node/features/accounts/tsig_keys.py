@@ -106,10 +106,11 @@ async def make_tsig_key(
     options: Options = NO_OPTIONS,
     *,
     is_new: bool = False,
+    made_by: str = "",
 ) -> Answer:
     """Set the TSIG key *shared* and the *rules* of the account *name*, creating the account if
     needed. Empty *rules* keep the current ones. With *is_new*, an existing account is not changed.
-    Raises InputError for an invalid name or rule."""
+    *made_by* describes the creator. Raises InputError for an invalid name or rule."""
     if not is_key_text(name):
         raise InputError([Problem(name[:63], "the name of a TSIG key must be a domain name.")])
     texts = tuple(" ".join(rule.split()) for rule in rules)
@@ -126,7 +127,7 @@ async def make_tsig_key(
         sealed = seal_for_voters(snapshot, name, TSIG_SECRETS + name, plain, store.keys())
 
     def edit(row: AccountRow | None) -> AccountRow:
-        row = row or AccountRow("", (), str(actor))
+        row = row or AccountRow("", (), made_by or str(actor))
         return replace(row, rules=texts or row.rules, identity=identity)
 
     secret = PutSecret(TSIG_SECRETS + name, sealed)

@@ -141,6 +141,8 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
             yield OverlayRows(overlay.name, _all_rows(transaction, overlay.zone_id), published)
     for key, value in transaction.values():
         yield KeyValue(key, value)
+    for name, value in transaction.access_lists():
+        yield Setting(name, value)
     yield End(revision)
 
 

@@ -103,6 +103,7 @@ def import_rows(
                         importing.publish(transaction)
                         importing.put(transaction, PutKey(key, upgrade_note(key, value) or value))
                     case Setting(name, value):
+                        importing.publish(transaction)
                         importing.do(transaction, PutSetting(name, value))
                     case Serial(apex, serial):
                         imported.serials[apex] = _checked_serial(where, apex, serial)

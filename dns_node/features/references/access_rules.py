@@ -18,6 +18,7 @@ from dns_node.features.references.changed_names import ChangedNames, NameKind, Z
 from dns_node.features.references.draft import READ_SETTINGS, ReferenceDraft
 from dns_node.features.references.rule_moves import allows_more, follow_move, is_widened
 from dns_node.service.access.rules import Rule, known_rules
+from dns_node.service.access.zone_access import listed_clients, zone_rules
 from dns_node.store.rows import AccountRow
 
 _TRANSFER_RULES: Final = "transfers.rules"
@@ -56,6 +57,20 @@ def follow_in_rules(draft: ReferenceDraft, changed: ChangedNames) -> None:
                 _report_move(draft, holder, rules, move)
             for zone in (zone for rule in rules for zone in rule.zones if zone in deleted):
                 draft.tell(holder.need, f"{holder.label} still has a rule for the zone {zone}")
+    for move in changed.moves:
+        for holder, rules in _in_access_lists(draft, move):
+            _report_move(draft, holder, rules, move)
+
+
+def _in_access_lists(
+    draft: ReferenceDraft, move: ZoneMove
+) -> Iterator[tuple[_RuleHolder, list[Rule]]]:
+    """Yield the rules of each client in the access lists of the two zones. They never follow."""
+    snapshot, zones = draft.change.snapshot, (move.source, move.target)
+    for key in sorted({key for apex in zones for key in listed_clients(snapshot, apex)}):
+        label = f"{f'the key {key}' if key else 'an address'} in the PowerDNS metadata"
+        if rules := [rule for apex in zones for rule in zone_rules(snapshot, apex, key)]:
+            yield _RuleHolder(label, READ_SETTINGS, {}, lambda _: False), rules
 
 
 def _follow(lists: _RuleLists, move: ZoneMove, now_ms: int) -> _RuleLists:
@@ -100,9 +115,7 @@ def _report_move(
 
 def find_widened_rules(draft: ReferenceDraft, changed: ChangedNames) -> Iterator[Problem]:
     """Yield a problem for each account or setting that would allow more after the change."""
-    for holder, move in product(_find_holders(draft, changed), changed.moves):
-        if not _is_any_widened(holder.lists, move, draft.change.now_ms):
-            continue
+    for holder, move in _find_widened(draft, changed):
         if draft.may(holder.need):
             what = (
                 f"the names of {move.child} would pass from the zone {plain(move.source)} to "
@@ -114,6 +127,18 @@ def find_widened_rules(draft: ReferenceDraft, changed: ChangedNames) -> Iterator
         else:
             what = f"this would give somebody more access to the names of {move.child}."
             yield Problem("", what, "Ask an administrator to make the change.")
+
+
+def _find_widened(
+    draft: ReferenceDraft, changed: ChangedNames
+) -> Iterator[tuple[_RuleHolder, ZoneMove]]:
+    for holder, move in product(_find_holders(draft, changed), changed.moves):
+        if _is_any_widened(holder.lists, move, draft.change.now_ms):
+            yield holder, move
+    for move in changed.moves:
+        for holder, rules in _in_access_lists(draft, move) if move.has_records else ():
+            if is_widened(rules, move):
+                yield holder, move
 
 
 def _is_any_widened(lists: _RuleLists, move: ZoneMove, now_ms: int) -> bool:

@@ -92,7 +92,7 @@ class TransferServer:
         self._notices, self._zones, self._kerberos = notices, zones, kerberos
         self._notice_orders: Any = None
         self._views = FixedViews(Path(api.launch.node.data_dir))
-        self._key_rules_transfer = False
+        self._key_rules_transfer = self._has_access_lists = False
         self._parts: OrderedDict[int, bytearray] = OrderedDict()
         self._counts: dict[str, int] = {}
 
@@ -104,7 +104,8 @@ class TransferServer:
     def has_work(self) -> bool:
         """Return whether any TSIG key or setting needs the process for transfers and updates."""
         section, has_keys = self._api.settings.transfers, self._keys or self._kerberos.keytab
-        return bool(has_keys or section.rules or section.notify or section.secondaries)
+        has_rules = section.rules or self._has_access_lists
+        return bool(has_keys or has_rules or section.notify or section.secondaries)
 
     @task("looking after transfers", interval_s=0.5, has_work=has_work, follows_settings=True)
     def look(self) -> None:
@@ -119,7 +120,7 @@ class TransferServer:
         wanted = {}
         section, keytab = settings.transfers, self._kerberos.keytab
         has_clients = keys or keytab or section.rules or section.notify or section.secondaries
-        if has_clients and not self._member.members.is_removed:
+        if (has_clients or self._has_access_lists) and not self._member.members.is_removed:
             wanted[SUBJECT] = ProcessStart({
                 "data_dir": node.data_dir,
                 "node": node.id,
@@ -137,7 +138,8 @@ class TransferServer:
         if pid is not None and (state := (pid, keys, section.rules, keytab)) != self._sent_state:
             self._sent_state = state
             self._send_keys(keys, section.rules, keytab)
-        orders = pid, self._notices.orders(may_transfer=self.may_transfer())
+        by_rule, has_lists = self._may_transfer_by_rule(), self._has_access_lists
+        orders = pid, self._notices.orders(may_transfer=by_rule, has_access_lists=has_lists)
         if pid is not None and orders != self._notice_orders:
             self._notice_orders = orders
             self._send(ConfigureNotify(orders[1]))
@@ -146,7 +148,10 @@ class TransferServer:
         self._processes.tell(SUBJECT, msgspec.to_builtins(command))
 
     def may_transfer(self) -> bool:
-        """Return whether a rule allows somebody to transfer zones."""
+        """Return whether a rule or an access list may allow somebody to transfer zones."""
+        return self._has_access_lists or self._may_transfer_by_rule()
+
+    def _may_transfer_by_rule(self) -> bool:
         return self._key_rules_transfer or allows_transfers(self._api.settings.transfers.rules)
 
     def _announce(self, *, is_wanted: bool) -> None:
@@ -167,6 +172,7 @@ class TransferServer:
             if (state := (snapshot.revision(), tuple(known))) == self._revision:
                 return
             self._revision = state
+            self._has_access_lists = any(snapshot.access_lists())
             # Opening a sealed key takes time, and keys rarely change.
             self._keys = {
                 (name, sealed): self._keys.get((name, sealed))

@@ -33,9 +33,9 @@ class NotifiedServers:
         """Return the progress of the secondary servers that this node notifies."""
         return tuple(self._states)
 
-    def orders(self, *, may_transfer: bool) -> NotifyOrders:
+    def orders(self, *, may_transfer: bool, has_access_lists: bool) -> NotifyOrders:
         """Return the NOTIFY configuration for the exchange process. *may_transfer* says whether
-        any rule allows zone transfers."""
+        any rule allows zone transfers, and *has_access_lists* whether any zone has such a list."""
         settings = self._api.settings
         log = self._member.log
         is_leading = log.is_formed() and log.is_leading() and not self._api.waiting()
@@ -53,6 +53,8 @@ class NotifiedServers:
             has_ns=settings.transfers.notify_ns and may_transfer,
             own=tuple(sorted(own)[:SERVERS_MAX]),
             sources=self._api.sources.addresses,
+            has_access_lists=has_access_lists,
+            has_ns_by_list=settings.transfers.notify_ns and has_access_lists,
         )
 
     def forget(self) -> None:

@@ -31,6 +31,7 @@ class ZoneNote(msgspec.Struct, frozen=True, omit_defaults=True):
     soa_edit_api: str = "DEFAULT"
     api_rectify: bool = False
     in_view: Literal["", "variant", "base"] = ""
+    metadata: dict[str, tuple[str, ...]] = {}
 
 
 def read_zone_note(snapshot: LmdbReader, apex: WireName, view_name: str = "") -> ZoneNote:

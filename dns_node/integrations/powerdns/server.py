@@ -1,5 +1,5 @@
 """The PowerDNS API endpoints for server information and search, and stubs for features that
-dns-node lacks, such as metadata."""
+dns-node lacks, such as autoprimaries."""
 
 import re
 from collections.abc import Iterator
@@ -11,8 +11,7 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import variant_text
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.integrations.powerdns import replies
-from dns_node.integrations.powerdns.lookup import AnyQuery, find_variant, find_zone, search_variants
-from dns_node.integrations.powerdns.notes import read_zone_note
+from dns_node.integrations.powerdns.lookup import AnyQuery, find_zone, search_variants
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
@@ -164,7 +163,7 @@ async def flush(call: Call) -> HttpReply:
 
 
 async def list_nothing(call: Call) -> HttpReply:
-    """Return an empty list: this API does not manage TSIG keys or autoprimaries."""
+    """Return an empty list: this API does not manage autoprimaries."""
     return replies.reply([])
 
 
@@ -190,30 +189,6 @@ async def retrieve(call: Call) -> HttpReply:
     raise ActionError.of(Code.INVALID, what)
 
 
-async def list_metadata(call: Call) -> HttpReply:
-    """List the metadata of a zone; the only kind is `SOA-EDIT-API`."""
-    return replies.reply([_metadata(call, "SOA-EDIT-API")])
-
-
-async def show_metadata(call: Call) -> HttpReply:
-    """Return a zone's metadata of one kind. All kinds except `SOA-EDIT-API` are empty."""
-    return replies.reply(_metadata(call, call.path["kind"][:100]))
-
-
-def _metadata(call: Call, kind: str) -> dict[str, Any]:
-    with call.api.store.snapshot() as snapshot:
-        apex, _, view_name = find_variant(call, snapshot)
-        value = read_zone_note(snapshot, apex, view_name).soa_edit_api
-    return {"kind": kind, "metadata": [value] * (kind == "SOA-EDIT-API"), "type": "Metadata"}
-
-
-async def refuse_metadata(call: Call) -> HttpReply:
-    """Refuse to change metadata, which would have no effect."""
-    with call.api.store.snapshot() as snapshot:
-        find_zone(call, snapshot)
-    raise ActionError.of(Code.INVALID, "dns-node has no metadata of this kind")
-
-
 _ZONE: Final = f"{replies.ZONES}/{{zone}}"
 ENDPOINTS: Final = (
     Endpoint("GET", "/api", list_versions, None, AnyQuery),
@@ -225,13 +200,8 @@ ENDPOINTS: Final = (
     Endpoint("GET", f"{_SERVER}/statistics", show_statistics, None, AnyQuery),
     Endpoint("GET", f"{_SERVER}/search-data", search, None, SearchQuery, is_search=True),
     Endpoint("PUT", f"{_SERVER}/cache/flush", flush, None, AnyQuery, may_lag=True),
-    Endpoint("GET", f"{_SERVER}/tsigkeys", list_nothing, None, AnyQuery),
     Endpoint("GET", f"{_SERVER}/autoprimaries", list_nothing, None, AnyQuery),
     Endpoint("PUT", f"{_ZONE}/notify", notify, None, AnyQuery),
     Endpoint("PUT", f"{_ZONE}/rectify", rectify, None, AnyQuery),
     Endpoint("PUT", f"{_ZONE}/axfr-retrieve", retrieve, None, AnyQuery),
-    Endpoint("GET", f"{_ZONE}/metadata", list_metadata, None, AnyQuery),
-    Endpoint("POST", f"{_ZONE}/metadata", refuse_metadata, None, AnyQuery),
-    Endpoint("GET", f"{_ZONE}/metadata/{{kind}}", show_metadata, None, AnyQuery),
-    Endpoint("PUT", f"{_ZONE}/metadata/{{kind}}", refuse_metadata, None, AnyQuery),
 )

@@ -11,7 +11,15 @@ from dns_node.features.accounts.logins import Logins
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.directadmin.router import PanelRouter
 from dns_node.integrations.external_dns import webhook
-from dns_node.integrations.powerdns import keys, replies, server, view_endpoints, zone_endpoints
+from dns_node.integrations.powerdns import (
+    keys,
+    metadata,
+    replies,
+    server,
+    tsig_keys,
+    view_endpoints,
+    zone_endpoints,
+)
 from dns_node.interfaces.http.listener import HttpListener
 from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router, endpoints_of
 from dns_node.interfaces.kv import KvListener
@@ -113,6 +121,8 @@ class Interfaces:
             *server.ENDPOINTS,
             *zone_endpoints.endpoints(files),
             *keys.ENDPOINTS,
+            *metadata.ENDPOINTS,
+            *tsig_keys.ENDPOINTS,
             *view_endpoints.ENDPOINTS,
         )
         logins = features.get(Logins)

@@ -63,6 +63,7 @@ from dns_node.service.changes.validation import (
     Stage,
     Validation,
 )
+from dns_node.service.changes.zone_grants import grant_for_update
 from dns_node.service.changes.zone_signing import evaluate_unsigned, sign_command
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rewind import revision_at
@@ -134,6 +135,7 @@ def prepare(
     """
     actor, assumed = _refresh_actor(snapshot, actor)
     asked, meta, validation = _edits_for(snapshot, request), snapshot.meta(), given.validation
+    actor, granted = grant_for_update(snapshot, actor, asked.operations)
     edits = _for_schema(snapshot, asked, meta.schema)
     change = PendingChange(
         snapshot, actor, edits, options, given.settings, given.now_ms, given.host, given.keys,
@@ -169,7 +171,7 @@ def prepare(
         return _defer_to_signing(change)
 
     # Outside the leader's order, rights, zones or views may change before the command is applied.
-    assumed += (*verdict, *rights.conditions)
+    assumed += (*granted, *verdict, *rights.conditions)
     command = _sign(change, operation_id, assumed)
     for derive in validation.derivations(snapshot, change.edits):
         if isinstance(extended := _derive(derive, change, command, given), Edits):

@@ -3,6 +3,7 @@
 //
 //	clients lego URL KEY RESOLVER present|cleanup DOMAIN KEYAUTH
 //	clients joeig URL KEY ZONE
+//	clients secondary URL KEY ZONE PRIMARY SECRET
 //	clients mittwald URL KEY ZONE
 package main
 
@@ -31,6 +32,8 @@ func run(client, address, key string, rest []string) error {
 	switch client {
 	case "lego":
 		return challenge(address, key, rest[0], rest[1], rest[2], rest[3])
+	case "secondary":
+		return follow(address, key, rest[0], rest[1], rest[2])
 	case "joeig":
 		return publish(address, key, rest[0])
 	}
@@ -55,6 +58,26 @@ func challenge(address, key, resolver, action, domain, keyAuth string) error {
 		return provider.Present(domain, "token", keyAuth)
 	}
 	return provider.CleanUp(domain, "token", keyAuth)
+}
+
+// follow creates a TSIG key, and a secondary zone that is transferred with it.
+func follow(address, key, zone, primary, secret string) error {
+	ctx := context.Background()
+	client := joeig.New(address, "localhost", joeig.WithAPIKey(key))
+	tsig, err := client.TSIGKeys.Create(ctx, "xfr", "hmac-sha256", secret)
+	if err != nil {
+		return err
+	}
+	made, err := client.Zones.Add(ctx, &joeig.Zone{
+		Name:            &zone,
+		Kind:            joeig.ZoneKindPtr(joeig.SlaveZoneKind),
+		Masters:         []string{primary},
+		SlaveTSIGKeyIDs: []string{*tsig.ID},
+	})
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(made)
 }
 
 func publish(address, key, zone string) error {

@@ -23,7 +23,8 @@ class NotifyOrders(msgspec.Struct, frozen=True):
 
     *servers* is the setting `transfers.notify`. With *has_ns*, the servers in NS records are
     notified too, except for the cluster members' addresses (*own*). *sources* are the local
-    addresses to send from (see `Sources.addresses`).
+    addresses to send from (see `Sources.addresses`). With *has_ns_by_list*, NS records count
+    in the zones whose access lists allow transfers.
     """
 
     is_leading: bool = False
@@ -31,6 +32,8 @@ class NotifyOrders(msgspec.Struct, frozen=True):
     has_ns: bool = False
     own: tuple[str, ...] = ()
     sources: tuple[tuple[str, ...], ...] = ()
+    has_access_lists: bool = False
+    has_ns_by_list: bool = False
 
 
 class ConfigureNotify(msgspec.Struct, frozen=True):

@@ -20,9 +20,11 @@ from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import NotifyOrders
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
 from dns_node.features.transfers.processes.notify_client import NotifyClient
-from dns_node.store.history import parse_outline
+from dns_node.service.access.zone_access import existing_keys, read_access
+from dns_node.store.history import parse_history, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import compose_u64
+from dns_node.store.setting_entries import ACCESS_PREFIX, access_apex
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.local_addresses import is_local_address
 from dns_node.transfers.notify_schedule import NotifyScheduler, Secondary, Task
@@ -82,7 +84,8 @@ class Notifier:
         reported_s = 0.0
         while True:
             try:
-                if self._orders.is_leading and (self._orders.servers or self._orders.has_ns):
+                has_servers = self._orders.servers or self._orders.has_access_lists
+                if self._orders.is_leading and (has_servers or self._orders.has_ns):
                     await self._follow()
                     self._send()
                 if time.monotonic() - reported_s > REPORT_S:
@@ -155,7 +158,11 @@ class Notifier:
         appears once per view."""
         zone, views = name_text(apex).removesuffix(".").lower(), self._views
         found: dict[tuple[str, int, str], Secondary] = {}
-        for server in filter(None, map(parse_secondary, self._orders.servers)):
+        access = read_access(snapshot, apex)
+        keys = existing_keys(snapshot, access.transfer_keys)
+        own = (f"{each} key {keys[0]}" if keys else each for each in access.notify)
+        is_transferred = self._orders.has_ns_by_list and (keys or access.transfer_from)
+        for server in filter(None, map(parse_secondary, (*own, *self._orders.servers))):
             if server.has(zone):
                 key = parse_name(server.key) if server.key else b""
                 name = views.name_of(server.address, key or None)
@@ -164,7 +171,7 @@ class Notifier:
         listed = {address for address, port, _ in found if port == PORT}
         names = (each.name for each in views.sections)
         differing = [name for name in names if header.overlay(name) or views.private_zones_of(name)]
-        for shown in ("", *differing) if self._orders.has_ns else ():
+        for shown in ("", *differing) if self._orders.has_ns or is_transferred else ():
             for address in self._find_name_servers(views.zones_for(snapshot, shown), apex):
                 name = views.name_of(address)
                 if address not in listed and shown in ("", name):
@@ -213,4 +220,12 @@ def _find_changed(snapshot: LmdbSnapshot, since: int, revision: int) -> set[Wire
     if not is_known or revision - since > REVISIONS_MAX:
         return None
     rows = islice(snapshot.rows_of("history", compose_u64(since + 1)), revision - since)
-    return {zone.apex for _, value in rows for zone in parse_outline(value).zones}
+    return {apex for _, value in rows for apex in _changed_in(value)}
+
+
+def _changed_in(row: bytes) -> Iterator[WireName]:
+    """Yield the zones whose records or access lists the encoded history *row* changes."""
+    yield from (zone.apex for zone in parse_outline(row).zones)
+    for setting in parse_history(row).settings if ACCESS_PREFIX.encode() in row else ():
+        if setting.key.startswith(ACCESS_PREFIX):
+            yield access_apex(setting.key)

@@ -29,6 +29,7 @@ from dns_node.features.transfers.processes.messages import ExchangeOutcome, Rela
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers, evaluate_request
 from dns_node.service.access.rules import TRANSFER_OVER_TLS, Need
 from dns_node.service.changes.request import Actor
+from dns_node.service.changes.zone_grants import with_zone_rules
 from dns_node.store.shared_store import SharedStore
 from dns_node.transfers.client_views import choose_updated_view
 from dns_node.wire.codes import (
@@ -209,6 +210,7 @@ class Responder:
             if not isinstance(key, Context):
                 name = None if key is None else key.name
                 actor = find_actor(snapshot, name, address, self.access.rules)
+                actor = with_zone_rules(snapshot, actor, message.question.qname)
             elif is_update:
                 apex, now_ms = message.question.qname, int(time.time() * 1000)
                 actor, name = find_updater(snapshot, key.principal, address, apex, views, now_ms)
@@ -253,7 +255,9 @@ class Responder:
                     seen, asked.qname, asked.qtype, NO_ROUTES, leads_onward=False
                 )
                 actor = find_actor(snapshot, key_name, request.address, self.access.rules)
-                return bool(zone and _may_update(actor, zone[0]))
+                return bool(
+                    zone and _may_update(with_zone_rules(snapshot, actor, zone[0]), zone[0])
+                )
         return False
 
     async def _route(self, asked: Asked) -> AsyncGenerator[bytes, None]:
