@@ -2,10 +2,12 @@
 
 import asyncio
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from twisted.internet.defer import Deferred
 
+from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.session import Session
@@ -13,7 +15,7 @@ from dns_node.service.changes.answer import Done
 from dns_node.service.changes.mass_removal import Loss, check_mass_removal
 from dns_node.service.changes.request import Edits, Options
 from dns_node.wire.names import parse_name
-from dns_node.wire.rrtypes import ANY, TXT, A
+from dns_node.wire.rrtypes import ANY, CNAME, TXT, A
 from tests.features.zone_files.file_case import FileCase, zone_text
 from tests.interfaces.fake_node import ME, ask, dialog
 
@@ -146,7 +148,7 @@ class ReloadTest(FileCase):
                 assert not report.problems, report
             self.path.write_text(signed(3, "bb", 10))
             (problem,) = (await self.load()).problems
-            assert problem.what.startswith("111 of the 122 records of example.net. would be ")
+            assert problem.what.startswith("110 of the 122 records of example.net. would be ")
 
         return Deferred.fromCoroutine(story())
 
@@ -164,6 +166,19 @@ class ReloadTest(FileCase):
             self.path.write_text(self.path.read_text() + "net 60 NS a.example\n")
             report = await self.load()
             assert not report.problems and report.answers
+
+        return Deferred.fromCoroutine(story())
+
+    def test_a_file_may_renumber_its_hosts_but_not_exchange_them(self):
+        def write(line: str) -> None:
+            self.path.write_text(zone_text(0) + "".join(line.format(n) for n in range(150)))
+
+        async def story() -> None:
+            for network, mode in enumerate((None, None, "replace")):
+                write(f"h{{}} 60 A 10.0.{network}.1\n")
+                assert not (await self.load(mode)).problems
+            write("other{} 60 A 10.0.2.1\n")
+            assert (await self.load()).problems
 
         return Deferred.fromCoroutine(story())
 
@@ -192,6 +207,37 @@ def test_one_large_rrset_is_guarded_too(console: Session) -> None:
         rdatas = tuple(b"\3" + each[1:] for each in addresses(60))
         assert isinstance(change(console, Add(owner(9), rrtype, 60, rdatas)), Done)
     assert change(console, Remove(owner(9), ANY)).code is Code.NEEDS_FORCE
-    assert isinstance(change(console, Replace(owner(9), A, 60, addresses(100))), Done)
+    assert isinstance(change(console, Replace(owner(9), A, 60, addresses(101))), Done)
     assert change(console, Remove(owner(9), A)).code is Code.NEEDS_FORCE
     assert change(console, Replace(owner(9), A, 60, addresses(1, 500))).code is Code.NEEDS_FORCE
+
+
+@pytest.mark.parametrize(
+    ("shift", "rrtype", "rdata", "is_replacement"),
+    [
+        (0, A, b"\1\2\3\4", True),
+        (0, CNAME, parse_name("example.org."), True),
+        (0, TXT, b"\1x", False),
+        (500, A, b"\1\2\3\4", False),
+    ],
+)
+def test_a_name_that_keeps_an_address_is_no_loss(console, shift, rrtype, rdata, is_replacement):
+    fill(console, 110)
+    removals = (Remove(owner(n), A) for n in range(110))
+    additions = (Add(owner(n + shift), rrtype, 60, (rdata,)) for n in range(110))
+    assert isinstance(change(console, *removals, *additions), Done) is is_replacement
+
+
+@pytest.mark.parametrize("view_name", ["", "office"])
+def test_renumbering_needs_no_force_with_reverse_records_or_in_a_view(console, view_name):
+    fill(console, 1)
+    for line in (
+        "ADD: 0.0.10.in-addr.arpa NS ns1.example.net",
+        "REVERSE example.com on",
+        'SETTINGS views [{"name": "office", "networks": ["10.0.0.0/8"]}]',
+    ):
+        assert ask(console, line).exit_status == 0, line
+    for first in (0, 120, 500):
+        edits = (Replace(owner(n), A, 60, addresses(1, first + n)) for n in range(110))
+        operations = (InView(view_name, each) if view_name else each for each in edits)
+        assert isinstance(change(console, *operations), Done)

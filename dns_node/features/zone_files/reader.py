@@ -51,7 +51,7 @@ from dns_node.features.zone_files.small_files import (
 from dns_node.features.zone_files.withdrawal import Withdrawal, plan_withdrawal
 from dns_node.native_module import find_module
 from dns_node.resolver.validator.whole_zone import verify_zone
-from dns_node.service.changes.mass_removal import NO_LOSS, Loss
+from dns_node.service.changes.mass_removal import NO_LOSS, Loss, count_lost, records_beyond
 from dns_node.store.reader import LmdbReader
 from dns_node.system import gc_pauses
 from dns_node.wire.names import ParseError, name_text, parse_name
@@ -423,20 +423,28 @@ class ZoneFileReader:
         zone = self._reader.zone(key.origin)
         if zone is None or zone.records < RECORDS_MIN:
             return NO_LOSS
-        removes, records = operation.removes, zone.records
+        removes, adds, records = operation.removes, operation.adds, zone.records
         if operation.mode == "replace":
-            removes, *_ = find_difference(self._reader, zone.zone_id, contents.nodes)
+            removes, adds, _ = find_difference(self._reader, zone.zone_id, contents.nodes)
             if not removes:
                 return NO_LOSS
             nodes = self._reader.walk(zone.zone_id)
             records = sum(_count_records(node.values()) for _, node in nodes)
-        removed = _count_records(
-            rrset
+        removed = [
+            record
             for owner, rrset in removes
+            if rrset.rrtype not in (NSEC, NSEC3)
             # An ALIAS record keeps its addresses.
             if rrset.rrtype not in (A, AAAA) or ALIAS not in contents.nodes.get(owner, ())
-        )
-        return Loss(records=((key.origin, removed, records),))
+            for record in records_beyond(owner, rrset, None)
+        ]
+        if len(removed) < RECORDS_MIN:
+            return NO_LOSS
+        added = []
+        for owner, rrset in adds:  # An RRset with a new TTL is listed with its old records too.
+            stored = self._reader.node(zone.zone_id, owner) or {}
+            added += records_beyond(owner, rrset, stored.get(rrset.rrtype))
+        return Loss(records=((key.origin, count_lost(removed, added), records),))
 
 
 def _count_records(rrsets: Iterable[RRset]) -> int:

@@ -1,10 +1,12 @@
 """Guards against accidental mass deletion.
 
 A change that removes more than a configured percentage of a zone's records, or of all zones, must
-be forced. Dropping a single zone never requires force.
+be forced. Dropping a single zone never requires force, and a record that is replaced does not count
+as removed.
 """
 
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from dns_node.cluster.operations.command import Operation, Outcome, Rejected
@@ -22,8 +24,8 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.store.zone_totals import count_zones
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import ANY, NS
+from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.rrtypes import AAAA, ALIAS, ANY, CNAME, NS, NSEC, NSEC3, PTR, A
 
 HINT = "If that is meant, add force."
 
@@ -43,6 +45,55 @@ class Loss:
 
 
 NO_LOSS = Loss()
+
+
+Record = tuple[WireName, int, bytes]
+"""An owner, a type and the record data."""
+
+
+def count_lost(removed: Iterable[Record], added: Iterable[Record]) -> int:
+    """Return how many of the *removed* records are not replaced by one of those *added*."""
+    return _Replacements(added).count_lost(removed)
+
+
+class _Replacements:
+    """The records that a change adds, counted by what they can replace."""
+
+    def __init__(self, added: Iterable[Record]):
+        self._at_owner: Counter[tuple[WireName, int]] = Counter()
+        self._renumbered: Counter[WireName] = Counter()
+        """The hosts that get an address or a PTR record; their old PTR record has another owner."""
+        for owner, rrtype, rdata in added:
+            self._at_owner[_purpose(owner, rrtype)] += 1
+            if rrtype in (A, AAAA, PTR):
+                self._renumbered[rdata if rrtype == PTR else owner] += 1
+
+    def count_lost(self, removed: Iterable[Record]) -> int:
+        """Use up a replacement for each *removed* record; return how many have none."""
+        lost = 0
+        for owner, rrtype, rdata in removed:
+            if self._at_owner[purpose := _purpose(owner, rrtype)]:
+                self._at_owner[purpose] -= 1
+            elif rrtype == PTR and self._renumbered[rdata]:
+                self._renumbered[rdata] -= 1
+            else:
+                lost += 1
+        return lost
+
+
+def _purpose(owner: WireName, rrtype: int) -> tuple[WireName, int]:
+    """Return a key that is equal for records that can replace each other."""
+    if rrtype in (NSEC, NSEC3):
+        return b"", NSEC
+    return owner, A if rrtype in (AAAA, CNAME, ALIAS) else rrtype
+
+
+def records_beyond(owner: WireName, rrset: RRset | None, other: RRset | None) -> list[Record]:
+    """Return the records of *rrset* at *owner* that *other* lacks."""
+    if rrset is None:
+        return []
+    known = frozenset(() if other is None else other.rdatas)
+    return [(owner, rrset.rrtype, rdata) for rdata in rrset.rdatas if rdata not in known]
 
 
 def check_mass_removal(loss: Loss, percent: int, *, zones_min: int = ZONES_MIN) -> Problem | None:
@@ -103,6 +154,7 @@ def _losses(snapshot: StoreSnapshot, effects: Effects) -> Iterator[tuple[WireNam
     zone is replaced as a whole, only the record counts are compared."""
     assert effects.history is not None
     after = {change.apex: change.header for change in effects.zones}
+    replacements = _Replacements(_added(e for zone in effects.history.zones for e in zone.diff))
     for diff in effects.history.zones:
         before, header = snapshot.zone(diff.apex), after.get(diff.apex)
         if before is None or header is None:
@@ -110,7 +162,7 @@ def _losses(snapshot: StoreSnapshot, effects: Effects) -> Iterator[tuple[WireNam
         if diff.zone_id_before != diff.zone_id_after:
             yield diff.apex, before.records - header.records, before.records
         else:
-            yield diff.apex, sum(map(_count_removed, diff.diff)), before.records
+            yield diff.apex, replacements.count_lost(_removed(diff.diff)), before.records
 
 
 def _view_losses(
@@ -124,27 +176,29 @@ def _view_losses(
         for change in diff.overlays:
             if header is None or change.name == POOLS or not change.edited:
                 continue
-            removed = sum(
-                _count_hidden(snapshot, header, entry)
-                if entry.rrtype == HIDDEN
-                else _count_removed(entry)
-                for entry in change.edited
-            )
+            own = [each for each in change.edited if each.rrtype != HIDDEN]
+            marks = (each for each in change.edited if each.rrtype == HIDDEN)
+            hidden = (record for each in marks for record in _hidden(snapshot, header, each))
+            removed = count_lost((*_removed(own), *hidden), _added(own))
             overlay = header.overlay(change.name)
             records = header.records + (overlay.edited.records if overlay else 0)
             yield change.name, diff.apex, removed, records
 
 
-def _count_hidden(snapshot: StoreSnapshot, header: ZoneHeader, entry: RRsetDiff) -> int:
+def _hidden(snapshot: StoreSnapshot, header: ZoneHeader, entry: RRsetDiff) -> Iterator[Record]:
     base = without_signing(snapshot.node(header.zone_id, entry.owner))
     before, after = (
         merge(base, {HIDDEN: rrset} if rrset else {}) for rrset in (entry.before, entry.after)
     )
-    return sum(len(rrset.rdatas) for rrtype, rrset in before.items() if rrtype not in after)
+    for rrtype in before.keys() - after.keys():
+        yield from records_beyond(entry.owner, before[rrtype], None)
 
 
-def _count_removed(entry: RRsetDiff) -> int:
-    if entry.before is None:
-        return 0
-    kept = frozenset(entry.after.rdatas) if entry.after is not None else frozenset()
-    return sum(rdata not in kept for rdata in entry.before.rdatas)
+def _removed(entries: Iterable[RRsetDiff]) -> Iterator[Record]:
+    for each in entries:
+        yield from records_beyond(each.owner, each.before, each.after)
+
+
+def _added(entries: Iterable[RRsetDiff]) -> Iterator[Record]:
+    for each in entries:
+        yield from records_beyond(each.owner, each.after, each.before)
