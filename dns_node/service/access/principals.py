@@ -8,6 +8,8 @@ from dns_node.config.patterns import matches
 OWN_NAME: Final = "self"
 """In the names of a rule for principals, this stands for the name of the machine that asks."""
 OWN_NAMES: Final = (OWN_NAME, f"*.{OWN_NAME}")
+COMPUTER_NAME_MAX: Final = 15
+"""Windows cuts a host name to this length for the name of the computer account."""
 
 _LABEL: Final = "[a-z0-9][a-z0-9_-]*"
 _HOST_NAME: Final = re.compile(rf"{_LABEL}(\.{_LABEL})*", re.ASCII | re.IGNORECASE)
@@ -65,3 +67,11 @@ def own_name(principal: str) -> str | None:
     else:
         return None
     return found.lower() if _HOST_NAME.fullmatch(found) else None
+
+
+def is_long_name_of(principal: str, name: str) -> bool:
+    """Return whether *name* is too long for a computer account, and would be cut to *principal*."""
+    label, _, domain = name.partition(".")
+    if "$@" not in principal or len(label) <= COMPUTER_NAME_MAX or not _HOST_NAME.fullmatch(name):
+        return False
+    return own_name(principal) == f"{label[:COMPUTER_NAME_MAX]}.{domain}"

@@ -35,7 +35,7 @@ from dns_node.service.access.principals import (
 )
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type
-from dns_node.wire.rrtypes import ANY
+from dns_node.wire.rrtypes import ANY, PTR
 
 VERBS = {
     "read": "see zones, records, keys, the history, the settings and the state of the cluster",
@@ -75,7 +75,8 @@ _EXAMPLE = "For example: allow read, update on example.com"
 class Rule:
     """A rule parsed from *text*. Empty *zones*, *names*, *types* or *interfaces* (a subset of
     `INTERFACES`) mean no restriction. *until_ms* is Unix time. *principals* are patterns. *grantor*
-    is the account from which a principal has the rule."""
+    is the account from which a principal has the rule. *has_own_name* says that ``self`` was among
+    the names before the rule was resolved for a machine."""
 
     verbs: frozenset[str]
     zones: tuple[str, ...] = ()
@@ -88,6 +89,12 @@ class Rule:
     is_denial: bool = False
     principals: tuple[str, ...] = ()
     grantor: str = ""
+    has_own_name: bool = False
+
+    @property
+    def has_own_pointers(self) -> bool:
+        """Whether the rule also covers the PTR records that point to the machine."""
+        return self.has_own_name and PTR in self.types
 
     def allows(self, need: Need, address: str, now_ms: int, interface: str = "") -> bool:
         """Return whether this rule grants the permission *need* at *now_ms* to a client at
@@ -127,6 +134,8 @@ class Rule:
     def may_match_in(self, zone: str | None) -> bool:
         """Return False if none of the rule's names can lie in *zone*."""
         if not self.names or zone is None or zone == ".":
+            return True
+        if self.has_own_pointers and zone.endswith(".arpa"):
             return True
         ends = (plain_pattern(name).rpartition("*") for name in self.names)
         return any(
@@ -291,7 +300,8 @@ def rules_for_principal(principal: str, account: str, rules: Iterable[Rule]) -> 
         elif relative and rule.is_denial and is_machine(principal):
             names = ["*"]  # It is not known which name is meant.
         if names or not rule.names:
-            found.append(replace(rule, names=tuple(names), principals=(), grantor=account))
+            resolved = replace(rule, names=tuple(names), principals=(), grantor=account)
+            found.append(replace(resolved, has_own_name=own is not None and OWN_NAME in relative))
     return () if all(rule.is_denial for rule in found) else tuple(found)
 
 

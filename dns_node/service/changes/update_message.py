@@ -91,7 +91,7 @@ def read_update(snapshot: ZoneSnapshot, message: Message, view_name: str = "") -
     return Edits(operations, tuple(zone.conditions.values()), loss=NO_LOSS, has_serial=has_serial)
 
 
-class _Zone:
+class ZoneBefore:
     """The zone at *apex* before the update, as seen in the view *view_name* if that is set.
 
     *conditions* collects a precondition for each RRset that is looked up, in case a concurrent
@@ -129,7 +129,7 @@ class _Zone:
             _refuse(NOTZONE, f"{name_text(record.owner)} is not in {name_text(self.apex)}")
 
 
-def _find_zone(snapshot: ZoneSnapshot, message: Message, view_name: str) -> _Zone:
+def _find_zone(snapshot: ZoneSnapshot, message: Message, view_name: str) -> ZoneBefore:
     """Return the zone that the zone section names (section 3.1)."""
     asked = message.question
     if asked is None or asked.qtype != SOA:
@@ -142,10 +142,12 @@ def _find_zone(snapshot: ZoneSnapshot, message: Message, view_name: str) -> _Zon
         _refuse(NOTAUTH, f"there is no zone {name} here")
     if isinstance(owner := owner_of(header), Secondary):
         _refuse(REFUSED, f"zone {name} belongs to {describe_owner(owner)}; update it there")
-    return _Zone(snapshot, asked.qname, view_name)
+    return ZoneBefore(snapshot, asked.qname, view_name)
 
 
-def _check_prerequisites(zone: _Zone, records: Sequence[Record], changes: Sequence[Record]) -> None:
+def _check_prerequisites(
+    zone: ZoneBefore, records: Sequence[Record], changes: Sequence[Record]
+) -> None:
     """Raise NotDoneError unless the prerequisites in *records* hold (section 3.2). *changes* is the
     update section."""
     added: dict[WireName, set[int]] = {}
@@ -172,7 +174,7 @@ def _check_prerequisites(zone: _Zone, records: Sequence[Record], changes: Sequen
             _refuse(NXRRSET, f"{name_text(owner)} {type_text(rrtype)} has other records")
 
 
-def _check_name(zone: _Zone, record: Record, added: set[int]) -> None:
+def _check_name(zone: ZoneBefore, record: Record, added: set[int]) -> None:
     """Check the "name is in use" or "name is not in use" prerequisite in *record*. *added* are the
     types that the update adds at that name. Raises NotDoneError."""
     node, is_wanted = zone.node(record.owner), record.rrclass == ANY_CLASS
@@ -185,7 +187,7 @@ def _check_name(zone: _Zone, record: Record, added: set[int]) -> None:
         zone.look_up(record.owner, rrtype)
 
 
-def _check_rrset(zone: _Zone, record: Record) -> None:
+def _check_rrset(zone: ZoneBefore, record: Record) -> None:
     """Check the "RRset exists" or "RRset does not exist" prerequisite in *record*. Raises
     NotDoneError."""
     is_wanted = record.rrclass == ANY_CLASS
@@ -195,7 +197,7 @@ def _check_rrset(zone: _Zone, record: Record) -> None:
         _refuse(NXRRSET if is_wanted else YXRRSET, reason)
 
 
-def _check_change(zone: _Zone, record: Record) -> None:
+def _check_change(zone: ZoneBefore, record: Record) -> None:
     """Raise NotDoneError if *record* fails the prescan of section 3.4.1."""
     zone.check_owner(record)
     is_data = not is_meta_type(record.rrtype)
@@ -216,7 +218,7 @@ _Step = Record | Remove
 class _Changes:
     """Processes the update section for *zone*, record by record (section 3.4.2)."""
 
-    def __init__(self, zone: _Zone):
+    def __init__(self, zone: ZoneBefore):
         self._zone = zone
         self._nodes: dict[WireName, dict[int, set[bytes]]] = {}
         """The RDATA by owner and type after the records processed so far."""

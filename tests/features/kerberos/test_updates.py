@@ -34,6 +34,7 @@ from tests.needs import need
 
 SPNEGO, KERBEROS = "1.3.6.1.5.5.2", "1.2.840.113554.1.2.2"
 HOST, COMPUTER, USER = "host/pc1.ad.example", "PC2$", "alice"
+CUT, LONG = "ACCOUNTING-DESK$", "accounting-desk-12"
 MACHINES = f"allow update on ad.example names self types A principals host/*@{REALM}, *$@{REALM}"
 
 
@@ -46,7 +47,7 @@ def realm(tmp_path_factory):
     ):
         patch.setenv("KRB5_CONFIG", str(made.configuration))
         made.keytab("dns.keytab", "DNS/ns1.ad.example")
-        made.caches = {each: made.log_in(each) for each in (HOST, COMPUTER, USER)}
+        made.caches = {each: made.log_in(each) for each in (HOST, COMPUTER, USER, CUT)}
         yield made
 
 
@@ -364,3 +365,48 @@ def test_the_keys_and_the_rules_of_a_principal_are_shown(server):
     assert found["keys"] == [{"principal": f"DNS/ns1.ad.example@{REALM}", "version": 2}]
     assert [each["account"] for each in found["rules"]] == ["machines", "people"]
     assert (found["problem"], len(found["warnings"])) == (None, 1)
+
+
+@pytest.mark.parametrize("keys", [[], ["machines"]])
+def test_a_long_host_name_belongs_to_the_machine_that_found_it_unused(realm, server, keys):
+    views = [{"name": "office", "networks": ["10.0.0.0/8"], "keys": keys}]
+    server.do(f"SETTINGS views {json.dumps(views)} force")
+    server.do("ADD: accounting-desktop.ad.example A 192.0.2.9")
+    server.do(f"ACCOUNT machines deny update names accounting-desks.ad.example; {MACHINES}")
+    client = Client(realm, CUT).negotiate(server)
+    assert client.add(server, LONG) == "NOERROR"
+    moving = dns.update.UpdateMessage("ad.example")
+    moving.delete(LONG)
+    moving.add(LONG, 60, "A", "192.0.2.8")
+    assert client.rcode(server, moving) == "NOERROR"
+    assert client.add(server, LONG, data="192.0.2.10") == "NOERROR"
+    assert client.add(server, LONG, "TXT", "x") == "REFUSED"
+    for name in ("accounting-desktop", "accounting-desks", f"{LONG}.a", f"{LONG}*", "a" * 16):
+        assert client.add(server, name) == "REFUSED", name
+    assert Client(realm, COMPUTER).negotiate(server).add(server, "pc2-of-another-one") == "REFUSED"
+
+
+@pytest.mark.parametrize(("principal", "name"), [(HOST, "pc1"), (CUT, LONG)])
+def test_a_machine_sets_only_its_own_ptr_records(realm, server, principal, name):
+    reverse, client = "2.0.192.in-addr.arpa", Client(realm, principal).negotiate(server)
+
+    def point(label, target=None):
+        """Delete the PTR records and add one, as SSSD does."""
+        message = dns.update.UpdateMessage(reverse)
+        message.delete(label, "PTR")
+        if target:
+            message.add(label, 60, "PTR", f"{target}.ad.example.")
+        return client.rcode(server, message)
+
+    server.do(f"ADD: 9.{reverse} PTR www.ad.example", "ADD: www.ad.example A 192.0.2.7")
+    for address in ("192.0.2.7", "192.0.2.9"):
+        assert client.add(server, name, data=address) == "NOERROR"
+    server.do(f"ACCOUNT pointers allow update on {reverse} names self principals *@{REALM}")
+    assert point("7", name) == "REFUSED", "the rule has to list PTR"
+    server.do(
+        f"ACCOUNT pointers allow update on {reverse} names self types PTR principals *@{REALM}"
+    )
+    assert point("7", name) == point("7", name) == "NOERROR"
+    assert name in server.do(f"SHOW 7.{reverse} PTR")
+    assert {point("7", "www"), point("8", name), point("9", name), point("9")} == {"REFUSED"}
+    assert point("7") == "NOERROR"
