@@ -168,6 +168,7 @@ function KeyFields({ value, onChange }: { value: string; onChange: (value: strin
               {ALGORITHMS.map((name) => (
                 <option key={name}>{name}</option>
               ))}
+              <option value="hmac-md5">{words.md5}</option>
             </select>
           </label>
           <label class="wide">

@@ -77,6 +77,7 @@ export const texts = {
     key: "TSIG key",
     noKey: "None",
     newKey: "Enter the primary server’s key …",
+    md5: "hmac-md5 (obsolete, avoid it)",
     keyName: "Key name",
     algorithm: "Algorithm",
     secret: "Secret",
