@@ -25,6 +25,7 @@ PACKAGES = {
     "caddy": "caddy",
     "certbot": "python3-certbot-dns-rfc2136",
     "curl": "curl",
+    "ddclient": "ddclient",
     "delv": "bind9-dnsutils",
     "dhclient": "isc-dhcp-client",
     "dhcpd": "isc-dhcp-server",
@@ -40,6 +41,7 @@ PACKAGES = {
     "faketime": "faketime",
     "git": "git",
     "haproxy": "haproxy",
+    "inadyn": "inadyn",
     "ip": "iproute2",
     "jq": "jq",
     "kadmin.local": "krb5-admin-server",
@@ -153,6 +155,7 @@ def _program(name: str, advice: str) -> Condition:
 
 CONDITIONS = {
     "acme.sh": _program("acme.sh", "install acme.sh"),
+    "ansible": _program("ansible", "install ansible and python3-dnspython"),
     "cc": Condition(
         "install gcc and libc6-dev", lambda: bool(shutil.which("cc")), package="gcc libc6-dev"
     ),

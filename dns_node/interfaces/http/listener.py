@@ -26,6 +26,8 @@ LATE_S: Final = 10.0
 """An event stream is closed if the client does not read an event within this time. Some delay is
 normal, because the event for a large change spans several packets."""
 PART_OCTETS: Final = 32 * 1024
+DYNDNS_PREFIX: Final = "/nic/"
+"""Below this path, even a GET request makes a change, which must not be cancelled halfway."""
 FIXED: Final = (
     ("Server", "dns-node"),
     ("Cache-Control", "no-store"),
@@ -92,7 +94,8 @@ class _Service:
             return
         if request.target == "*":  # RFC 9110 section 9.3.7
             reply = HttpReply(200, b"", "")
-        elif request.method == "GET":  # Cancelled if the client disconnects.
+        elif request.method == "GET" and not request.target.startswith(DYNDNS_PREFIX):
+            # Cancelled if the client disconnects.
             reply = await request.wait_for(ensureDeferred(self._router.answer(asked)))
         else:
             reply = await self._router.answer(asked)

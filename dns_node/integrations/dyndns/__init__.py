@@ -1,0 +1,1 @@
+"""The dyndns2 protocol, with which routers publish their addresses."""
