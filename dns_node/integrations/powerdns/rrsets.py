@@ -4,6 +4,7 @@ Every problem is reported in PowerDNS's own wording, because users know these me
 for them.
 """
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -34,6 +35,8 @@ CHANGE_TYPES: Final = ("REPLACE", "DELETE", "EXTEND", "PRUNE")
 _ELSEWHERE: Final = b"\x07invalid\0"
 """A dummy origin for detecting relative names: rdata that contains one parses differently with this
 origin."""
+_BEFORE_COMMENT: Final = re.compile(r'(?:[^";\\]|\\.|"(?:[^"\\]|\\.)*+")*+(?=;)')
+"""Matches record content up to the first semicolon that is neither quoted nor escaped."""
 
 T = TypeVar("T")
 
@@ -123,6 +126,35 @@ def _change_type(rrset: Any) -> ChangeType:
     return cast(ChangeType, given)
 
 
+def _integer(value: Any) -> int | None:
+    """Return the integer in a JSON number or string, or None. As in PowerDNS, a fraction is cut
+    off."""
+    if isinstance(value, str):
+        return int(value) if value.isascii() and value.isdigit() and len(value) < 11 else None
+    return int(value) if type(value) in (int, float) and abs(value) < 1 << 63 else None
+
+
+def _is_disabled(record: dict[str, Any]) -> bool:
+    """Return whether *record* is disabled. Raises ParseError if the value is ambiguous."""
+    text = str(record.get("disabled") or False).lower()
+    if text not in ("true", "1", "false", "0"):
+        raise ParseError("Key 'disabled' not present or not a Bool")
+    return text in ("true", "1")
+
+
+def _content(record: Any) -> str:
+    """Return the content of *record* without a trailing zone file comment. Raises ParseError if a
+    semicolon directly after the data would cut off more text, which is probably data too."""
+    text = text_in(record, "content")
+    data = _BEFORE_COMMENT.match(text) if ";" in text and "\n" not in text else None
+    if data is None:
+        return text
+    if not data[0][-1:].isspace() and text[data.end() + 1 :].strip():
+        hint = "Put the semicolon inside the quotes, or send separate records."
+        raise ParseError(f"Record '{text[:300]}': trailing data was not parsed. {hint}")
+    return data[0].rstrip()
+
+
 class _Reader:
     """Parses one RRset, and collects the errors in its records in *problems*."""
 
@@ -149,9 +181,14 @@ class _Reader:
         records, comments = self._list("records"), self._list("comments")
         if records is None and comments is None:
             raise ParseError(f"No change for {self.where}")
+        if change == "REPLACE" and records == [] and comments is None:
+            comments = []  # Comments are deleted with their records.
         read_comments = None if comments is None else tuple(self._comments(comments))
         if records is None:
             return RRsetEdit(owner, rrtype, change, comments=read_comments)
+        if records and change != "PRUNE" and name.startswith("@."):
+            hint = "For the apex, use the name of the zone."
+            raise ParseError(f"Name '{name[:300]}' contains unsupported characters. {hint}")
         ttl_s = 0 if change == "PRUNE" else self._ttl_s()
         return self._with_records(
             RRsetEdit(owner, rrtype, change, ttl_s, comments=read_comments), name, kind, records
@@ -162,10 +199,8 @@ class _Reader:
         return found if isinstance(found, list) else None
 
     def _ttl_s(self) -> int:
-        found = self._rrset.get("ttl")
-        if isinstance(found, str) and found.isascii() and found.isdigit() and len(found) < 11:
-            found = int(found)
-        if not isinstance(found, int) or isinstance(found, bool):
+        found = _integer(self._rrset.get("ttl"))
+        if found is None:
             raise ParseError("Key 'ttl' not an Integer or not present")
         if not 0 <= found <= TTL_S_MAX:
             raise ParseError(f"{self.where}: a TTL is a number from 0 to {TTL_S_MAX}")
@@ -175,11 +210,12 @@ class _Reader:
         if len(records) > RECORDS_MAX:
             raise ParseError(f"{self.where}: there are more than {RECORDS_MAX} records")
         rdatas: dict[bytes, bytes] = {}
-        disabled, given = [], []
+        disabled: dict[bytes, str] = {}
+        given = []
         for record in records:
             if len(self.problems) >= PROBLEMS_MAX:
                 break
-            text = self._read(partial(text_in, record, "content"))
+            text = self._read(partial(_content, record))
             if text is None:
                 continue
             where = f"Record {name[:300]}/{kind} '{text[:300]}'"
@@ -187,19 +223,20 @@ class _Reader:
             if spelled is None:
                 continue
             rdata = fold_rdata(edit.rrtype, spelled)
-            if rdata in rdatas:
+            own = rdata_text(edit.rrtype, rdata)
+            if rdata in rdatas or rdata in disabled:
                 what = f'Duplicate record in {self.where} with content "{text[:300]}"'
                 self.problems.append(what)
-            elif record.get("disabled") is True:
-                disabled.append(text)
+            elif _is_disabled(record):
+                disabled[rdata] = own if edit.rrtype in ADDRESSES else text
             else:
                 rdatas[rdata] = spelled
-                own = rdata_text(edit.rrtype, rdata)
                 if own != text and edit.rrtype not in ADDRESSES and edit.rrtype != SOA:
                     given.append((own, text))
         return RRsetEdit(
-            edit.owner, edit.rrtype, edit.change, edit.ttl_s, tuple(rdatas), tuple(disabled),
-            tuple(given), edit.comments, spell_name(name), tuple(rdatas.values()),
+            edit.owner, edit.rrtype, edit.change, edit.ttl_s, tuple(rdatas),
+            tuple(disabled.values()), tuple(given), edit.comments, spell_name(name),
+            tuple(rdatas.values()),
         )  # fmt: skip
 
     def _read(self, read: Callable[[], T], where: str = "") -> T | None:
@@ -214,9 +251,8 @@ class _Reader:
             raise ParseError(f"{self.where}: there are more than {COMMENTS_MAX} comments")
         for comment in comments:
             content, account = text_in(comment, "content"), text_in(comment, "account")
-            at_s = comment.get("modified_at")
-            is_time = isinstance(at_s, int) and not isinstance(at_s, bool) and 0 < at_s < 1 << 40
-            yield Comment(account, content, at_s if is_time else self._now_s)
+            at_s = _integer(comment.get("modified_at")) or 0
+            yield Comment(account, content, at_s if 0 < at_s < 1 << 40 else self._now_s)
 
 
 def spell_content(rrtype: int, text: str) -> bytes:

@@ -119,7 +119,7 @@ def test_powerdns_has_the_same_disabled_records(node, client):
     ours = client.ask("GET", "/v1/rrsets/www.a.test/AAAA?disabled=true")[1]
     assert (ours["ttl"], ours["disabled"]) == (7, ["2001:db8::1"])
     assert change(client, put([], [*ours["disabled"], "::2"], type="AAAA"))[0] == 200
-    assert theirs() == [off, {"content": "::2", "disabled": True}]
+    assert theirs() == [off | {"content": each} for each in ("2001:db8::1", "::2")]
 
 
 def test_the_owner_of_a_zone_disables_records_and_undoes_that(node):
