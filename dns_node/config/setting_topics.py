@@ -194,6 +194,9 @@ def title_of(name: str) -> str:
     """Return the display title for *name*, which is a setting or a key of a list entry."""
     if name in TITLES:
         return TITLES[name]
+    if " " in name:  # The setting of one zone.
+        setting, _, zone = name.partition(" ")
+        return f"{title_of(setting)} of {zone}"
     words = name.rpartition(".")[2].split("_")
     if len(words) > 1 and words[-1] == _unit_word(name) and unit_of(name):
         words.pop()

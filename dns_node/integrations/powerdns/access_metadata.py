@@ -17,8 +17,12 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.config.spellings import unmatched_network_hint
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.integrations.importing.model.configuration import read_network
-from dns_node.integrations.powerdns.named_grants import NamedGrant, NamedGrants, server_text
+from dns_node.integrations.powerdns.named_grants import (
+    NamedGrant,
+    NamedGrants,
+    read_network,
+    server_text,
+)
 from dns_node.integrations.powerdns.replies import parse_id
 from dns_node.integrations.powerdns.tsig_keys import find_key_name, key_id
 from dns_node.service.access.zone_access import NO_ACCESS, ZoneAccess, existing_keys, read_access

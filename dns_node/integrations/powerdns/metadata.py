@@ -15,6 +15,7 @@ from dns_node.integrations.powerdns.access_metadata import FIELDS, AccessMetadat
 from dns_node.integrations.powerdns.changes import make_planned
 from dns_node.integrations.powerdns.lookup import AnyQuery, Variant, find_variant
 from dns_node.integrations.powerdns.notes import read_zone_note
+from dns_node.integrations.powerdns.signing_fields import nsec3param_of
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
@@ -40,8 +41,8 @@ def _read(call: Call, snapshot: LmdbReader) -> dict[str, Sequence[str]]:
     found: dict[str, Sequence[str]] = {kind: access.show(kind) for kind in FIELDS}
     if call.may(Need("read", plain(apex))):
         found |= {kind: values for kind, values in note.metadata.items() if _is_stored(kind)}
-    found["SOA-EDIT-API"] = [note.soa_edit_api]
-    return found
+    fields = {"SOA-EDIT-API": note.soa_edit_api, "NSEC3PARAM": nsec3param_of(call, snapshot, apex)}
+    return found | {kind: [value] for kind, value in fields.items() if value}
 
 
 def _describe(kind: str, values: Sequence[str]) -> dict[str, Any]:

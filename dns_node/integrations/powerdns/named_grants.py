@@ -19,7 +19,6 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.secondary_servers import PORT, SecondaryServer, parse_secondary
 from dns_node.config.shared_settings import effective_value, is_in_file
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
-from dns_node.integrations.importing.model.configuration import OtherServer, read_network
 from dns_node.integrations.powerdns.tsig_keys import NO_RIGHT
 from dns_node.service.access.rules import TRANSFER_OVER_TLS, Rule, known_rules, plain_pattern
 from dns_node.service.actions.endpoint import Call
@@ -47,8 +46,17 @@ class NamedGrant:
 
 def server_text(server: SecondaryServer) -> str:
     """Return the address of *server*, with its port unless that is 53."""
-    address, port = server.address, server.port
-    return address if port == PORT else OtherServer(address, port).with_port
+    host = f"[{server.address}]" if ":" in server.address else server.address
+    return server.address if server.port == PORT else f"{host}:{server.port}"
+
+
+def read_network(text: str) -> str | None:
+    """Return the address or network *text* in canonical form, or None if it is invalid."""
+    try:
+        network = ip_network(text, strict=False)
+    except ValueError:
+        return None
+    return str(network.network_address if network.num_addresses == 1 else network)
 
 
 class NamedGrants:

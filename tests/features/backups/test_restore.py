@@ -106,6 +106,17 @@ def test_a_restored_cluster_is_quiet_because_the_old_one_may_still_run(made, tmp
         assert snapshot.setting(QUIET.name) == "true"
 
 
+@pytest.mark.parametrize("keys", [KEYS, None])
+def test_a_zone_keeps_its_access_list(tmp_path, keys):
+    access = PutSetting("zone_access example.com.", '{"transfer_from":["192.0.2.53"]}')
+    with store_in(tmp_path / "old") as store:
+        store.apply(command(add("www.example.com A 192.0.2.1"), access, candidates=EXAMPLE))
+    restore(str(backup_of(tmp_path / "old", tmp_path / "b")), place(tmp_path / "new"), None, keys)
+    with reading(tmp_path / "new") as snapshot:
+        assert list(snapshot.access_lists()) == [(access.name, access.value)]
+    assert is_sound(tmp_path / "new")
+
+
 def test_two_restores_of_one_backup_are_two_clusters(made, tmp_path):
     for name in "xy":
         restore(str(made), place(tmp_path / name), None)

@@ -127,6 +127,21 @@ def test_grants_go_with_their_zone_and_come_back_only_by_undo(panel):
     assert not panel.shown() and not panel.transferring()
 
 
+def test_a_delegation_hands_no_records_to_the_clients_of_the_child(panel):
+    panel.say(f"ADD: db.lab.{A} A {INSIDE}")
+    assert (panel.create(f"lab.{A}"), panel.put(AXFR_KEYS, "one", zone=f"lab.{A}")) == (201, 200)
+    assert ask(session_at(panel.node), f"DELEGATE lab.{A}").exit_status
+    panel.put(AXFR_KEYS, "one")
+    panel.say(f"DELEGATE lab.{A}")
+
+
+def test_the_history_names_the_zone_and_the_grant(panel):
+    panel.put(AXFR_FROM, NETWORK)
+    listed = panel.raw("GET", "/v1/history", authorization=f"Bearer {panel.token}")
+    for text in (panel.say(f"HISTORY {panel.revision()}"), listed.octets.decode()):
+        assert A in text and NETWORK in text
+
+
 def test_rules_that_name_the_zone_are_shown_and_revoked(panel):
     panel.say(f"ACCOUNT set one allow transfer on {A}, {B}")
     panel.say(f'SETTINGS transfers.rules ["allow transfer on {A} from {INSIDE}, {OUTSIDE}"]')
