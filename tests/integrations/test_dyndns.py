@@ -7,7 +7,9 @@ import pytest
 
 from dns_node.interfaces.http.router import HttpRequest
 from dns_node.transports.clients import UNKNOWN
+from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once
 from tests.interfaces.fake_node import FakeNode, ask, session_at
+from tests.interfaces.http.conftest import Client
 from tests.interfaces.programs import Program
 
 HOME, OLD, CLIENT = "hostname=home.example.com", "192.0.2.1", "198.51.100.7"
@@ -92,3 +94,13 @@ def test_a_client_on_this_machine_needs_a_token_too(router):
     router.token += "0"
     assert router.send(HOME, address="127.0.0.1", is_at_loopback=True) == "badauth"
     assert router.shown() == {OLD: 300}
+
+
+def test_the_session_of_a_browser_is_not_accepted(router):
+    router.node.logins.in_thread = at_once
+    browser = Browser(Client(router.node, "allow all"))
+    browser.client.ask("PUT", "/v1/accounts/anna", {"rules": ["allow all"], "password": PASSWORD})
+    assert browser.log_in() == 200
+    session = {"cookie": browser.cookie, "x-session-key": browser.key}
+    assert router.raw("GET", "/v1/zones", **session).status == 200
+    assert router.raw("GET", f"/nic/update?{HOME}", **session).octets == b"badauth"

@@ -32,6 +32,7 @@ from dns_node.service.changes.domain_guard import find_claim
 from dns_node.service.changes.extent import compute_extent
 from dns_node.service.changes.host import Host
 from dns_node.service.changes.large_zones import compute_restore_loss, find_large
+from dns_node.service.changes.machine_names import extend_self
 from dns_node.service.changes.mass_removal import (
     NO_LOSS,
     Loss,
@@ -136,6 +137,8 @@ def prepare(
     actor, assumed = _refresh_actor(snapshot, actor)
     asked, meta, validation = _edits_for(snapshot, request), snapshot.meta(), given.validation
     actor, granted = grant_for_update(snapshot, actor, asked.operations)
+    if actor.grantors:
+        actor, asked = extend_self(snapshot, actor, asked, given.now_ms)
     edits = _for_schema(snapshot, asked, meta.schema)
     change = PendingChange(
         snapshot, actor, edits, options, given.settings, given.now_ms, given.host, given.keys,
