@@ -17,15 +17,19 @@ Note = TypeVar("Note", bound=msgspec.Struct)
 
 COMMENTS_MAX: Final = 100
 """Maximum number of lines in a comment."""
+PAIRS_SINCE: Final = 9
+"""From this schema on, a comment can name its record."""
 _STRING: Final = re.compile(r'"(?:[^"\\]|\\.)*+"?')
 
 
-class Comment(msgspec.Struct, frozen=True):
-    """One line of a comment, with its author and modification time (Unix time)."""
+class Comment(msgspec.Struct, frozen=True, omit_defaults=True):
+    """One line of a comment, with its author and modification time (Unix time).  *record* is a
+    checksum of the record with which a PowerDNS API client has paired it."""
 
     account: str
     content: str
     modified_at: int
+    record: str = ""
 
 
 class RecordNote(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -46,7 +50,7 @@ def parse_note(value: str | None, kind: type[Note]) -> Note:
     """Return the note of type *kind* that is stored as *value*.  A field that is absent or
     malformed has its default."""
     decoders, fields = _field_decoders(kind), {}
-    for name, raw in _raw_fields(value).items():
+    for name, raw in raw_fields(value).items():
         if name in decoders:
             with suppress(msgspec.MsgspecError, UnicodeError):
                 fields[name] = decoders[name].decode(raw)
@@ -58,7 +62,7 @@ def _field_decoders(kind: type[msgspec.Struct]) -> dict[str, msgspec.json.Decode
     return {each.name: msgspec.json.Decoder(each.type) for each in msgspec.structs.fields(kind)}
 
 
-def _raw_fields(value: str | None) -> dict[str, msgspec.Raw]:
+def raw_fields(value: str | None) -> dict[str, msgspec.Raw]:
     """Return the undecoded fields of the note *value*, or {} if it is not a JSON object."""
     if not value:
         return {}
@@ -110,7 +114,7 @@ def with_derived(value: str | None, text: str | None) -> str | None:
     if the note becomes empty."""
     if derived_in(value) == text:
         return value
-    others = {name: raw for name, raw in _raw_fields(value).items() if name != "derived"}
+    others = {name: raw for name, raw in raw_fields(value).items() if name != "derived"}
     note = others if text is None else {**others, "derived": text}
     return msgspec.json.encode(note).decode() if note else None
 
@@ -125,7 +129,7 @@ def content_of(value: str | None) -> tuple[str, tuple[str, ...], int, str | None
 
 def with_comments(value: str | None, comments: list[Comment]) -> str | None:
     """Return the note *value* with *comments* in place of its own, or None if it becomes empty."""
-    others = {name: raw for name, raw in _raw_fields(value).items() if name != "comments"}
+    others = {name: raw for name, raw in raw_fields(value).items() if name != "comments"}
     note = {"comments": comments, **others} if comments else others
     return msgspec.json.encode(note).decode() if note else None
 
@@ -142,7 +146,7 @@ def with_lines(value: str | None, lines: list[str], account: str, now_s: int) ->
 def with_content_of(value: str | None, other: str | None) -> str | None:
     """Return the JSON note *value* with its comment, its disabled records and their TTL replaced by
     those of the note *other*. Return None if the result is empty."""
-    ours, theirs = _raw_fields(value), _raw_fields(other)
+    ours, theirs = raw_fields(value), raw_fields(other)
     members = ("comments", "disabled", "given", "ttl_s")
     note = {name: (ours if name == "given" else theirs).get(name) for name in members}
     note = {name: raw for name, raw in note.items() if raw is not None}

@@ -66,6 +66,8 @@ class ZoneContents:
     lua_records: tuple[LuaRecord, ...] = ()
     disabled: tuple[DisabledRRset, ...] = ()
     """The disabled records, filled in only by the importer."""
+    notes: dict[str, str] = field(default_factory=dict)
+    """The comments with their authors and records, by note key; filled in only by the importer."""
 
 
 @dataclass(slots=True)

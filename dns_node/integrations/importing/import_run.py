@@ -6,6 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from typing import Final
 
+from dns_node.cluster.operations.note_keys import zone_key
+from dns_node.integrations.importing.notes import import_notes
 from dns_node.config.address import Address
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
@@ -131,6 +133,8 @@ class ImportRun:
                 if not self.node.is_dry_run:
                     with acting_as(self.node.user):
                         save_remembered(self.node.data_dir, remembered)
+        kept = (zone for zone in zones if zone.primaries or name_text(zone.apex) in self.taken)
+        self.notes += import_notes(self.node, {zone_key(z.apex): z.note for z in kept if z.note})
         self.notes += map(str, in_groups(self.key_warnings))
 
     def _is_other_transfer(self, last: RememberedZone) -> bool:
@@ -316,6 +320,7 @@ class ImportRun:
         for zone in zones:
             if name_text(zone.origin) in self.taken:
                 self.notes += import_disabled(self.node, zone)
+                self.notes += import_notes(self.node, zone.notes)
 
     def _stays_signed(self, zone: ZoneContents, is_new: bool) -> bool:
         """Return whether *zone* can be loaded without losing the old server's signatures, and

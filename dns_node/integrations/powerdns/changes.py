@@ -4,6 +4,12 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
 from typing import Final
 
+from dataclasses import replace
+from msgspec import structs
+from dns_node.dns.zone.overlay import OverlayReader
+from dns_node.cluster.operations.record_notes import disabled_records
+from dns_node.cluster.operations.note_values import PAIRS_SINCE
+from dns_node.integrations.powerdns.comments import in_pairs, paired
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
@@ -45,7 +51,10 @@ def operations_for(
     for edit in edits:
         subject = edit.owner, edit.rrtype
         before = notes.get(subject) or read_record_note(snapshot, apex, *subject, view_name)
-        notes[subject] = note_after(edit, before)
+        if edit.comments and edit.rdatas is None:
+            shown = _shown_order(OverlayReader(snapshot, view_name), apex, edit, before)
+            edit = replace(edit, order=shown)
+        notes[subject] = note_after(snapshot, edit, before)
         if edit.rdatas is not None or edit.change == "DELETE":
             if view_name:
                 if edit.rrtype != SOA:
@@ -57,6 +66,16 @@ def operations_for(
                 yield _operation(edit, None).in_zone(None if is_of_parent else apex)
     for subject, note in notes.items():
         yield from write_note(snapshot, record_key(apex, *subject, view_name), note, subject)
+
+
+def _shown_order(
+    seen: OverlayReader, apex: WireName, edit: RRsetEdit, note: RecordNote
+) -> tuple[bytes, ...]:
+    """Return the current records of the RRset of *edit*, in the order in which clients get them."""
+    header = seen.zone(apex)
+    rrset = ((header and seen.node(header.zone_id, edit.owner)) or {}).get(edit.rrtype)
+    disabled = (each.rdata for each in disabled_records(note, edit.rrtype, rrset))
+    return tuple(in_pairs(note.comments, [*(rrset.rdatas if rrset else ()), *disabled])[1])
 
 
 def check_soa(snapshot: LmdbReader, apex: WireName, edits: Sequence[RRsetEdit]) -> None:
@@ -87,12 +106,18 @@ def write_note(
         raise ActionError.of(Code.INVALID, what) from None
 
 
-def note_after(edit: RRsetEdit, before: RecordNote) -> RecordNote:
+def note_after(snapshot: LmdbReader, edit: RRsetEdit, before: RecordNote) -> RecordNote:
     """Return the RRset's note (comments, disabled records, original texts) after applying *edit* to
     the note *before*."""
     if edit.change == "DELETE":
         return RecordNote()
     comments = before.comments if edit.comments is None else edit.comments
+    if edit.comments and snapshot.meta().schema >= PAIRS_SINCE:
+        comments = paired(comments, edit.order)
+    if edit.change == "PRUNE":
+        disabled = disabled_records(before, edit.rrtype, None)
+        kept = tuple(each.text for each in disabled if each.rdata not in edit.order)
+        before = before if edit.rdatas is None else structs.replace(before, disabled=kept)
     if edit.rdatas is None or edit.change == "PRUNE":
         return RecordNote(comments, before.disabled, before.given, before.ttl_s)
     if edit.change == "EXTEND":
@@ -123,6 +148,12 @@ def _operation(edit: RRsetEdit, apex: WireName | None) -> Add | Remove | Replace
         case "EXTEND" | "PRUNE":
             return Remove(owner, rrtype, rdatas)
     return Replace.of(*written) if rdatas else Remove(owner, rrtype)
+
+
+def joined(*parts: Edits) -> Edits:
+    """Return one change with the operations and preconditions of all *parts*."""
+    operations = tuple(each for part in parts for each in part.operations)
+    return Edits(operations, tuple(each for part in parts for each in part.preconditions))
 
 
 async def make(

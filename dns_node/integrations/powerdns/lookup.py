@@ -5,6 +5,8 @@ from typing import NamedTuple, NoReturn
 
 import msgspec
 
+from itertools import chain
+from dns_node.integrations.powerdns.secondaries import awaited_zones
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import split_variant
 from dns_node.cluster.operations.note_values import RecordNote
@@ -79,7 +81,7 @@ def find_variant(call: Call, snapshot: LmdbReader, text: str | None = None) -> V
         raise ActionError.of(
             Code.FORBIDDEN, f"{call.actor.name} has no right to read {plain(apex)}."
         )
-    header = snapshot.zone(apex)
+    header = snapshot.zone(apex) or awaited_zones(call, snapshot).get(apex)
     if header is None or (
         view_name and view_name not in find_variant_names(snapshot, apex, header)
     ):
@@ -93,9 +95,9 @@ def find_variant_names(snapshot: LmdbReader, apex: WireName, header: ZoneHeader)
     return sorted(overlays.union(search_noted_variants(snapshot, apex)))
 
 
-def search_variants(snapshot: LmdbReader) -> Iterator[Variant]:
+def search_variants(call: Call, snapshot: LmdbReader) -> Iterator[Variant]:
     """Yield all zones, each followed by its variants."""
-    for apex, header in snapshot.zones():
+    for apex, header in chain(snapshot.zones(), awaited_zones(call, snapshot).items()):
         for view_name in ("", *find_variant_names(snapshot, apex, header)):
             yield Variant(apex, header, view_name)
 

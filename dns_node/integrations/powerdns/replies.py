@@ -11,6 +11,7 @@ from urllib.parse import unquote
 
 import msgspec
 
+from dns_node.integrations.powerdns.comments import in_pairs
 from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.record_notes import disabled_records
 from dns_node.dns.zone.snapshot import ZoneHeader
@@ -64,7 +65,7 @@ def describe_zone(
     return {
         "account": note.account, "catalog": note.catalog, "dnssec": is_signed,
         "edited_serial": header.serial, "id": zone_id, "kind": note.kind, "last_check": 0,
-        "masters": note.masters, "name": name, "notified_serial": 0,
+        "masters": list(note.masters), "name": name, "notified_serial": 0,
         "serial": header.serial, "url": f"{ZONES}/{zone_id}",
     }  # fmt: skip
 
@@ -83,17 +84,21 @@ def describe_rrset(
 ) -> dict[str, Any]:
     """Return the JSON object for one RRset, including the disabled records in *note*. The name is
     in lower case, as PowerDNS clients expect."""
-    records = []
+    records = {}
     for rdata, spelled in zip(rrset.rdatas, rrset.written_rdatas, strict=True) if rrset else ():
         text = rdata_text(rrtype, rdata)
         content = note.given.get(text, text if spelled == rdata else rdata_text(rrtype, spelled))
-        records.append({"content": content, "disabled": False})
-    disabled = disabled_records(note, rrtype, rrset)
-    records += [{"content": each.text, "disabled": True} for each in disabled]
+        records[rdata] = {"content": content, "disabled": False}
+    for each in disabled_records(note, rrtype, rrset):
+        records[each.rdata] = {"content": each.text, "disabled": True}
+    comments, order = in_pairs(note.comments, list(records))
     return {
-        "comments": [msgspec.to_builtins(comment) for comment in note.comments],
+        "comments": [
+            {"account": each.account, "content": each.content, "modified_at": each.modified_at}
+            for each in comments
+        ],
         "name": name_text(owner),
-        "records": records,
+        "records": [records[rdata] for rdata in order],
         "ttl": note.ttl_s if rrset is None else rrset.ttl_s,
         "type": type_text(rrtype),
     }

@@ -48,7 +48,8 @@ class RRsetEdit:
     *rdatas* are the records to serve (None: keep the current records); *disabled* are records that
     are stored but not served. *given* pairs a record's canonical text with the text in the request,
     where the two differ. If *comments* is None, the current comments are kept. *written_owner* and
-    *written_rdatas* preserve the letter case of the request.
+    *written_rdatas* preserve the letter case of the request. *order* has the canonical rdatas of
+    all records, disabled or not, as the request lists them.
     """
 
     owner: WireName
@@ -61,6 +62,7 @@ class RRsetEdit:
     comments: tuple[Comment, ...] | None = None
     written_owner: bytes = b""
     written_rdatas: tuple[bytes, ...] = ()
+    order: tuple[bytes, ...] = ()
 
 
 def member(of: Any, name: str, kind: type[T] | tuple[type, ...], what: str) -> T:
@@ -211,7 +213,7 @@ class _Reader:
             raise ParseError(f"{self.where}: there are more than {RECORDS_MAX} records")
         rdatas: dict[bytes, bytes] = {}
         disabled: dict[bytes, str] = {}
-        given = []
+        given, order = [], []
         for record in records:
             if len(self.problems) >= PROBLEMS_MAX:
                 break
@@ -224,6 +226,7 @@ class _Reader:
                 continue
             rdata = fold_rdata(edit.rrtype, spelled)
             own = rdata_text(edit.rrtype, rdata)
+            order.append(rdata)
             if rdata in rdatas or rdata in disabled:
                 what = f'Duplicate record in {self.where} with content "{text[:300]}"'
                 self.problems.append(what)
@@ -236,7 +239,7 @@ class _Reader:
         return RRsetEdit(
             edit.owner, edit.rrtype, edit.change, edit.ttl_s, tuple(rdatas),
             tuple(disabled.values()), tuple(given), edit.comments, spell_name(name),
-            tuple(rdatas.values()),
+            tuple(rdatas.values()), tuple(order),
         )  # fmt: skip
 
     def _read(self, read: Callable[[], T], where: str = "") -> T | None:

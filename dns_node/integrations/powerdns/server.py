@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final, Literal
 
 from msgspec import Meta, Struct
 
+from dns_node.integrations.powerdns.lookup import search_rrsets
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import variant_text
 from dns_node.diagnostics.refusal_codes import Code
@@ -50,6 +51,12 @@ class SearchQuery(Struct):
     object_type: Literal["all", "zone", "record", "comment"] = "all"
 
 
+class StatisticsQuery(Struct):
+    """Selects one *statistic* by name; empty for all."""
+
+    statistic: str = ""
+
+
 async def list_versions(call: Call) -> HttpReply:
     """List the versions of this interface."""
     return replies.reply([{"url": "/api/v1", "version": 1}])
@@ -86,18 +93,21 @@ def _setting(name: str) -> dict[str, str]:
     return {"name": name, "type": "ConfigSetting", "value": _SETTINGS[name]}
 
 
-async def show_statistics(call: Call) -> HttpReply:
+async def show_statistics(call: Call[StatisticsQuery]) -> HttpReply:
     """Return the node's uptime and counters."""
     call.require(Need("read"))
     found = {"uptime": call.api.status().uptime_s, **call.api.counters()}
     items = sorted((name.replace("_", "-"), str(value)) for name, value in found.items())
+    items = [each for each in items if call.query.statistic in ("", each[0])]
+    if not items:
+        raise ActionError.of(Code.INVALID, "Unknown statistic name")
     return replies.reply(
         [{"name": name, "type": "StatisticItem", "value": value} for name, value in items]
     )
 
 
 async def search(call: Call[SearchQuery]) -> HttpReply:
-    """Return the zones and records whose name or data match. If necessary, all names are scanned,
+    """Return the zones, records and comments that match. If necessary, all names are scanned,
     because this API can't indicate a partial result."""
     query = call.query
     if not query.q:
@@ -119,10 +129,10 @@ def compile_pattern(text: str) -> re.Pattern[str]:
     backtracking."""
     head, *rest = (re.escape(part).replace(r"\?", ".") for part in text.split("*"))
     if not rest:
-        return re.compile(head, re.IGNORECASE)
+        return re.compile(head, re.IGNORECASE | re.DOTALL)
     *middles, tail = rest
     found = "".join(f"(?>.*?{part})" for part in middles if part)
-    return re.compile(f"{head}{found}.*{tail}", re.IGNORECASE)
+    return re.compile(f"{head}{found}.*{tail}", re.IGNORECASE | re.DOTALL)
 
 
 def _search(
@@ -131,7 +141,7 @@ def _search(
     """Yield the search results, and None for each name scanned, so that the caller can yield to the
     reactor."""
     kind = call.query.object_type
-    for variant in search_variants(snapshot):
+    for variant in search_variants(call, snapshot):
         yield None
         if not call.may(Need("read", plain(variant.apex))):
             continue
@@ -139,18 +149,23 @@ def _search(
         zone = {"name": shown, "zone_id": replies.compose_id(shown)}
         if kind in ("all", "zone") and _matches(pattern, zone["name"]):
             yield {**zone, "object_type": "zone"}
-        for owner, node in variant.walk(snapshot) if kind in ("all", "record") else ():
+        for found in search_rrsets(call, snapshot, variant) if kind != "zone" else ():
             yield None
-            name = name_text(owner)
-            for rrtype, rrset in node.items():
-                for text in (rdata_text(rrtype, rdata) for rdata in rrset.written_rdatas):
-                    if _matches(pattern, name) or pattern.fullmatch(text):
-                        yield {
-                            "content": text, "disabled": False, "name": name,
-                            "object_type": "record", "ttl": rrset.ttl_s,
-                            "type": type_text(rrtype), "zone": zone["name"],
-                            "zone_id": zone["zone_id"],
-                        }  # fmt: skip
+            for each in _search_rrset(replies.describe_rrset(*found), pattern):
+                if kind in ("all", each["object_type"]):
+                    yield {**each, "zone": shown, "zone_id": zone["zone_id"]}
+
+
+def _search_rrset(rrset: dict[str, Any], pattern: re.Pattern[str]) -> Iterator[dict[str, Any]]:
+    """Yield the records and comments of *rrset* whose name or content matches."""
+    is_named = _matches(pattern, rrset["name"])
+    subject = {"name": rrset["name"], "type": rrset["type"]}
+    for record in rrset["records"]:
+        if is_named or _matches(pattern, record["content"]):
+            yield {**subject, **record, "object_type": "record", "ttl": rrset["ttl"]}
+    for comment in rrset["comments"]:
+        if is_named or pattern.fullmatch(comment["content"]):
+            yield {**subject, "content": comment["content"], "object_type": "comment"}
 
 
 def _matches(pattern: re.Pattern[str], name: str) -> bool:
@@ -197,7 +212,7 @@ ENDPOINTS: Final = (
     Endpoint("GET", _SERVER, describe_server, None, AnyQuery),
     Endpoint("GET", f"{_SERVER}/config", list_settings, None, AnyQuery),
     Endpoint("GET", f"{_SERVER}/config/{{name}}", show_setting, None, AnyQuery),
-    Endpoint("GET", f"{_SERVER}/statistics", show_statistics, None, AnyQuery),
+    Endpoint("GET", f"{_SERVER}/statistics", show_statistics, None, StatisticsQuery),
     Endpoint("GET", f"{_SERVER}/search-data", search, None, SearchQuery, is_search=True),
     Endpoint("PUT", f"{_SERVER}/cache/flush", flush, None, AnyQuery, may_lag=True),
     Endpoint("GET", f"{_SERVER}/autoprimaries", list_nothing, None, AnyQuery),

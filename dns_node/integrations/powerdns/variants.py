@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from dns_node.integrations.powerdns.changes import joined
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.note_keys import record_key, zone_key
@@ -59,9 +60,9 @@ async def create_variant(call: Call, body: ZoneBody) -> None:
         for edit in edits:
             subject = edit.owner, edit.rrtype
             key = record_key(apex, *subject, view_name)
-            notes += write_note(snapshot, key, note_after(edit, RecordNote()), subject)
+            notes += write_note(snapshot, key, note_after(snapshot, edit, RecordNote()), subject)
         filled = fill_view(snapshot, apex, view_name, wanted)
-        return _with_notes(filled, notes)
+        return joined(filled, Edits(tuple(notes)))
 
     await make_planned(call, Resource.zone(apex), plan)
 
@@ -103,10 +104,6 @@ async def delete_variant(call: Call) -> None:
     def plan(snapshot: LmdbReader) -> Edits:
         apex, _, view_name = find_variant(call, snapshot)
         notes = map(DeleteKey, search_keys(snapshot, apex, view_name))
-        return _with_notes(empty_view(snapshot, [apex], view_name), list(notes))
+        return joined(empty_view(snapshot, [apex], view_name), Edits(tuple(notes)))
 
     await make_planned(call, Resource.zone(apex), plan)
-
-
-def _with_notes(edits: Edits, notes: Sequence[Operation]) -> Edits:
-    return Edits((*edits.operations, *notes), edits.preconditions)

@@ -11,6 +11,7 @@ The protocol is one JSON object per line. Requests:
 - ``{"complete": …}`` completes an unfinished line.
 - ``{"account": …}`` sets up an account with a password.
 - ``{"zone": …, "disabled": […]}`` adds disabled records to a zone.
+- ``{"notes": {…}, "replace": …}`` stores imported attributes of zones and details of comments.
 - ``"end": true`` marks the end of a script inside a transaction, and returns the resulting error.
 
 The node replies with ``{"text": …}`` for each output line, then ``{"exit": 0|1|2}``, which includes

@@ -15,6 +15,8 @@ from twisted.internet.task import LoopingCall
 from twisted.protocols.basic import LineOnlyReceiver
 from twisted.python.failure import Failure
 
+from dns_node.service.changes.answer import Done
+from dns_node.features.records.imported_notes import plan_notes
 from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import user_name
 from dns_node.dns.zone.contents import DisabledRRset
@@ -152,6 +154,9 @@ async def _reply(session: Session, raw: bytes, reporting_progress: ProgressRepor
             rules = tuple(request["rules"])
             talk, logins = session.talk, session.talk.features.get(Logins)
             return await import_account(talk.api, logins, talk.actor, name, password, rules)
+        if "notes" in request:
+            notes = msgspec.convert(request["notes"], dict[str, str])
+            return await _add_notes(session.talk, notes, bool(request["replace"]))
         if "disabled" in request:
             rrsets = msgspec.convert(request["disabled"], list[DisabledRRset])
             return await _add_disabled(session.talk, str(request["zone"]), rrsets)
@@ -178,6 +183,16 @@ async def _add_disabled(talk: Conversation, zone: str, rrsets: list[DisabledRRse
         return reply_to(await add_disabled(talk.api, talk.actor, parse_name(zone), rrsets), zone)
     except ParseError as error:
         return VerbReply((f"{error}.",), REFUSED)
+
+
+async def _add_notes(talk: Conversation, notes: dict[str, str], is_replacing: bool) -> VerbReply:
+    with talk.api.store.snapshot() as snapshot:
+        edits, warnings = plan_notes(snapshot, notes, is_replacing=is_replacing)
+    if edits.operations:
+        answer = await talk.api.store.change(talk.actor, edits)
+        if not isinstance(answer, Done):
+            return reply_to(answer, "notes")
+    return VerbReply(tuple(warnings))
 
 
 def _peer(transport: Any) -> tuple[int, str]:

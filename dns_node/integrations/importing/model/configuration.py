@@ -116,6 +116,8 @@ class ConfiguredZone:
     """Whether the zones that this secondary zone lists (RFC 9432) come from its primaries too."""
     old_view: str = field(default="", compare=False)
     """The name of the BIND view that has this zone, as it is written in ``named.conf``."""
+    note: str = ""
+    """The attributes that PowerDNS keeps for the zone, such as its account, as a stored note."""
 
     @property
     def has_public_base(self) -> bool:

@@ -32,6 +32,8 @@ class ListedZone(Struct, frozen=True):
     dnssec: bool = False
     masters: tuple[str, ...] = ()
     edited_serial: int = 0
+    account: str = ""
+    catalog: str = ""
 
 
 class Metadata(Struct, frozen=True):
@@ -46,6 +48,8 @@ class Entry(Struct, frozen=True):
 
     content: str
     disabled: bool = False
+    account: str = ""
+    modified_at: int = 0
 
 
 class ListedRRset(Struct, frozen=True):

@@ -4,6 +4,11 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 from urllib.parse import quote
 
+from dns_node.wire.spelling import fold_rdata
+from dns_node.wire.rdata import spell_master_rdata
+from dns_node.cluster.operations.note_keys import record_key
+from dns_node.cluster.operations.note_values import Comment, with_comments
+from dns_node.integrations.powerdns.comments import paired
 from dns_node.cluster.operations.note_values import COMMENTS_MAX
 from dns_node.dns.zone.contents import DisabledRRset, ZoneContents
 from dns_node.dns.zone.master_file import read_master_file
@@ -96,19 +101,34 @@ def _add_comments(
         text = "\n".join(each.content for each in rrset.comments).replace("\0", " ").strip()
         if not (lines := text.splitlines()):
             continue
-        size_octets = len(text.encode()) + len(rrset.name) + len(lines) * _LINE_OVERHEAD_OCTETS
+        count = max(len(lines), len(rrset.comments))
+        size_octets = len(text.encode()) + len(rrset.name) + count * _LINE_OVERHEAD_OCTETS
         if not is_base:
             why = "views have no comments"
         elif (subject := _find_subject(contents, rrset)) is None:
             why = "no such records are served here"
-        elif len(lines) > COMMENTS_MAX or size_octets > room_octets:
+        elif count > COMMENTS_MAX or size_octets > room_octets:
             why = "it exceeds the limits for comments"
         else:
             contents.comments[subject] = text
+            if key := record_key(contents.origin, *subject):
+                contents.notes[key] = _compose_note(rrset, subject[1])
             room_octets -= size_octets
             continue
         notes.append(f"the comment on {rrset.name} {rrset.type} is left out: {why}.")
     return notes
+
+
+def _compose_note(rrset: ListedRRset, rrtype: int) -> str:
+    """Return a note with the comments on *rrset*, each paired with the record at its position."""
+    rdatas = []
+    for record in rrset.records:
+        try:
+            rdatas.append(fold_rdata(rrtype, spell_master_rdata(rrtype, record.content)))
+        except ParseError:
+            rdatas.append(b"")
+    comments = (Comment(each.account, each.content, each.modified_at) for each in rrset.comments)
+    return with_comments(None, list(paired(comments, rdatas))) or ""
 
 
 def _find_subject(contents: ZoneContents, rrset: ListedRRset) -> tuple[WireName, int] | None:
