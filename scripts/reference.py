@@ -16,6 +16,7 @@ from dns_node.config.schedules import PERIOD_KEYS, Period
 from dns_node.config.schema import General
 from dns_node.config.shared_settings import ALL
 from dns_node.config.typed_values import REQUIRED
+from dns_node.integrations.powerdns import support
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.processes.node.features import FEATURES
 from dns_node.service.access.rules import VERBS as RIGHTS
@@ -149,6 +150,18 @@ def rights() -> Iterator[str]:
     yield from table(("verb", "allows an account to"), rows)
 
 
+def powerdns_api() -> Iterator[str]:
+    """Yield the lines of the table of the PowerDNS API's requests and fields."""
+    rows = (
+        ("" if number else section, ", ".join(f"`{name}`" for name in row.names),
+         row.support.value + " unless " * bool(row.equivalent) + " or ".join(row.equivalent),
+         row.difference)
+        for section, listed in support.TABLE.items()
+        for number, row in enumerate(listed)
+    )  # fmt: skip
+    yield from table(("part", "names", "treatment", "difference"), rows)
+
+
 def table(head: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> Iterator[str]:
     """Yield the lines of a table in Markdown."""
     yield "| " + " | ".join(head) + " |"
@@ -161,6 +174,7 @@ TABLES = {
     "configuration.md": {"keys": keys, "settings": settings},
     "console.md": {"verbs": verbs},
     "http.md": {"rights": rights},
+    "powerdns-api.md": {"support": powerdns_api},
 }
 
 

@@ -6,7 +6,6 @@ What differs, because it has to:
 - A new zone gets SOA and NS from the settings if the request has none.
 - A zone keeps its SOA and a name server; TTLs are numbers of DNS.
 - Errors say more: only their beginning is the same.
-- Zones that come from another server are not made through this interface.
 - The headers that let pages of other sites use the API are not sent.
 """
 

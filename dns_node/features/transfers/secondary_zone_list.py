@@ -133,6 +133,8 @@ class SecondaryZoneReconciler:
         self._ignored: set[tuple[WireName, WireName]] = set()
         self.listed: tuple[ListedSecondaryZone, ...] | None = None
         """The secondary zones to transfer; None until the list has been computed once."""
+        self.entries: tuple[SecondarySection, ...] = ()
+        """The settings from which `listed` was computed."""
         self.problems: dict[Subject, str] = {}
 
     async def look(self, *, is_leading: bool) -> None:
@@ -193,6 +195,7 @@ class SecondaryZoneReconciler:
         finally:
             # Publish the list last; an earlier refresh check would see the zones' former owners.
             self.listed = tuple(_listed(*each, entries) for each in found.listed.items())
+            self.entries = secondaries
 
     async def _apply_plan(self, found: ReconcilePlan) -> None:
         """Reassign and remove zones as planned; raises StoreError on failure."""

@@ -8,8 +8,10 @@ from typing import Any, Final
 
 import msgspec
 from twisted.internet.defer import Deferred, ensureDeferred
+from twisted.internet.task import deferLater
 
 from dns_node.cluster.members.local_member import LocalMember
+from dns_node.config.secondary_section import SecondarySection
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.statistics.cluster_statistics import MemberReadings
@@ -52,6 +54,8 @@ EXITING: Final = AlarmKind(SUBJECT, place=Place("setting", "transfers.secondarie
 NOT_REFRESHED: Final = AlarmKind("copy", Audience.CLUSTER, Place("secondary_zone"))
 RETRANSFER_TIMEOUT_S: Final = 20.0
 """Timeout for `RETRANSFER`."""
+SETTINGS_TIMEOUT_S: Final = 5.0
+"""Maximum time to wait until the process has been sent changed settings."""
 LEADER_POLL_S: Final = 5.0
 """Interval at which other nodes ask the leader which zones it could not refresh."""
 
@@ -171,6 +175,18 @@ class SecondaryZones:
         """Trigger an immediate refresh check, trying *address* first. A nonzero request *number*
         forces a full transfer regardless of the serial."""
         self._send(CheckZone(zone, address, number))
+
+    async def wait_for(self, entry: SecondarySection) -> None:
+        """Wait until the process has been sent *entry*, for at most `SETTINGS_TIMEOUT_S`."""
+        end_s = self._reactor.seconds() + SETTINGS_TIMEOUT_S
+        while self._reactor.seconds() < end_s and not self._has_sent(entry):
+            await deferLater(self._reactor, 0.1)
+
+    def _has_sent(self, entry: SecondarySection) -> bool:
+        if self._sent_state is None or entry not in self._lists.entries:
+            return False
+        pid, sent, *_ = self._sent_state
+        return (pid, sent.zones) == (self._processes.pids.get(SUBJECT), self._lists.listed)
 
     async def retransfer(self, apex: WireName) -> str:
         """Transfer a zone again in full; return an error message or ''."""

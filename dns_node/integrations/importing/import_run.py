@@ -7,7 +7,6 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from dns_node.cluster.operations.note_keys import zone_key
-from dns_node.integrations.importing.notes import import_notes
 from dns_node.config.address import Address
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
@@ -24,6 +23,7 @@ from dns_node.integrations.importing.import_state import (
 )
 from dns_node.integrations.importing.model.configuration import ConfiguredZone
 from dns_node.integrations.importing.node_client import Loaded, RunningNode
+from dns_node.integrations.importing.notes import import_notes
 from dns_node.integrations.importing.overlay_import import Overlays
 from dns_node.integrations.importing.printed import in_groups
 from dns_node.integrations.importing.signed_zones import (

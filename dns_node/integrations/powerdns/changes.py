@@ -1,25 +1,24 @@
 """Converts the RRset edits of a PowerDNS API request into one atomic change."""
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from dataclasses import replace
 from msgspec import structs
-from dns_node.dns.zone.overlay import OverlayReader
-from dns_node.cluster.operations.record_notes import disabled_records
-from dns_node.cluster.operations.note_values import PAIRS_SINCE
-from dns_node.integrations.powerdns.comments import in_pairs, paired
+
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import record_key
-from dns_node.cluster.operations.note_values import RecordNote
+from dns_node.cluster.operations.note_values import PAIRS_SINCE, RecordNote
 from dns_node.cluster.operations.overlays import InView
-from dns_node.cluster.operations.record_notes import read_record_note, write
+from dns_node.cluster.operations.record_notes import disabled_records, read_record_note, write
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.overlay import OverlayReader
+from dns_node.integrations.powerdns.comments import in_pairs, paired
 from dns_node.integrations.powerdns.rrsets import RRsetEdit
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError, items_of
@@ -166,10 +165,13 @@ async def make(
 
 
 async def make_planned(
-    call: Call, resource: Resource, plan: Callable[[LmdbReader], Edits | Awaitable[Edits]]
+    call: Call,
+    resource: Resource,
+    plan: Callable[[LmdbReader], Edits | Awaitable[Edits]],
+    *others: Resource,
 ) -> Done:
-    """Lock *resource*, compute the edits by calling *plan* on a snapshot, and commit them like
-    `make`. Raises ActionError on failure."""
+    """Lock *resource* and *others*, compute the edits by calling *plan* on a snapshot, and commit
+    them like `make`. Raises ActionError on failure."""
     store = call.api.store
 
     async def planning() -> Edits | Done:
@@ -178,7 +180,7 @@ async def make_planned(
             edits = found if isinstance(found, Edits) else await found
             return edits if edits.operations else Done(snapshot.revision(), has_changed=False)
 
-    change = partial(store.change_as_planned, call.actor, (resource,), planning)
+    change = partial(store.change_as_planned, call.actor, (resource, *others), planning)
     try:
         return answered(await change_with_retries(change, options_of(call)))
     except InputError as error:

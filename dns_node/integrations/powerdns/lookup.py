@@ -1,12 +1,11 @@
 """Looks up zones, variants and editable records in the store for the PowerDNS API."""
 
 from collections.abc import Iterator, Mapping
+from itertools import chain
 from typing import NamedTuple, NoReturn
 
 import msgspec
 
-from itertools import chain
-from dns_node.integrations.powerdns.secondaries import awaited_zones
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import split_variant
 from dns_node.cluster.operations.note_values import RecordNote
@@ -19,6 +18,7 @@ from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.transfers.processes.current_views import views_in_force
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.notes import search_noted_variants
+from dns_node.integrations.powerdns.secondaries import awaited_zones
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from msgspec import ValidationError, convert
 from msgspec.structs import replace as with_members
 
 from dns_node.cluster.operations.note_keys import split_variant
@@ -11,6 +12,8 @@ from dns_node.dns.zone.check import check_node
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.integrations.powerdns.notes import ZoneNote
 from dns_node.integrations.powerdns.rrsets import RRsetEdit, parse_canonical, text_in
+from dns_node.integrations.powerdns.secondaries import KEY_IDS, SECONDARY_KINDS
+from dns_node.integrations.powerdns.support import check_fields
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.changes.rights import PROBLEMS_MAX
@@ -21,23 +24,54 @@ from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import NS, SOA
 from dns_node.wire.spelling import spelled_rrset
 
-_KINDS: Final = {
+KINDS: Final = {
     "native": "Native", "master": "Master", "primary": "Master", "producer": "Producer",
     "slave": "Slave", "secondary": "Slave", "consumer": "Consumer",
 }  # fmt: skip
-_ELSEWHERE: Final = ("Slave", "Consumer")
-"""Kinds of zones whose contents come from another server."""
+_TYPES: Final[Mapping[str, Any]] = {
+    **dict.fromkeys(("kind", "account", "catalog", "soa_edit", "soa_edit_api", "nsec3param"), str),
+    **dict.fromkeys(("masters", "master_tsig_key_ids", KEY_IDS, "nameservers"), list[str]),
+    **dict.fromkeys(("dnssec", "api_rectify"), bool),
+    "rrsets": list,
+}
 _SOA_EDITS: Final = ("DEFAULT", "INCREASE", "EPOCH", "SOA-EDIT", "SOA-EDIT-INCREASE", "NONE")
 _TEXT_MAX: Final = 255
 
 
+def read_fields(body: Any) -> dict[str, Any]:
+    """Return the members of the zone document *body* that are not null, with the kind under its
+    standard name. Raises ActionError for an unknown kind or a value of the wrong type."""
+    members = body if isinstance(body, dict) else {}
+    fields = {name: value for name, value in members.items() if value is not None}
+    for name in sorted(_TYPES.keys() & fields.keys()):
+        try:
+            convert(fields[name], _TYPES[name])
+        except ValidationError as error:
+            if fields.pop(name):
+                raise ActionError.of(Code.INVALID, f"Key '{name}': {error}") from None
+    if kind := fields.pop("kind", ""):
+        if kind.lower() not in KINDS:
+            raise ActionError.of(Code.INVALID, "The kind can be Native, Master, Slave or Consumer")
+        fields["kind"] = KINDS[kind.lower()]
+    return fields
+
+
+def check_primary(fields: Mapping[str, Any]) -> None:
+    """Raise ActionError if the *fields* of a primary zone or a variant ask for transfers."""
+    if fields.get("kind") in SECONDARY_KINDS:
+        raise ActionError.of(Code.INVALID, "A variant can't be a secondary zone")
+    if fields.get(KEY_IDS):
+        raise ActionError.of(Code.INVALID, f"Only a secondary zone can have '{KEY_IDS}'")
+
+
 class ZoneBody:
-    """The parsed body of a request to create a zone: its raw JSON *members*, the *apex*, the
+    """The parsed body of a request to create a zone: its JSON *members*, the *apex*, the
     *view_name* if it is a variant, and the unparsed *rrsets*. Raises ActionError if the body is
     invalid."""
 
     def __init__(self, body: Any):
-        self.members: Mapping[str, Any] = body if isinstance(body, dict) else {}
+        self.members: Mapping[str, Any] = read_fields(body)
+        check_fields("Zone", self.members)
         try:
             name, self.view_name = split_variant(text_in(body, "name"))
             self.apex = parse_canonical(name)
@@ -46,11 +80,9 @@ class ZoneBody:
         except ParseError as error:
             raise ActionError.of(Code.INVALID, str(error)) from None
         self.rrsets = self._list("rrsets")
-        if self.members.get("zone"):
-            what = "A zone file can't be sent in 'zone'"
-            raise ActionError.of(
-                Code.INVALID, f"{what}; send RRsets, or use PUT /v1/zones/NAME/file"
-            )
+        self.is_secondary = self.members.get("kind") in SECONDARY_KINDS and not self.view_name
+        if not self.is_secondary:
+            check_primary(self.members)
         if self._servers and any(map(self._is_apex_ns, self.rrsets)):
             what = "Nameservers list MUST NOT be mixed with zone-level NS in rrsets"
             raise ActionError.of(Code.INVALID, what)
@@ -85,7 +117,7 @@ def _server(given: Any) -> str:
 
 def note_of(members: Mapping[str, Any], before: ZoneNote | None = None) -> ZoneNote:
     """Return a zone's PowerDNS attributes, such as its kind and account: those in *before*, updated
-    with the JSON *members* of a request. Raises ActionError for an unsupported kind of zone."""
+    with the *members* from `read_fields`. Only the settings say that a zone is secondary."""
     note = before or ZoneNote()
     for name in ("account", "catalog", "soa_edit"):
         if isinstance(members.get(name), str):
@@ -99,12 +131,8 @@ def note_of(members: Mapping[str, Any], before: ZoneNote | None = None) -> ZoneN
         # Some clients fail on any other value, or on lower case.
         given = members["soa_edit_api"].upper()
         note = with_members(note, soa_edit_api=given if given in _SOA_EDITS else "DEFAULT")
-    if isinstance(members.get("kind"), str):
-        kind = _KINDS.get(members["kind"].lower(), "Native")
-        if kind in _ELSEWHERE and kind != note.kind:
-            what = f"Zones of the kind {kind} can't be made through this interface"
-            raise ActionError.of(Code.INVALID, f"{what}; every node has all zones")
-        note = with_members(note, kind=kind)
+    if members.get("kind") in ("Native", "Master"):
+        note = with_members(note, kind=members["kind"])
     return note
 
 

@@ -11,10 +11,10 @@ from urllib.parse import unquote
 
 import msgspec
 
-from dns_node.integrations.powerdns.comments import in_pairs
 from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.record_notes import disabled_records
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.integrations.powerdns.comments import in_pairs
 from dns_node.integrations.powerdns.notes import ZoneNote
 from dns_node.interfaces import refusal_statuses
 from dns_node.interfaces.http.router import JSON, HttpReply
@@ -73,9 +73,8 @@ def describe_zone(
 def describe_details(note: ZoneNote) -> dict[str, Any]:
     """Return the additional fields that appear when a single zone is requested."""
     return {
-        "api_rectify": note.api_rectify, "master_tsig_key_ids": [], "nsec3narrow": False,
-        "nsec3param": "", "slave_tsig_key_ids": [], "soa_edit": note.soa_edit,
-        "soa_edit_api": note.soa_edit_api,
+        "api_rectify": note.api_rectify, "nsec3narrow": False, "slave_tsig_key_ids": [],
+        "soa_edit": note.soa_edit, "soa_edit_api": note.soa_edit_api,
     }  # fmt: skip
 
 

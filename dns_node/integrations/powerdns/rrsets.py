@@ -13,6 +13,7 @@ from typing import Any, Final, Literal, TypeVar, cast
 from dns_node.cluster.operations.note_values import COMMENTS_MAX, Comment
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import TTL_S_MAX
+from dns_node.integrations.powerdns.support import refusals
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import RECORDS_MAX, ProblemItem
 from dns_node.service.changes.rights import PROBLEMS_MAX
@@ -178,6 +179,7 @@ class _Reader:
             raise ParseError(f"{self.where}: no zone can hold this type")
         if not is_subdomain(owner, self._apex):
             raise ParseError(f"{self.where}: Name is out of zone")
+        self.problems += refusals("RRSet", self._rrset)
         if change == "DELETE":
             return RRsetEdit(owner, rrtype, change)
         records, comments = self._list("records"), self._list("comments")

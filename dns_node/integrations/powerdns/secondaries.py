@@ -14,6 +14,7 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.config.secondary_section import SecondarySection
 from dns_node.config.shared_settings import is_in_file, read_shared
+from dns_node.config.upstream import Upstream
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import (
     RELEASED,
@@ -25,10 +26,9 @@ from dns_node.dns.zone.owner import (
     owner_of,
 )
 from dns_node.dns.zone.snapshot import SourceKey, ZoneHeader
-from dns_node.features.accounts.tsig_keys import tsig_accounts
+from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.changes import joined
-from dns_node.config.upstream import Upstream
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -110,7 +110,7 @@ def plan_secondary(
     if "masters" in fields:
         entry["primaries"] = fields["masters"]
     if KEY_IDS in fields:
-        entry["key"] = _key_name(snapshot, fields[KEY_IDS])
+        entry["key"] = _key_name(call, snapshot, fields[KEY_IDS])
     if not entry.get("primaries"):
         _refuse("A secondary zone needs the address of a primary in 'masters'.")
     if entry.get("catalog"):  # A catalog can create zones of any name.
@@ -143,11 +143,15 @@ def _open_draft(call: Call, snapshot: LmdbReader, apex: WireName) -> SettingsDra
     return SettingsDraft(snapshot, call.api.settings)
 
 
-def _key_name(snapshot: LmdbReader, ids: list[str]) -> str | None:
+def _key_name(call: Call, snapshot: LmdbReader, ids: list[str]) -> str | None:
     if len(ids) > 1:
         _refuse("A secondary zone has one TSIG key for all its primaries.")
-    name = canonical_key_name(replies.parse_id(ids[0])) if ids else None
-    if name is not None and name not in dict(tsig_accounts(snapshot)):
+    if not ids:
+        return None
+    call.require(Need("accounts"))
+    name = canonical_key_name(replies.parse_id(ids[0]))
+    sealed = dict(tsig_accounts(snapshot)).get(name)
+    if not sealed or open_key(snapshot, name, sealed, call.api.store.keys()) is None:
         _refuse(f"A TSIG key with the name '{name[:300]}' does not exist")
     return name
 

@@ -3,24 +3,28 @@ dns-node lacks, such as autoprimaries."""
 
 import re
 from collections.abc import Iterator
+from functools import partial
 from typing import Annotated, Any, Final, Literal
 
 from msgspec import Meta, Struct
 
-from dns_node.integrations.powerdns.lookup import search_rrsets
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import variant_text
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.integrations.powerdns import replies
-from dns_node.integrations.powerdns.lookup import AnyQuery, find_zone, search_variants
+from dns_node.integrations.powerdns.lookup import (
+    AnyQuery,
+    find_zone,
+    search_rrsets,
+    search_variants,
+)
+from dns_node.integrations.powerdns.support import REFUSED, Row, requests
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
-from dns_node.wire.names import name_text
-from dns_node.wire.rdata import rdata_text, type_text
 
 VERSION: Final = "5.1.0-dnsnode"
 """The reported version. Clients parse the three numbers to decide which PowerDNS features to
@@ -196,16 +200,18 @@ async def rectify(call: Call) -> HttpReply:
     return replies.reply({"result": "Rectified"})
 
 
-async def retrieve(call: Call) -> HttpReply:
-    """Refuse to retrieve the zone: this API does not manage secondary zones."""
-    with call.api.store.snapshot() as snapshot:
-        apex, _ = find_zone(call, snapshot)
-    what = f"Domain '{name_text(apex)}' is not a slave domain (or has no master defined)"
-    raise ActionError.of(Code.INVALID, what)
+async def refuse(row: Row, call: Call) -> HttpReply:
+    """Refuse a request, with the reason in its *row* of the table."""
+    raise ActionError.of(Code.INVALID, "This request is not supported.", row.difference)
 
 
 _ZONE: Final = f"{replies.ZONES}/{{zone}}"
 ENDPOINTS: Final = (
+    *(
+        Endpoint(method, path, partial(refuse, row), None, AnyQuery)
+        for method, path, row in requests()
+        if row.support is REFUSED
+    ),
     Endpoint("GET", "/api", list_versions, None, AnyQuery),
     Endpoint("GET", "/api/v1", describe_version, None, AnyQuery),
     Endpoint("GET", "/api/v1/servers", list_servers, None, AnyQuery),
@@ -218,5 +224,4 @@ ENDPOINTS: Final = (
     Endpoint("GET", f"{_SERVER}/autoprimaries", list_nothing, None, AnyQuery),
     Endpoint("PUT", f"{_ZONE}/notify", notify, None, AnyQuery),
     Endpoint("PUT", f"{_ZONE}/rectify", rectify, None, AnyQuery),
-    Endpoint("PUT", f"{_ZONE}/axfr-retrieve", retrieve, None, AnyQuery),
 )

@@ -5,31 +5,32 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from dns_node.integrations.powerdns.changes import joined
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.note_keys import record_key, zone_key
 from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.record_notes import write
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.signed import is_signed
 from dns_node.features.views.contents import empty_view, fill_view
 from dns_node.integrations.powerdns.changes import (
     check_soa,
+    joined,
     make_planned,
     note_after,
     write_note,
 )
 from dns_node.integrations.powerdns.lookup import (
+    Variant,
     check_view,
     find_variant,
     find_variant_names,
     find_zone,
-    refuse_signing,
 )
 from dns_node.integrations.powerdns.new_zones import ZoneBody, note_of, rrset_of
 from dns_node.integrations.powerdns.notes import search_keys
 from dns_node.integrations.powerdns.rrsets import RRsetEdit, read_rrsets
+from dns_node.integrations.powerdns.signing_fields import read_signing_orders
+from dns_node.integrations.powerdns.zone_fields import plan_master_keys, require_records
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.request import Edits
@@ -82,11 +83,13 @@ def _check_new(call: Call, snapshot: LmdbReader, body: ZoneBody) -> dict[int, RR
         ) from None
     if body.view_name in find_variant_names(snapshot, apex, header):
         raise ActionError.of(Code.ALREADY_EXISTS, "Conflict")
+    require_records(Variant(apex, header))
     check_view(call, snapshot, body.view_name)
-    node = dict(snapshot.node(header.zone_id, apex) or {})
-    if body.members.get("dnssec") is True and not is_signed(node):
-        refuse_signing(apex)
-    return node
+    wanted = {name: value for name, value in body.members.items() if value}
+    # For a variant, both refuse any difference from the zone.
+    read_signing_orders(call, snapshot, apex, wanted, body.view_name)
+    plan_master_keys(call, snapshot, Variant(apex, header, body.view_name), wanted)
+    return dict(snapshot.node(header.zone_id, apex) or {})
 
 
 def _compose_nodes(edits: Sequence[RRsetEdit]) -> dict[WireName, dict[int, RRset]]:

@@ -1,7 +1,7 @@
 """The PowerDNS API endpoints for zones and their records."""
 
 import dataclasses
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import islice
 from tempfile import SpooledTemporaryFile
@@ -20,16 +20,19 @@ from dns_node.cluster.operations.record_notes import write
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.owner import Secondary, is_secondary, owner_of
 from dns_node.dns.zone.record_line import rrset_lines
-from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.snapshot import SourceKey, ZoneHeader
+from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.dns.zone.zone_text import portable_text
 from dns_node.features.history.zone_history import SMALL_OCTETS, parts_of
+from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.powerdns import replies
+from dns_node.integrations.powerdns.access_metadata import master_key_edits
 from dns_node.integrations.powerdns.changes import (
     REASON,
     answered,
+    joined,
     make,
     make_planned,
     note_after,
@@ -37,21 +40,40 @@ from dns_node.integrations.powerdns.changes import (
     write_note,
 )
 from dns_node.integrations.powerdns.lookup import (
+    AnyQuery,
     Variant,
     find_variant,
     find_variant_names,
     may_see,
     search_rrsets,
+    search_variants,
 )
-from dns_node.integrations.powerdns.new_zones import ZoneBody, compose_contents, note_of
+from dns_node.integrations.powerdns.new_zones import (
+    ZoneBody,
+    compose_contents,
+    note_of,
+    read_fields,
+)
 from dns_node.integrations.powerdns.notes import read_zone_note, search_keys
 from dns_node.integrations.powerdns.rrsets import read_rrsets
-from dns_node.integrations.powerdns.signing_fields import (
-    apply_signing_orders,
-    nsec3param_of,
-    read_signing_orders,
+from dns_node.integrations.powerdns.secondaries import (
+    SECONDARIES,
+    awaited_zones,
+    plan_release,
+    plan_secondary,
+    read_entries,
 )
+from dns_node.integrations.powerdns.signing_fields import apply_signing_orders, read_signing_orders
+from dns_node.integrations.powerdns.support import check_fields
 from dns_node.integrations.powerdns.variants import create_variant, delete_variant
+from dns_node.integrations.powerdns.zone_fields import (
+    MASTER_KEY_IDS,
+    check_same_records,
+    describe,
+    plan_fields,
+    require_records,
+    summarize,
+)
 from dns_node.interfaces.http.router import JSON, HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
@@ -60,6 +82,7 @@ from dns_node.service.changes.compose import serial_floor, zone_template
 from dns_node.service.changes.name_servers import choose_name_servers, is_local
 from dns_node.service.changes.request import Actor, Edits, Options
 from dns_node.service.changes.resources import Resource
+from dns_node.service.features import Features
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
@@ -73,12 +96,15 @@ NOTES_AT_ONCE: Final = 4000
 STAGED_RRSETS_MIN: Final = 20_000
 """A new zone with at least this many RRsets is loaded like a zone file, because one large change
 would block all other changes."""
+_SECONDARIES: Final = Resource.setting(SECONDARIES)
 
 
 class ListQuery(msgspec.Struct):
-    """Filters the list by *zone* name; empty for all zones."""
+    """Filters the list by *zone* name; empty for all zones. Without *dnssec*, the fields `dnssec`
+    and `edited_serial` are left out."""
 
     zone: str = ""
+    dnssec: bool = True
 
 
 class ZoneQuery(msgspec.Struct):
@@ -88,49 +114,37 @@ class ZoneQuery(msgspec.Struct):
     rrsets: bool = True
     rrset_name: str = ""
     rrset_type: str = ""
+    include_disabled: bool = True
+    record_count: bool = False
     force: bool = False
 
 
 async def list_zones(call: Call[ListQuery]) -> HttpReply:
     """List the zones and their variants without their records."""
-    if call.query.zone:
-        return replies.reply(_list_one(call))
     slices, file = Slices(), _open()
     with call.api.store.snapshot() as snapshot:
-        separator, sees_all = "[", call.may(Need("read"))
-        for apex, header in snapshot.zones():
+        separator, sees_all, entries = "[", call.may(Need("read")), read_entries(call, snapshot)
+        for variant in _listed(call, snapshot):
             await slices.rest()
-            if sees_all or may_see(call, apex):
-                names = ("", *find_variant_names(snapshot, apex, header))
-                items = replies.compose(_describe(snapshot, apex, header, names))[1:-1]
-                file.write(f"{separator}{items}".encode("utf-8", "replace"))
+            if sees_all or may_see(call, variant.apex):
+                shown = summarize(call, snapshot, entries, variant)
+                if not call.query.dnssec:
+                    del shown["dnssec"], shown["edited_serial"]
+                file.write(f"{separator}{replies.compose(shown)}".encode("utf-8", "replace"))
                 separator = ", "
     file.write(b"[]" if separator == "[" else b"]")
     return _finish(file, JSON)
 
 
-def _list_one(call: Call[ListQuery]) -> list[dict[str, Any]]:
-    with call.api.store.snapshot() as snapshot:
-        try:
-            apex, header, view_name = find_variant(call, snapshot, call.query.zone)
-        except ActionError as error:
-            if error.code is not Code.NOT_FOUND:
-                raise
-            return []
-        return _describe(snapshot, apex, header, [view_name])
-
-
-def _describe(
-    snapshot: LmdbReader, apex: WireName, header: ZoneHeader, view_names: Iterable[str]
-) -> list[dict[str, Any]]:
-    """Return the list entries for the variants of one zone in *view_names* ('': the base zone)."""
-    signed = is_signed(snapshot.node(header.zone_id, apex))
-    return [
-        replies.describe_zone(
-            variant_text(apex, name), header, read_zone_note(snapshot, apex, name), is_signed=signed
-        )
-        for name in view_names
-    ]
+def _listed(call: Call[ListQuery], snapshot: LmdbReader) -> Iterable[Variant]:
+    if not call.query.zone:
+        return search_variants(call, snapshot)
+    try:
+        return [find_variant(call, snapshot, call.query.zone)]
+    except ActionError as error:
+        if error.code is not Code.NOT_FOUND:
+            raise
+        return []
 
 
 def _open() -> IO[bytes]:
@@ -156,27 +170,38 @@ async def show_zone(call: Call) -> HttpReply:
 
 async def _show(call: Call, snapshot: LmdbReader, variant: Variant) -> HttpReply:
     query: ZoneQuery = call.query if isinstance(call.query, ZoneQuery) else ZoneQuery()
-    zone_note = read_zone_note(snapshot, variant.apex, variant.view_name)
-    (shown,) = _describe(snapshot, variant.apex, variant.header, [variant.view_name])
-    shown |= replies.describe_details(zone_note)
-    shown["nsec3param"] = nsec3param_of(call, snapshot, variant.apex)
+    shown, slices = describe(call, snapshot, variant), Slices()
+    if query.record_count:
+        shown["record_count"] = 0
+        for rrset in _selected(call, snapshot, variant, query):
+            await slices.rest()
+            shown["record_count"] += len(rrset["records"]) if rrset else 0
     if not query.rrsets:
         return replies.reply(shown)
     # The keys are sorted, so other members come both before and after "rrsets".
     before, mark, after = replies.compose(shown | {"rrsets": []}).partition('"rrsets": [')
-    file, slices, separator = _open(), Slices(), ""
+    file, separator = _open(), ""
     file.write(f"{before}{mark}".encode("utf-8", "replace"))
-    for owner, rrtype, rrset, note in search_rrsets(
-        call, snapshot, variant, query.rrset_name.lower()
-    ):
+    for rrset in _selected(call, snapshot, variant, query):
         await slices.rest()
-        if query.rrset_type and query.rrset_type.upper() != type_text(rrtype):
-            continue
-        found = replies.compose(replies.describe_rrset(owner, rrtype, rrset, note))
-        file.write(f"{separator}{found}".encode("utf-8", "replace"))
-        separator = ", "
+        if rrset:
+            file.write(f"{separator}{replies.compose(rrset)}".encode("utf-8", "replace"))
+            separator = ", "
     file.write(after.encode("utf-8", "replace"))
     return _finish(file, JSON)
+
+
+def _selected(
+    call: Call, snapshot: LmdbReader, variant: Variant, query: ZoneQuery
+) -> Iterator[dict[str, Any] | None]:
+    """Yield the RRsets that *query* selects, and None for each that it skips."""
+    name = query.rrset_name.lower()
+    for owner, rrtype, rrset, note in search_rrsets(call, snapshot, variant, name):
+        if not query.include_disabled:
+            note = replace(note, disabled=())
+        has_content = rrset or note.disabled or note.comments
+        is_selected = has_content and query.rrset_type.upper() in ("", type_text(rrtype))
+        yield replies.describe_rrset(owner, rrtype, rrset, note) if is_selected else None
 
 
 async def export_zone(call: Call) -> HttpReply:
@@ -206,6 +231,7 @@ async def change_records(call: Call) -> HttpReply:
     async def plan(snapshot: LmdbReader) -> Edits:
         nonlocal header
         header = find_variant(call, snapshot).header
+        require_records(Variant(apex, header))
         operations, slices = [], Slices()
         for operation in operations_for(snapshot, apex, edits, view_name):
             await slices.rest()
@@ -228,18 +254,42 @@ async def change_records(call: Call) -> HttpReply:
 async def create_zone(files: ManagedFiles, call: Call[ZoneQuery]) -> HttpReply:
     """Create a zone or a variant with the records of the request, and return it."""
     body = ZoneBody(call.body)
-    await (create_variant(call, body) if body.view_name else _create(files, call, body))
+    if body.view_name:
+        await create_variant(call, body)
+    elif body.is_secondary:
+        await _create_secondary(call, body)
+    else:
+        await _create(files, call, body)
     with call.api.store.snapshot() as snapshot:
         made = find_variant(call, snapshot, variant_text(body.apex, body.view_name))
         return replace(await _show(call, snapshot, made), status=201)
 
 
+def _check_new(call: Call, snapshot: LmdbReader, apex: WireName) -> None:
+    call.require(Need("create", plain(apex)))
+    if snapshot.zone(apex) is not None or apex in awaited_zones(call, snapshot):
+        raise ActionError.of(Code.ALREADY_EXISTS, "Conflict")
+
+
+async def _create_secondary(call: Call, body: ZoneBody) -> None:
+    apex = body.apex
+
+    def plan(snapshot: LmdbReader) -> Edits:
+        _check_new(call, snapshot, apex)
+        for name in filter(body.members.get, ("rrsets", "dnssec", "nsec3param", MASTER_KEY_IDS)):
+            what = f"A secondary zone can't have '{name}' before its first transfer."
+            raise ActionError.of(Code.INVALID, what)
+        note = tuple(write(snapshot, zone_key(apex), note_of(body.members)))
+        listing = plan_secondary(call, snapshot, apex, body.members)
+        return joined(listing, Edits(note, (ZoneIs(apex, None),)))
+
+    await make_planned(call, Resource.zone(apex), plan, _SECONDARIES)
+
+
 async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) -> None:
     apex, settings = body.apex, call.api.settings
-    call.require(Need("create", plain(apex)))
     with call.api.store.snapshot() as snapshot:
-        if snapshot.zone(apex) is not None:
-            raise ActionError.of(Code.ALREADY_EXISTS, "Conflict")
+        _check_new(call, snapshot, apex)
         orders = read_signing_orders(call, snapshot, apex, body.members)
     edits = await read_rrsets(body.rrsets, apex, call.api.store.now_ms() // 1000, is_new=True)
     if servers := body.find_servers(edits):
@@ -250,6 +300,7 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
             chosen = choose_name_servers(snapshot, apex, settings, host, may_ask=may_ask)
     rows = await compose_contents(apex, edits, zone_template(apex, chosen))
     with call.api.store.snapshot() as snapshot:
+        grants = master_key_edits(call, snapshot, apex, body.members.get(MASTER_KEY_IDS, []))
         notes: list[Operation] = list(write(snapshot, zone_key(apex), note_of(body.members)))
         slices = Slices()
         for edit in edits:
@@ -260,10 +311,13 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
     if len(rows) < STAGED_RRSETS_MIN:
         source = SourceKey("", "http", apex)
         new = Import(source, "new", rows, (), b"")
-        await make(call, (new, *notes[:NOTES_AT_ONCE]), (ZoneIs(apex, None),))
+        operations = new, *grants.operations, *notes[:NOTES_AT_ONCE]
+        await make(call, operations, (ZoneIs(apex, None), *grants.preconditions))
         notes = notes[NOTES_AT_ONCE:]
     else:
         await _load(files, call, apex, rows)
+        if grants.operations:
+            await make(call, grants.operations, grants.preconditions)
     for at in range(0, len(notes), NOTES_AT_ONCE):
         await make(call, notes[at : at + NOTES_AT_ONCE])
     await apply_signing_orders(call, apex, orders)
@@ -296,14 +350,17 @@ async def _load(
 
 async def change_zone(call: Call) -> HttpReply:
     """Change a zone's attributes, such as its account, and turn signing on or off."""
-    members = call.body if isinstance(call.body, dict) else {}
+    members = read_fields(call.body)
     with call.api.store.snapshot() as snapshot:
-        apex, _, view_name = find_variant(call, snapshot)
+        apex, _, view_name = variant = find_variant(call, snapshot)
         orders = read_signing_orders(call, snapshot, apex, members, view_name)
-        note = note_of(members, read_zone_note(snapshot, apex, view_name))
-        operations = tuple(write(snapshot, zone_key(apex, view_name), note))
-    if operations:
-        await make(call, operations)
+        if members.get("rrsets"):
+            await check_same_records(call, snapshot, variant, members["rrsets"])
+
+    def plan(snapshot: LmdbReader) -> Edits:
+        return plan_fields(call, snapshot, find_variant(call, snapshot), members)
+
+    await make_planned(call, Resource.zone(apex), plan, _SECONDARIES)
     await apply_signing_orders(call, apex, orders)
     return replies.NO_CONTENT
 
@@ -323,7 +380,15 @@ async def delete_zone(call: Call[ZoneQuery]) -> HttpReply:
         raise ActionError.of(
             Code.INVALID, what, "Delete them first, or add force=true to the query."
         )
-    await make(call, (DropZone(apex), *keys))
+    removal = Edits((DropZone(apex), *keys))
+
+    def plan(snapshot: LmdbReader) -> Edits:
+        return joined(plan_release(call, snapshot, apex), removal)
+
+    if is_secondary(header):
+        await make_planned(call, Resource.zone(apex), plan, _SECONDARIES)
+    else:
+        await make(call, removal.operations)
     while len(keys) == NOTES_AT_ONCE:
         with call.api.store.snapshot() as snapshot:
             keys = list(map(DeleteKey, islice(search_keys(snapshot, apex), NOTES_AT_ONCE)))
@@ -332,12 +397,33 @@ async def delete_zone(call: Call[ZoneQuery]) -> HttpReply:
     return replies.NO_CONTENT
 
 
+async def retrieve_zone(features: Features, call: Call) -> HttpReply:
+    """Transfer a secondary zone again, like `RETRANSFER`."""
+    with call.api.store.snapshot() as snapshot:
+        apex, header, _ = find_variant(call, snapshot)
+        owner, entries = owner_of(header), read_entries(call, snapshot)
+    name = name_text(apex)
+    if not isinstance(owner, Secondary) or not (entry := entries.get(owner.catalog or apex)):
+        what = f"Domain '{name}' is not a slave domain (or has no master defined)"
+        raise ActionError.of(Code.INVALID, what)
+    for verb in ("apex", "update"):
+        call.require(Need(verb, plain(apex)))
+    check_fields("Parameter", call.body)
+    zones = features.get(SecondaryZones)
+    await zones.wait_for(entry)
+    if why := await zones.retransfer(apex):
+        raise ActionError.of(Code.INVALID, f"Domain '{name}' was not retrieved: {why}")
+    return replies.reply({"result": f"Retrieved '{name}' from its primary"})
+
+
 _ZONE: Final = f"{replies.ZONES}/{{zone}}"
 
 
-def endpoints(files: ManagedFiles) -> tuple[Endpoint, ...]:
+def endpoints(files: ManagedFiles, features: Features) -> tuple[Endpoint, ...]:
     """Return the PowerDNS API's zone endpoints. *files* is used to load very large new zones."""
+    retrieve = partial(retrieve_zone, features)
     return (
+        Endpoint("PUT", f"{_ZONE}/axfr-retrieve", retrieve, None, AnyQuery, dict | None),
         Endpoint("GET", replies.ZONES, list_zones, None, ListQuery, is_search=True),
         Endpoint("POST", replies.ZONES, partial(create_zone, files), None, ZoneQuery, Any),
         Endpoint("GET", _ZONE, show_zone, None, ZoneQuery, is_search=True),

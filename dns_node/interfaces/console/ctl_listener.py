@@ -15,14 +15,13 @@ from twisted.internet.task import LoopingCall
 from twisted.protocols.basic import LineOnlyReceiver
 from twisted.python.failure import Failure
 
-from dns_node.service.changes.answer import Done
-from dns_node.features.records.imported_notes import plan_notes
 from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import user_name
 from dns_node.dns.zone.contents import DisabledRRset
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.verbs import import_account
 from dns_node.features.records.disabled_records import add_disabled
+from dns_node.features.records.imported_notes import plan_notes
 from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.conversation import Conversation, Terminal
 from dns_node.interfaces.console.ctl import PROTOCOL
@@ -31,6 +30,7 @@ from dns_node.interfaces.console.node_selection import DATA_DIR_VARIABLE
 from dns_node.interfaces.console.session import LINES_AT_ONCE, Session
 from dns_node.service.actions.progress import SHOWN_EVERY_S
 from dns_node.service.actions.replies import REFUSED, STALE, VerbReply, reply_to
+from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Actor
 from dns_node.service.features import Features
 from dns_node.service.node import NodeApi

@@ -6,7 +6,8 @@ import functools
 import os
 from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, BinaryIO, cast
+from types import NoneType
+from typing import Any, BinaryIO, cast, get_args
 from urllib.parse import parse_qsl, unquote
 
 import msgspec
@@ -190,7 +191,9 @@ class Router:
             if body is None:
                 what = f"The body is a file: send it with Content-Type: {UPLOADED}"
                 raise ActionError.of(Code.INVALID, what)
-        elif endpoint.body is not None:
+        elif endpoint.body is not None and (
+            request.body or NoneType not in get_args(endpoint.body)
+        ):
             body = parse_body(request.body, endpoint.body)
         # A proxy may not report that the browser uses HTTPS, but the session cookie should then
         # still be marked Secure.

@@ -119,7 +119,7 @@ class Interfaces:
     def __init__(self, api: NodeApi, files: ManagedFiles, features: Features):
         powerdns = (
             *server.ENDPOINTS,
-            *zone_endpoints.endpoints(files),
+            *zone_endpoints.endpoints(files, features),
             *keys.ENDPOINTS,
             *metadata.ENDPOINTS,
             *tsig_keys.ENDPOINTS,

@@ -6,10 +6,12 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
+from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.contents import DisabledRRset
 from dns_node.integrations.importing.model.configuration import Grant, OtherServer
 from dns_node.integrations.importing.powerdns.api import open_powerdns
+from dns_node.integrations.powerdns.replies import describe_rrset
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import NS, SOA
 from dns_node.wire.soa import soa_serial
@@ -115,3 +117,28 @@ def test_comments_and_disabled_records_are_kept_or_reported(source_of):
     assert contents.disabled == (DisabledRRset("a.example.", "A", 30, ("192.0.2.8",)),)
     record, comment = contents.warnings
     assert "192.0.2.999" in record and "a.example. A" in comment
+
+
+def test_stored_fields_are_kept_and_refused_ones_are_reported(source_of):
+    zones = [ZONE | {"account": "customer", "catalog": "catalog.example."}]
+    found = source_of({}, {"X-Plan": ["small"]}, {"zones": zones}).configuration
+    note = {"kind": "Master", "account": "customer", "metadata": {"X-Plan": ["small"]}}
+    assert json.loads(found.zones[0].note) == note
+    assert ["catalog" in str(problem) for problem in found.left] == [True]
+
+
+def test_comments_keep_their_records_authors_and_times(source_of):
+    records = [{"content": name, "disabled": False} for name in ("z.", "b.")]
+    comments = [{"content": text, "account": "me", "modified_at": 5} for text in ("", "spare")]
+    rrset = {
+        "name": "a.example.",
+        "type": "NS",
+        "ttl": 60,
+        "records": records,
+        "comments": comments,
+    }
+    export = "@ 60 SOA ns. h. 7 2 3 4 5\n@ 60 NS b.\n@ 60 NS z.\n"
+    source = source_of({}, {}, {"zones/a": {"rrsets": [rrset]}, "zones/a/export": export})
+    contents = source.read(source.configuration.zones[0])
+    (note,) = contents.notes.values()
+    assert describe_rrset(APEX, NS, contents.nodes[APEX][NS], parse_note(note, RecordNote)) == rrset

@@ -5,6 +5,9 @@ from dataclasses import dataclass
 from ipaddress import ip_network
 from typing import Final
 
+from msgspec import json
+from msgspec.structs import replace
+
 from dns_node.diagnostics.errors import Problem
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
@@ -19,12 +22,11 @@ from dns_node.integrations.importing.powerdns.client import ListedZone
 from dns_node.integrations.importing.powerdns.settings import LOOPBACK, Settings, parse_server
 from dns_node.integrations.importing.powerdns.statements import METADATA
 from dns_node.integrations.importing.powerdns.views import split_variant
+from dns_node.integrations.powerdns.new_zones import KINDS, note_of
+from dns_node.integrations.powerdns.notes import ZoneNote
+from dns_node.integrations.powerdns.support import refusals
 from dns_node.wire.rrset import WireName
 
-_CATALOG_HINTS: Final = {
-    "producer": "Use transfers.catalog, which lists the cluster's zones.",
-    "consumer": "Set catalog in its entry of transfers.secondaries.",
-}
 _OWN_RIGHTS: Final = {
     "transfer": ("ALLOW-AXFR-FROM", "TSIG-ALLOW-AXFR"),
     "update": ("ALLOW-DNSUPDATE-FROM", "TSIG-ALLOW-DNSUPDATE"),
@@ -56,8 +58,7 @@ class ZoneReader:
         """Return the zone. The *file* of a primary zone is its name in PowerDNS."""
         name, kind = self.listed.name, self.listed.kind.lower()
         self._check_metadata()
-        if kind in _CATALOG_HINTS:
-            self._report("it is imported as a zone, not as a catalog.", _CATALOG_HINTS[kind])
+        note = self._note()
         grants, notified = tuple(self._transfer_grants()), tuple(self._notified())
         inherited = frozenset(
             verb for verb, kinds in _OWN_RIGHTS.items() if self.metadata.keys().isdisjoint(kinds)
@@ -65,7 +66,13 @@ class ZoneReader:
         if kind not in ("slave", "secondary", "consumer"):
             grants += tuple(self._update_grants())
             return ConfiguredZone(
-                self.apex, name, name, grants=grants, notified=notified, inherited=inherited
+                self.apex,
+                name,
+                name,
+                grants=grants,
+                notified=notified,
+                inherited=inherited,
+                note=note,
             )
         key = self._first("AXFR-MASTER-TSIG")
         primaries = tuple(self._servers("masters", self.listed.masters, key))
@@ -84,7 +91,29 @@ class ZoneReader:
             grants=grants,
             notified=notified,
             inherited=inherited,
+            note=note,
         )
+
+    def _note(self) -> str:
+        """Return the zone's stored attributes ('' for none), and report those that are refused."""
+        kind = KINDS.get(self.listed.kind.lower())
+        for refusal in refusals("Zone", {"kind": kind, "catalog": self.listed.catalog}):
+            self._report(refusal)
+        if kind == "Consumer":
+            hint = "Set catalog in its entry of transfers.secondaries."
+            self._report("it is imported as a zone, not as a catalog.", hint)
+        fields = {"kind": kind, "account": self.listed.account}
+        fields["soa_edit_api"] = self._first("SOA-EDIT-API")
+        note = replace(
+            note_of(fields),
+            api_rectify=self._first("API-RECTIFY") == "1",
+            metadata={
+                name: tuple(values)
+                for name, values in self.metadata.items()
+                if name.startswith("X-")
+            },
+        )
+        return "" if note == ZoneNote() else json.encode(note).decode()
 
     def _first(self, kind: str) -> str:
         return next(iter(self.metadata.get(kind, ())), "")
@@ -94,9 +123,9 @@ class ZoneReader:
 
     def _check_metadata(self) -> None:
         for kind, values in self.metadata.items():
-            if kind.upper().startswith("X-"):
-                self._report(f"{kind} is not imported: it belongs to another application.")
-            elif kind != kind.upper():
+            if kind.startswith("X-"):
+                continue
+            if kind != kind.upper():
                 what = f"{kind} is not imported: whether PowerDNS uses it depends on the database."
                 self._report(what, f"Rename it to {kind.upper()}.")
             elif problem := check_statement(METADATA, "", kind, " ".join(values)):

@@ -4,12 +4,8 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 from urllib.parse import quote
 
-from dns_node.wire.spelling import fold_rdata
-from dns_node.wire.rdata import spell_master_rdata
 from dns_node.cluster.operations.note_keys import record_key
-from dns_node.cluster.operations.note_values import Comment, with_comments
-from dns_node.integrations.powerdns.comments import paired
-from dns_node.cluster.operations.note_values import COMMENTS_MAX
+from dns_node.cluster.operations.note_values import COMMENTS_MAX, Comment, with_comments
 from dns_node.dns.zone.contents import DisabledRRset, ZoneContents
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.nodes import PlainNodes
@@ -18,11 +14,13 @@ from dns_node.features.records.disabled_records import parse_disabled
 from dns_node.integrations.importing.disabled_records import describe_left_out
 from dns_node.integrations.importing.powerdns.client import ListedRRset, PowerDns, ZoneDetails
 from dns_node.integrations.importing.powerdns.metadata import ZoneReader
+from dns_node.integrations.powerdns.comments import paired
 from dns_node.wire.names import ParseError, parse_name
-from dns_node.wire.rdata import parse_type
+from dns_node.wire.rdata import parse_type, spell_master_rdata
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import is_later, soa_serial, with_serial
+from dns_node.wire.spelling import fold_rdata
 
 _SWITCHES: Final = {"ALIAS": "expand-alias", "DNAME": "dname-processing"}
 """The record types that PowerDNS follows only if a setting is on."""

@@ -12,6 +12,7 @@ from dns_node.integrations.importing.model.statements import (
     Reported,
     StatementTable,
 )
+from dns_node.integrations.powerdns.support import REFUSED, TABLE, Row
 
 OFF: Final = ("no", "off")
 """The values that turn a switch off. PowerDNS reads all others as on, even ``false``."""
@@ -177,30 +178,23 @@ SETTINGS: Final[StatementTable] = {
     ),
 }
 
+
+def _class_of(row: Row) -> Imported | Reported:
+    if row.support is not REFUSED:
+        return Imported()
+    consequence = row.difference[0].lower() + row.difference[1:]
+    return Reported(consequence, equivalent=tuple(map(str.lower, row.equivalent)))
+
+
 METADATA: Final[StatementTable] = {
-    **_each(
-        """allow-axfr-from allow-dnsupdate-from also-notify axfr-master-tsig enable-lua-records
-        tsig-allow-axfr tsig-allow-dnsupdate""",
-        Imported(),
-    ),
-    **_each(
-        "api-rectify catalog-hash ixfr notify-dnsupdate presigned slave-renotify", Irrelevant()
-    ),
+    **{name.lower(): _class_of(row) for row in TABLE["Metadata kind"] for name in row.names},
+    # The import treats these kinds differently from the API.
+    **_each("api-rectify axfr-master-tsig enable-lua-records nsec3param", Imported()),
+    **_each("catalog-hash ixfr notify-dnsupdate presigned slave-renotify", Irrelevant()),
     **_each("gss-acceptor-principal gss-allow-axfr-principal", _GSS),
     **_each("publish-cdnskey publish-cds", _CDS),
-    "nsec3param": Imported(),
-    **_each(
-        "nsec3narrow",
-        Reported("if the cluster signs the zone, its own DNSSEC options apply.", "", ("", "0")),
-    ),
-    **_each(
-        "soa-edit-api soa-edit-dnsupdate",
-        Reported("each change increases the serial.", equivalent=("", "default", "increase")),
-    ),
     "axfr-source": _SOURCE,
-    "forward-dnsupdate": Reported("updates are not forwarded.", "Send them to the primary."),
     "lua-axfr-script": _AXFR_SCRIPT,
-    "rfc1123-conformance": Reported("host names are not restricted.", equivalent=("0",)),
-    "signaling-zone": Reported("its signaling records (RFC 9615) are left out.", "", ("0",)),
     "soa-edit": _SOA_EDIT,
+    "soa-edit-api": Reported("each change increases the serial.", "", ("", "default", "increase")),
 }

@@ -1,0 +1,53 @@
+"""The API does what the table of its requests and fields says."""
+
+import re
+
+import pytest
+
+from dns_node.integrations.powerdns.support import REFUSED, TABLE, find_row, requests
+from tests.integrations.powerdns.test_zones import A, node, program
+from tests.interfaces.programs import ZONES, rrset
+
+__all__ = ["node", "program"]
+
+ZONE = f"{ZONES}/{A}"
+
+
+def test_refused_requests_say_why(program):
+    for method, path, row in requests():
+        if row.support is REFUSED:
+            status, reply = program.ask(method, re.sub("[{}]", "", path))
+            assert status == 422 and row.difference in reply["error"]
+
+
+def test_a_refused_field_stops_the_whole_request(program):
+    before = program.ask("GET", ZONES)
+    for name in (name for row in TABLE["Zone"] if row.support is REFUSED for name in row.names):
+        field, _, value = name.partition("=")
+        body = {"name": "b.example.", "kind": "Master", "account": "new", field: value or "x."}
+        assert program.ask("POST", ZONES, body)[0] == program.ask("PUT", ZONE, body)[0] == 422
+    assert program.patch(A, rrset(A, "A", "192.0.2.1", write_unchanged=True))[0] == 422
+    assert program.ask("GET", ZONES) == before
+
+
+@pytest.mark.parametrize("empty", [None, "", False, []])
+def test_empty_values_pass(program, empty):
+    body = {name: empty for row in TABLE["Zone"] for name in row.names}
+    assert program.ask("PUT", ZONE, body)[0] == 204
+    assert program.ask("POST", ZONES, body | {"name": "b.example.", "kind": "Native"})[0] == 201
+
+
+def test_a_whole_document_can_be_sent_back_unless_its_records_differ(program):
+    program.patch(A, rrset(A, "A", "192.0.2.1", comments=[{"content": "x", "account": ""}]))
+    zone = program.ask("GET", ZONE)[1] | {"account": "new"}
+    assert all(find_row("Zone", name) for name in zone)
+    assert program.ask("PUT", ZONE, zone)[0] == 204
+    assert program.ask("GET", ZONE)[1] == zone
+    zone["rrsets"][0]["ttl"] += 1
+    assert program.ask("PUT", ZONE, zone)[0] == 422
+
+
+def test_refused_metadata_kinds_are_refused(program):
+    for row in (row for row in TABLE["Metadata kind"] if row.support is REFUSED):
+        for kind in row.names:
+            assert program.ask("PUT", f"{ZONE}/metadata/{kind}", {"metadata": ["2"]})[0] == 422
