@@ -10,6 +10,7 @@ from dns_node.config.address import Address
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.directadmin.router import PanelRouter
+from dns_node.integrations.dyndns.router import DynDnsRouter
 from dns_node.integrations.external_dns import webhook
 from dns_node.integrations.powerdns import (
     keys,
@@ -20,7 +21,7 @@ from dns_node.integrations.powerdns import (
     view_endpoints,
     zone_endpoints,
 )
-from dns_node.interfaces.http.listener import HttpListener
+from dns_node.interfaces.http.listener import DYNDNS_PREFIX, HttpListener
 from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router, endpoints_of
 from dns_node.interfaces.kv import KvListener
 from dns_node.interfaces.listening import Ports
@@ -112,8 +113,8 @@ class Listeners:
 class Interfaces:
     """Dispatches each HTTP request to an API by its path prefix.
 
-    ``/api`` is the PowerDNS-compatible API, and ``/external-dns`` the ExternalDNS webhook. Both
-    accept only tokens; browser sessions are valid only for the native API.
+    ``/api`` is the PowerDNS-compatible API, ``/external-dns`` the ExternalDNS webhook, and ``/nic``
+    dyndns2. They accept only tokens; browser sessions are valid only for the native API.
     """
 
     def __init__(self, api: NodeApi, files: ManagedFiles, features: Features):
@@ -127,6 +128,7 @@ class Interfaces:
         )
         logins = features.get(Logins)
         self._own = Router(api, logins, endpoints_of(features))
+        self._dyndns = DynDnsRouter(api, logins)
         self._others: dict[str, tuple[Router, Callable[[HttpReply], HttpReply]]] = {
             "api": (Router(api, logins, powerdns, "PowerDNS API"), replies.translate),
             "external-dns": (
@@ -139,6 +141,8 @@ class Interfaces:
         """Dispatch *request* to the API that its path selects, and return the reply."""
         if request.target.startswith("/v1/"):  # The common case.
             return await self._own.answer(request)
+        if request.target.startswith(DYNDNS_PREFIX):
+            return await self._dyndns.answer(request)
         first = request.target.partition("?")[0].split("/")[1:2]
         found = self._others.get(first[0]) if first else None
         if found is None:
