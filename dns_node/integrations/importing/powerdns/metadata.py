@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from ipaddress import ip_network
 from typing import Final
 
 from msgspec import json
@@ -19,12 +18,19 @@ from dns_node.integrations.importing.model.configuration import (
 )
 from dns_node.integrations.importing.model.statements import check_statement
 from dns_node.integrations.importing.powerdns.client import ListedZone
-from dns_node.integrations.importing.powerdns.settings import LOOPBACK, Settings, parse_server
+from dns_node.integrations.importing.powerdns.settings import Settings, parse_server
 from dns_node.integrations.importing.powerdns.statements import METADATA
 from dns_node.integrations.importing.powerdns.views import split_variant
 from dns_node.integrations.powerdns.new_zones import KINDS, note_of
 from dns_node.integrations.powerdns.notes import ZoneNote
 from dns_node.integrations.powerdns.support import refusals
+from dns_node.service.access.zone_access import (
+    LOOPBACK,
+    Permit,
+    network_permits,
+    transfer_permits,
+    update_permits,
+)
 from dns_node.wire.rrset import WireName
 
 _OWN_RIGHTS: Final = {
@@ -32,6 +38,10 @@ _OWN_RIGHTS: Final = {
     "update": ("ALLOW-DNSUPDATE-FROM", "TSIG-ALLOW-DNSUPDATE"),
 }
 """By verb, the metadata with which a zone has other rights than the server's settings give."""
+
+
+def _grants(verb: str, permits: Iterable[Permit]) -> list[Grant]:
+    return [Grant(verb, each.networks, each.key, is_denial=each.is_denial) for each in permits]
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,12 +158,10 @@ class ZoneReader:
                     f"ALLOW-AXFR-FROM: the invalid {text} and later entries are not imported."
                 )
                 break
-        if networks:
-            yield Grant("transfer", tuple(networks))
-        for key in filter(None, self.metadata.get("TSIG-ALLOW-AXFR", ())):
-            yield Grant("transfer", key=key)
+        keys = self.metadata.get("TSIG-ALLOW-AXFR", ())
+        yield from _grants("transfer", transfer_permits(networks, keys))
         general = (text for text in self.settings.words("allow-axfr-ips") if text not in LOOPBACK)
-        yield from self._list_grants("transfer", general)
+        yield from _grants("transfer", network_permits(self._networks("transfer", general)))
 
     def _update_grants(self) -> Iterator[Grant]:
         """Yield the grants for updates, which need a listed address, and a key if the zone lists
@@ -163,24 +171,18 @@ class ZoneReader:
             return
         networks = settings.words("allow-dnsupdate-from")
         networks += self.metadata.get("ALLOW-DNSUPDATE-FROM", ())
-        for key in filter(None, keys):
-            yield from self._list_grants("update", networks, key)
-        if not keys and not settings.is_on("dnsupdate-require-tsig"):
-            yield from self._list_grants("update", networks)
+        if keys or not settings.is_on("dnsupdate-require-tsig"):
+            yield from _grants("update", update_permits(self._networks("update", networks), keys))
 
-    def _list_grants(self, verb: str, texts: Iterable[str], key: str = "") -> list[Grant]:
-        """Return the grants for a list of networks, in which ``!`` denies and the longest prefix
-        decides. A list with an invalid entry grants nothing."""
-        denies: dict[str, bool] = {}
+    def _networks(self, verb: str, texts: Iterable[str]) -> list[str]:
+        """Return the networks in canonical form, each with its ``!``; none if one is invalid."""
+        found = []
         for text in texts:
             if not (network := read_network(text.removeprefix("!"))):
                 self._report(f"a right to {verb} is not imported: {text} is not a network.")
                 return []
-            denies[network] = text.startswith("!") or denies.get(network, False)
-        if denies and not any(denies.values()):
-            return [Grant(verb, tuple(denies), key)]
-        ordered = sorted(denies, key=lambda network: -ip_network(network).prefixlen)
-        return [Grant(verb, (network,), key, is_denial=denies[network]) for network in ordered]
+            found.append(f"!{network}" if text.startswith("!") else network)
+        return found
 
     def _notified(self) -> Iterator[OtherServer]:
         settings = self.settings

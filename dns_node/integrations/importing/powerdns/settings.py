@@ -9,9 +9,8 @@ from dns_node.diagnostics.errors import Problem
 from dns_node.integrations.importing.model.configuration import OtherServer, read_server
 from dns_node.integrations.importing.model.statements import check_statement
 from dns_node.integrations.importing.powerdns.statements import OFF, SETTINGS
+from dns_node.service.access.zone_access import LOOPBACK
 
-LOOPBACK: Final = ("127.0.0.0/8", "::1")
-"""The networks that PowerDNS allows to transfer by default."""
 _STATIC_BACKENDS: Final = ("bind", "gmysql", "godbc", "goracle", "gpgsql", "gsqlite3", "lmdb")
 """The backends whose answers are exactly the records that they list."""
 
