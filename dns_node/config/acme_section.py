@@ -145,6 +145,16 @@ class AcmeSection:
         """Whether the cluster is to get a certificate."""
         return bool(self.names and self.directory)
 
+    @property
+    def ordered_names(self) -> list[str]:
+        """The names without those that a wildcard among them covers. Let's Encrypt refuses an
+        order that has both."""
+        return [
+            name
+            for name in self.names
+            if name.startswith("*.") or f"*.{name.partition('.')[2]}" not in self.names
+        ]
+
     def find_ineffective(self) -> Iterator[Problem]:
         """Yield the keys that have no effect because of other keys."""
         if self.names and not self.directory:

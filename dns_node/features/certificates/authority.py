@@ -6,6 +6,7 @@ load; import this module only when it is needed.
 
 import io
 import logging
+import math
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -34,6 +35,8 @@ DETAIL_CHARACTERS_MAX: Final = 500
 NONCE_TRIES: Final = 4
 RATE_LIMIT_S: Final = 3600.0
 """The wait after a rate limit, if the authority does not name one."""
+REVALIDATION_S: Final = 10.0
+"""Minimum interval between requests to validate a failed challenge again."""
 
 _MALFORMED: Final = (
     errors.Error, jose.Error, requests.RequestException, ValueError, LookupError, TypeError,
@@ -53,6 +56,15 @@ class Proof(NamedTuple):
     name: str
     value: str
     challenge: messages.ChallengeBody | None
+
+
+class Progress(NamedTuple):
+    """The state of an order: its certificate *chain* (PEM), or else the time to wait before asking
+    again. *problem* says why a challenge has failed that may still succeed, or is ''."""
+
+    chain: bytes | None = None
+    wait_s: float = 0.0
+    problem: str = ""
 
 
 class _RefusalError(OrderError):
@@ -120,6 +132,10 @@ class Authority:
         self._section, self._transport = section, _Transport()
         self._name = f"the certificate authority at {urlsplit(section.directory or '').netloc}"
         self._net = client.ClientNetwork(alg=jose.ES256, user_agent=USER_AGENT)
+        self._due_s: dict[str, float] = {}
+        """The time of the next request to each authorization and challenge, by URL."""
+        self._problems: dict[str, str] = {}
+        """The latest error of each authorization, by URL."""
         self._net.session.trust_env = False
         for scheme in ("https://", "http://"):
             self._net.session.mount(scheme, self._transport)
@@ -209,7 +225,7 @@ class Authority:
 
     def place_order(self, replaced: x509.Certificate | None) -> Order:
         """Order a certificate with a new key, as the successor of *replaced* if there is one."""
-        names = self._section.names
+        names = self._section.ordered_names
         wanted = _ReplacingOrder(
             identifiers=[messages.Identifier(typ=messages.IDENTIFIER_FQDN, value=n) for n in names],
             profile=self._section.profile,
@@ -252,28 +268,54 @@ class Authority:
                 proofs.append(Proof(name, found.chall.validation(self._net.key), unanswered))
         return proofs
 
-    def answer(self, proofs: list[Proof]) -> None:
+    def answer(self, proofs: list[Proof], now_s: float) -> None:
         """Tell the authority that *proofs* are published."""
         for challenge in (each.challenge for each in proofs if each.challenge is not None):
-            self._post(challenge.uri, challenge.chall.response(self._net.key))
+            self._request_validation(challenge, now_s)
 
-    def advance(self, order: Order) -> bytes | None:
-        """Take the next step of *order*. Return the certificate chain (PEM), or None if the
-        authority needs more time."""
+    def _request_validation(self, challenge: messages.ChallengeBody, now_s: float) -> None:
+        if now_s >= self._due_s.get(challenge.uri, 0.0):
+            self._post(challenge.uri, challenge.chall.response(self._net.key))
+            self._due_s[challenge.uri] = now_s + max(self.wait_s, REVALIDATION_S)
+
+    def advance(self, order: Order, now_s: float) -> Progress:
+        """Take the next step of *order*. A Retry-After field delays only the resource that sent it,
+        and only while the authority is working on that resource."""
         with self._explained():
             found = self._read(order.url, messages.Order)
             if found.status == messages.STATUS_READY:
-                request = crypto_util.make_csr(order.key, list(self._section.names))
+                request = crypto_util.make_csr(order.key, self._section.ordered_names)
                 message = messages.CertificateRequest(csr=x509.load_pem_x509_csr(request))
-                self._post(found.finalize, message)
-            elif found.status == messages.STATUS_VALID:
-                return self._post(found.certificate, None).content
-            elif found.status == messages.STATUS_INVALID:
+                status = self._post(found.finalize, message).json().get("status")
+                return Progress(wait_s=self.wait_s if status == "processing" else 0.0)
+            if found.status == messages.STATUS_VALID:
+                return Progress(self._post(found.certificate, None).content)
+            if found.status == messages.STATUS_INVALID:
                 failed = (c.error for one in self._authorizations(found) for c in one.challenges)
                 why = next(filter(None, failed), found.error)
                 detail = _describe(why) if why else "it gives no reason"
                 raise OrderError(f"{self._name} has rejected the order: {detail}.")
-        return None
+            wait_s = self.wait_s
+            pending = found.authorizations if found.status == messages.STATUS_PENDING else ()
+            for url in pending:
+                if now_s >= self._due_s.get(url, 0.0):
+                    self._problems[url] = self._poll_authorization(url, now_s)
+            return Progress(None, wait_s, next(filter(None, map(self._problems.get, pending)), ""))
+
+    def _poll_authorization(self, url: str, now_s: float) -> str:
+        """Return why the challenge of the authorization at *url* has failed so far, or ''."""
+        found = self._read(url, messages.Authorization)
+        is_pending = found.status == messages.STATUS_PENDING
+        self._due_s[url] = now_s + self.wait_s if is_pending else math.inf
+        ours = (each for each in found.challenges if isinstance(each.chall, challenges.DNS01))
+        failed = next((each for each in ours if each.error), None)
+        if failed is None or found.status == messages.STATUS_VALID:
+            return ""
+        # step-ca tries again only if the client asks for it (RFC 8555 section 8.2).
+        if is_pending and failed.status == messages.STATUS_PENDING:
+            self._request_validation(failed, now_s)
+        name = _shown(found.identifier.value)
+        return f"{self._name} can't validate {name}: {_describe(failed.error)}."
 
     def find_window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
         """Return the period in which the authority suggests to renew *certificate* (RFC 9773), or
@@ -331,7 +373,9 @@ class Authority:
         code = code or ("serverInternal" if status >= 500 else "")
         detail = _describe(error) if isinstance(error, messages.Error) else ""
         is_limited = status == 429 or code == "rateLimited"
-        wait_s = self.wait_s or (RATE_LIMIT_S if is_limited else 0.0)
+        # Other errors concern one resource, so their Retry-After does not delay a new order.
+        wait_s = self.wait_s if is_limited or status >= 500 else 0.0
+        wait_s = wait_s or (RATE_LIMIT_S if is_limited else 0.0)
         text = f"{self._name} refuses: {detail or f'HTTP status {status}'}."
         return _RefusalError(text, code, wait_s)
 

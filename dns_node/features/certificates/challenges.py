@@ -84,7 +84,7 @@ class ChallengePlaces:
 
     def find_warnings(self) -> Iterator[str]:
         """Yield what may prevent the validation of a name, or disturb its clients."""
-        for name in dict.fromkeys(each.removeprefix("*.") for each in self._section.names):
+        for name in dict.fromkeys(each.removeprefix("*.") for each in self._section.ordered_names):
             try:
                 places = self.find(name)
             except InputError as error:

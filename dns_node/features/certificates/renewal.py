@@ -130,7 +130,8 @@ class Renewal:
 
     async def _order(self) -> None:
         section, attempts = self._section, self._state.attempts_for(self._section)
-        self._place_challenges([(name, "") for name in section.names])  # Fail before any request.
+        # Fail before any request.
+        self._place_challenges([(name, "") for name in section.ordered_names])
         self._require_current()
         authority = await connect(section)
         if account := await log_in(authority, section, self._store):
@@ -148,9 +149,9 @@ class Renewal:
         if proofs := await in_thread(authority.find_proofs, order):
             await self._publish(proofs, is_strict=attempts.failures < STRICT_ATTEMPTS)
             self._require_current()
-            await in_thread(authority.answer, proofs)
+            await in_thread(authority.answer, proofs, self._now_s())
         chain = await self._await_chain(authority, order)
-        issued = _accept(Request.of(section), order, chain, self._now_s())
+        issued = _accept(section, order, chain, self._now_s())
         await self._save(State(issued, challenges=self._state.challenges), "certificate issued")
         _log.info("got a certificate, valid until %s", schedule.time_text(issued.expires_s))
 
@@ -195,14 +196,21 @@ class Renewal:
         _log.warning("%s Asking the authority anyway.", what)
 
     async def _await_chain(self, authority: "Authority", order: Order) -> bytes:
+        wait_s, problem, is_reported = 0.0, "", False
         for pause_s in self._pauses(ISSUANCE_S):
-            if authority.wait_s > ISSUANCE_S:
+            if wait_s > ISSUANCE_S:
                 break
-            await self._pause(max(pause_s, authority.wait_s))
-            if (chain := await in_thread(authority.advance, order)) is not None:
+            await self._pause(max(pause_s, wait_s))
+            chain, wait_s, problem = await in_thread(authority.advance, order, self._now_s())
+            if chain is not None:
                 return chain
+            if problem and not is_reported:  # The text may vary, and each save is a revision.
+                is_reported = True
+                _log.info("the order is still pending: %s", problem)
+                attempts = replace(self._state.attempts_for(self._section), problem=problem)
+                await self._save(replace(self._state, attempts=attempts), "ACME challenge failed")
         what = "the certificate authority has not completed the order yet."
-        raise OrderError(what, authority.wait_s)
+        raise OrderError(problem or what, wait_s)
 
     def _pauses(self, total_s: float) -> Iterator[float]:
         """Yield growing pauses between polls, until *total_s* have passed."""
@@ -284,14 +292,14 @@ def _require_done(answer: Answer) -> None:
         raise (StoreError if answer.is_temporary else OrderError)(" ".join(answer.reasons))
 
 
-def _accept(request: Request, order: Order, chain: bytes, now_s: float) -> Issued:
+def _accept(section: AcmeSection, order: Order, chain: bytes, now_s: float) -> Issued:
     """Return the certificate in *chain*; raises OrderError if clients would reject it."""
     try:
         certificates = x509.load_pem_x509_certificates(chain)
         first, key = certificates[0], load_pem_private_key(order.key, None)
         listed = first.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         names = {name.lower() for name in listed.get_values_for_type(x509.DNSName)}
-        is_ours = first.public_key() == key.public_key() and names.issuperset(request.names)
+        is_ours = first.public_key() == key.public_key() and names.issuperset(section.ordered_names)
     except (ValueError, x509.ExtensionNotFound, UnsupportedAlgorithm):
         is_ours = False
     if not is_ours:
@@ -300,4 +308,5 @@ def _accept(request: Request, order: Order, chain: bytes, now_s: float) -> Issue
     if expires_s <= now_s or first.not_valid_before_utc.timestamp() > now_s + schedule.HOUR_S:
         raise OrderError("the new certificate is not valid now. Check the clocks of the nodes.")
     pem = order.key + b"".join(each.public_bytes(Encoding.PEM) for each in certificates)
+    request = Request.of(section)
     return Issued(request, pem, now_s, expires_s, schedule.renewal_time(now_s, expires_s, None, 0))

@@ -94,6 +94,7 @@ class Attempts(Struct, frozen=True):
     *order* is unfinished, and any leader may continue it. *problem* says why the last of *failures*
     attempts failed; *options* identifies the other settings at that time. The next attempt is not
     before *retry_s*, which is our own back-off, nor before *held_until_s*, which the authority set.
+    While a challenge of the running attempt is failing, *problem* has the authority's reason.
     """
 
     request: Request

@@ -118,10 +118,13 @@ class CertificateTasks:
         if self._api.store.now_ms() / 1000 < schedule.needed_time(state, section):
             return ""
         if attempts.problem and self._is_leading():
-            retry = schedule.time_text(schedule.order_time(state, section))
+            retry_s = schedule.order_time(state, section)
+            retry = f"The next attempt is at {schedule.time_text(retry_s)}."
+            if retry_s <= self._api.store.now_ms() / 1000:
+                retry = "The cluster is still trying."
             return AlarmText.with_hints(
                 f"the cluster can't get a certificate for {section.names[0]}: {attempts.problem} "
-                f"The next attempt is at {retry}.",
+                f"{retry}",
                 console="To try now: CERTIFICATE renew",
             )
         if attempts.problem or self._seconds() - self._complete_s < FIRST_WAIT_S:

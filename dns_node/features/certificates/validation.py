@@ -30,7 +30,7 @@ def check_certificate_settings(change: PendingChange) -> Refused | None:
     if not section.is_enabled and "acme.names" not in changed:
         return None
     places = ChallengePlaces(snapshot, change.settings, section)
-    for name in section.names:
+    for name in section.ordered_names:
         for apex, owner in places.find(name):
             if not change.actor.may(Need("update", plain(apex), plain(owner), TXT), change.now_ms):
                 what = f"{change.actor.name} has no right to publish the challenge for {name}."

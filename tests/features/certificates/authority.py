@@ -47,6 +47,8 @@ class Authority:
         """The path and the payload of each request."""
         self.hooks: dict[str, Callable[[], Reply | None]] = {}
         """Called for paths that begin with their key; a result replaces Pebble's reply."""
+        self.rewrites: list[Callable[[dict, dict[str, str]], None]] = []
+        """Called with each JSON object that Pebble sends, and its header fields, to edit them."""
         self._client = ssl.create_default_context(cafile=self.trusted)
         settings = {
             "listenAddress": f"127.0.0.1:{self._port}",
@@ -114,6 +116,9 @@ class Authority:
         if path == "/dir" and WINDOW in self.hooks:
             url = self.url.replace("/dir", WINDOW)
             octets = json.dumps(json.loads(octets) | {"renewalInfo": url}).encode()
+        for rewrite in self.rewrites if octets.startswith(b"{") else ():
+            rewrite(document := json.loads(octets), fields)
+            octets = json.dumps(document).encode()
         return status, fields, octets
 
     def _start_proxy(self, port: int) -> ThreadingHTTPServer:

@@ -100,4 +100,5 @@ def authority(running_authority, monkeypatch):
     monkeypatch.setenv("SSL_CERT_FILE", running_authority.trusted)
     running_authority.requests.clear()
     running_authority.hooks.clear()
+    running_authority.rewrites.clear()
     return running_authority

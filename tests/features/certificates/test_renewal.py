@@ -170,6 +170,53 @@ def test_retry_after_is_honoured_unless_it_is_forced(node, authority, is_date):
     assert node.step().issued
 
 
+def test_retry_after_of_other_resources_or_of_a_finished_step_delays_nothing(node, authority):
+    def add_wait(document, fields):
+        if "finalize" not in document or document["status"] in ("ready", "valid"):
+            fields["Retry-After"] = "86400"
+
+    authority.rewrites.append(add_wait)
+    assert node.step().issued and node.ahead_s < HOUR_S
+
+
+def test_retry_after_of_an_order_in_progress_is_honoured(node, authority):
+    def delay(document, fields):
+        if authority.payloads(paths.FINALIZE):
+            document["status"], fields["Retry-After"] = "processing", "86400"
+
+    authority.rewrites.append(delay)
+    assert node.step().attempts.held_until_s == pytest.approx(node.now_s() + DAY_S, abs=60)
+
+
+@pytest.mark.parametrize("recovers", [True, False])
+def test_a_failed_challenge_that_stays_pending_is_shown_and_tried_again(node, authority, recovers):
+    """step-ca validates once per request, and stores the error in the pending challenge."""
+    shown = []
+
+    def add_error(document, fields):
+        for challenge in document.get("challenges", ()) if shown else ():
+            challenge["error"] = {"type": "urn:ietf:params:acme:error:dns", "detail": "no TXT"}
+
+    def validate():
+        shown.append("no TXT" in node.state().attempts.problem and bool(node.texts()))
+        node.ahead_s += 20 if recovers else 100
+        return None if recovers and shown[-1] else (200, {"Replay-Nonce": "AAAA"}, b"{}")
+
+    authority.rewrites.append(add_error)
+    authority.hooks[paths.CHALLENGE] = validate
+    state = node.step()
+    assert any(shown) and not node.texts()
+    assert state.issued if recovers else "no TXT" in state.attempts.problem
+
+
+def test_a_name_that_a_wildcard_covers_is_not_ordered(node, authority):
+    ordered = {NAME, f"*.{NAME}", f"a.b.{NAME}", f"*.c.{NAME}"}
+    node.do(f"CERTIFICATE set www.{NAME} {' '.join(ordered)} directory={authority.url}")
+    first = node.step().issued
+    assert {each["value"] for each in authority.payloads(paths.ORDER)[0]["identifiers"]} == ordered
+    assert first and node.step().issued.pem == first.pem
+
+
 def test_a_former_leader_passes_on_a_rate_limit(node, authority):
     def limit():
         node.is_leading = False
