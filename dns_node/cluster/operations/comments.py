@@ -23,7 +23,13 @@ from dns_node.cluster.operations.derived_marks import (
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey, set_key
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, find_holder, plain
-from dns_node.cluster.operations.note_keys import parse_key, record_key, zone_key
+from dns_node.cluster.operations.note_keys import (
+    ACKNOWLEDGED_SINCE,
+    acknowledgement_key,
+    parse_key,
+    record_key,
+    zone_key,
+)
 from dns_node.cluster.operations.note_values import (
     COMMENTS_MAX,
     content_of,
@@ -40,7 +46,7 @@ from dns_node.cluster.operations.operation import LogOperation
 from dns_node.cluster.operations.well_formed import is_name
 from dns_node.cluster.operations.wording import rrset_name
 from dns_node.store.history import HistoryRow, KeyDiff, ZoneDiff
-from dns_node.store.rows import StoreSnapshot
+from dns_node.store.rows import KEY_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS, SOA
 
@@ -147,6 +153,7 @@ def remove_orphans(draft: Draft, diffs: Iterable[ZoneDiff]) -> None:
     for diff in diffs:
         if not diff.zone_id_after and draft.meta.schema >= DISABLED_SINCE:
             _remove_with_zone(draft, diff.apex)
+            _remove_acknowledgements(draft, diff.apex)
             continue
         is_replaced = diff.zone_id_before not in (0, diff.zone_id_after)
         has_loss = is_replaced or any(each.after is None for each in diff.diff)
@@ -186,6 +193,14 @@ def _remove_with_zone(draft: Draft, apex: WireName) -> None:
             kept = draft.value(key) if key in draft.keys else with_content_of(value, None)
             if (new := _without_mark(draft, kept)) != draft.value(key):
                 set_key(draft, key, new)
+
+
+def _remove_acknowledgements(draft: Draft, apex: WireName) -> None:
+    """Keep a later zone at *apex* from inheriting the acknowledged findings of the deleted one."""
+    prefix = acknowledgement_key(apex)
+    if draft.meta.schema >= ACKNOWLEDGED_SINCE and len(prefix) <= KEY_OCTETS_MAX:
+        for key, _ in list(islice(draft.snapshot.values(prefix), AT_ONCE_MAX)):
+            set_key(draft, key, None)
 
 
 def _find_orphans(draft: Draft, diff: ZoneDiff) -> Iterator[str]:

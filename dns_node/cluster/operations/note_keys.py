@@ -30,6 +30,10 @@ REPLACING: Final = "also if it is signed elsewhere"
 DELEGATIONS: Final = f"{SIGNING}delegation "
 """Prefix of the notes that mark delegations as managed. The parent and the child zone follow."""
 
+ACKNOWLEDGED: Final = "acknowledged:"
+"""Begins the last field in the key of a note that acknowledges a finding of a zone's check."""
+ACKNOWLEDGED_SINCE: Final = 9
+
 Subject = tuple[WireName, WireName | None, int | None]
 """The subject of a note: (apex, None, None) for a zone, or (apex, owner, type) for an RRset."""
 
@@ -56,6 +60,12 @@ def zone_key(apex: WireName, view_name: str = "") -> str:
     """Return the key of the note about the zone at *apex*, or about its variant for a view.  The
     keys of its RRset notes begin with this key and a space."""
     return f"{PREFIX}{variant_text(apex, view_name)}"
+
+
+def acknowledgement_key(apex: WireName, finding_id: str = "") -> str:
+    """Return the key of the note that acknowledges a finding in the zone at *apex*; without
+    *finding_id*, the prefix of all these keys."""
+    return f"{zone_key(apex)} {ACKNOWLEDGED}{finding_id}"
 
 
 def signing_key(apex: WireName) -> str:
@@ -93,6 +103,8 @@ def parse_key(key: str) -> Subject | None:
     """Return the (apex, owner, type) that the note at *key* is about; owner and type are None for a
     whole zone. Return None if *key* is not a note key."""
     fields = key.split(" ")
+    if len(fields) == 3 and fields[2].startswith(ACKNOWLEDGED):
+        del fields[2]
     if not key.startswith(PREFIX) or len(fields) not in (2, 4):
         return None
     try:

@@ -7,6 +7,12 @@ from dns_node.cluster.event import Event
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import BlockList, OwnCatalog, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.zone_checks.acknowledgements import (
+    read_acknowledged,
+    require_zone,
+    store_acknowledgement,
+    to_acknowledge,
+)
 from dns_node.features.zone_checks.contents import read_contents
 from dns_node.features.zone_checks.findings import (
     Finding,
@@ -25,7 +31,9 @@ from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.rights import to_read_zone
+from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 from dns_node.wire.rrset import WireName
@@ -52,7 +60,29 @@ class ZoneChecker:
     async def check_zone(self, call: Call) -> ZoneCheck:
         """Check whether the Internet can reach the zone, and look for mistakes in its records.
         Changes nothing, and may take 40 seconds."""
-        apex, account = call.name("zone"), call.actor.name
+        apex = call.name("zone")
+        findings, queries = await self._check_for_user(apex, call.actor.name)
+        with self._api.store.snapshot() as snapshot:
+            acknowledged = read_acknowledged(snapshot, apex)
+        return summarize(apex, self._api.node_id, findings, queries, acknowledged)
+
+    @action(
+        "PUT /v1/zones/{zone}/check/acknowledged/{id}",
+        Changed,
+        right=to_acknowledge,
+        query=ChangeOptions,
+    )
+    async def acknowledge_finding(self, call: Call[ChangeOptions]) -> Answer:
+        """Accept a finding, so that it counts neither for the verdict nor for alarms. This checks
+        the zone again, and may take 40 seconds."""
+        findings, _ = await self._check_for_user(call.name("zone"), call.actor.name)
+        found = next((each for each in findings if each.id == call.path["id"]), None)
+        if found is None:
+            what = "The zone has no finding with this id now."
+            raise ActionError.of(Code.NOT_FOUND, what, "Check the zone again.")
+        return await store_acknowledgement(call, found)
+
+    async def _check_for_user(self, apex: WireName, account: str) -> tuple[list[Finding], int]:
         if (
             self._running[account] >= RUNNING_PER_ACCOUNT_MAX
             or self._running.total() >= RUNNING_MAX
@@ -65,7 +95,7 @@ class ZoneChecker:
         finally:
             self._running -= Counter([account])
         self.checked.emit(apex, findings)
-        return summarize(apex, self._api.node_id, findings, queries)
+        return findings, queries
 
     async def check(self, apex: WireName, account: str) -> tuple[list[Finding], int]:
         """Return all findings for the zone at *apex*, the most severe first, and the number of
@@ -74,10 +104,7 @@ class ZoneChecker:
         store, settings = self._api.store, self._api.settings
         await store.catch_up()
         with store.snapshot() as snapshot:
-            header, visibility = snapshot.zone(apex), find_visibility(snapshot, settings)
-        if header is None:
-            what = f"There is no zone {host_text(apex)}."
-            raise ActionError.of(Code.NOT_FOUND, what, "ZONE list shows the zones.")
+            header, visibility = require_zone(snapshot, apex), find_visibility(snapshot, settings)
         if not has_host_names(header):
             what = f"{host_text(apex)} is a block list or a catalog, which resolvers don't look up."
             raise ActionError.of(Code.INVALID, what)

@@ -6,6 +6,7 @@ from typing import Final
 
 from dns_node.dns.zone.find import find_cut
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
+from dns_node.features.zone_checks.dmarc import is_meant_as_dmarc
 from dns_node.features.zone_checks.spelling import is_misspelled
 from dns_node.features.zone_checks.spf import is_meant_as_spf
 from dns_node.store.reader import LmdbReader
@@ -59,7 +60,7 @@ def is_followed(apex: WireName, owner: WireName, rrset: RRset) -> bool:
     """Return whether the names that *rrset* refers to are looked up. The zone's own name servers
     are left to the check of its delegation."""
     if rrset.rrtype == TXT:
-        return any(map(is_meant_as_spf, rrset.rdatas))
+        return any(is_meant_as_spf(each) or is_meant_as_dmarc(owner, each) for each in rrset.rdatas)
     return rrset.rrtype in _RANKS and (rrset.rrtype, owner) != (NS, apex)
 
 

@@ -7,13 +7,14 @@ the leadership keeps watching its zones, so that no alarm ends while its cause r
 
 import math
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from dataclasses import dataclass, field
 from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.printable import counted
+from dns_node.features.zone_checks.acknowledgements import read_acknowledged
 from dns_node.features.zone_checks.checker import ZoneChecker, has_host_names
 from dns_node.features.zone_checks.findings import Finding, FindingKind, host_text
 from dns_node.service.actions.errors import ActionError
@@ -52,16 +53,23 @@ def _identity(finding: Finding) -> tuple[FindingKind, str, str]:
 class _Watched:
     """A zone as of its last check. *suspected* are the findings that were seen only once.
     *confirmed* are the mistakes that were seen twice in a row, and have not been seen to end.
-    *obstacles* say what could not be checked because of a fault, also twice in a row."""
+    *obstacles* say what could not be checked because of a fault, also twice in a row.
+    Findings whose ids are *acknowledged* stay in these lists, but raise no alarm."""
 
     serial: int = -1
     checked_s: float = 0.0
     suspected: list[Finding] = field(default_factory=list)
     confirmed: list[Finding] = field(default_factory=list)
     obstacles: list[Finding] = field(default_factory=list)
+    acknowledged: Container[str] = ()
+
+    def unacknowledged(self, findings: list[Finding]) -> list[Finding]:
+        """Return those *findings* that may raise an alarm."""
+        return [each for each in findings if each.id not in self.acknowledged]
 
     def update(self, findings: list[Finding]) -> None:
         """Take in the *findings* of a new check."""
+        findings = sorted(findings, key=lambda each: each.id in self.acknowledged)
         known = set(map(_identity, self.suspected + self.confirmed + self.obstacles))
         mistakes = [each for each in findings if each.is_mistake][:MISTAKES_MAX]
         obstacles = [each for each in findings if each.kind in _OBSTACLES][:MISTAKES_MAX]
@@ -78,6 +86,8 @@ class _Watched:
 
     def is_due(self, serial: int, now_s: float) -> bool:
         """Return whether the zone, which now has *serial*, should be checked again."""
+        if not self.unacknowledged(self.suspected + self.confirmed + self.obstacles):
+            return now_s - self.checked_s >= DAY_S
         is_urgent = bool(self.suspected) or serial != self.serial
         return now_s - self.checked_s >= (CONFIRM_S if is_urgent else RECHECK_S)
 
@@ -134,6 +144,7 @@ class DailyChecks:
             ignored = self._ignored()
             for apex, watched in list(self._watched.items()):
                 header = snapshot.zone(apex)
+                watched.acknowledged = set(read_acknowledged(snapshot, apex))
                 if header is None or not ignored.isdisjoint(ancestors(apex)):
                     del self._watched[apex]
                 elif watched.is_due(header.serial, now_s):
@@ -169,6 +180,8 @@ class DailyChecks:
     def _record(self, apex: WireName, serial: int, findings: list[Finding]) -> None:
         watched = self._watched.setdefault(apex, _Watched())
         watched.serial, watched.checked_s = serial, self._seconds()
+        with self._api.store.snapshot() as snapshot:
+            watched.acknowledged = set(read_acknowledged(snapshot, apex))
         watched.update(findings)
         if not (watched.suspected or watched.confirmed or watched.obstacles):
             del self._watched[apex]
@@ -176,7 +189,11 @@ class DailyChecks:
     @alarm_check(may_begin=lambda self: bool(self._watched))
     def problems(self) -> dict[Subject, str]:
         """Return alarms, by subject, for zones with mistakes and zones that can't be checked."""
-        faulty = [(apex, each.confirmed) for apex, each in self._watched.items() if each.confirmed]
+        faulty = [
+            (apex, mistakes)
+            for apex, each in self._watched.items()
+            if (mistakes := each.unacknowledged(each.confirmed))
+        ]
         alarms: dict[Subject, str] = {
             MISTAKES.about(name_text(apex)): _describe(apex, mistakes)
             for apex, mistakes in faulty[:ALARMS_MAX]
@@ -187,7 +204,8 @@ class DailyChecks:
                 f"the daily check found mistakes in {counted(len(others), 'more zone')}, among "
                 f"them {names}. Check each of them to see what to do."
             )
-        if obstacles := [each.obstacles[0] for each in self._watched.values() if each.obstacles]:
+        by_zone = (each.unacknowledged(each.obstacles) for each in self._watched.values())
+        if obstacles := [each[0] for each in by_zone if each]:
             alarms[INCOMPLETE.about()] = (
                 f"the daily check is incomplete for {counted(len(obstacles), 'zone')}. "
                 f"{obstacles[0].text} {obstacles[0].hint}"

@@ -2,7 +2,8 @@
 
 import enum
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from hashlib import sha256
 from typing import Final, Literal, get_args
 
 from msgspec import Struct
@@ -13,7 +14,7 @@ from dns_node.wire.rrset import WireName
 SHOWN_PER_KIND: Final = 20
 
 Severity = Literal["error", "warning", "unchecked", "note"]
-Part = Literal["delegation", "servers", "targets", "spf"]
+Part = Literal["delegation", "servers", "targets", "spf", "dmarc"]
 
 
 class FindingKind(enum.Enum):
@@ -45,6 +46,7 @@ class FindingKind(enum.Enum):
     SERIAL_IN_TRANSIT = "serial_in_transit"
     SERVER_UNCHECKED = "server_unchecked"
     ALIAS_DANGLING = "alias_dangling"
+    ALIAS_UNUSED = "alias_unused"
     MX_DANGLING = "mx_dangling"
     SRV_DANGLING = "srv_dangling"
     NS_DANGLING = "ns_dangling"
@@ -60,6 +62,11 @@ class FindingKind(enum.Enum):
     SPF_VOID_LOOKUPS = "spf_void_lookups"
     SPF_LOOP = "spf_loop"
     SPF_TARGET_MISSING = "spf_target_missing"
+    DMARC_MULTIPLE = "dmarc_multiple"
+    DMARC_SYNTAX = "dmarc_syntax"
+    DMARC_TAG_IGNORED = "dmarc_tag_ignored"
+    DMARC_MISPLACED = "dmarc_misplaced"
+    DMARC_REPORTS_REFUSED = "dmarc_reports_refused"
     RECORD_UNCHECKED = "record_unchecked"
     LOOKUP_FAILED = "lookup_failed"
     INTERNAL_ZONE = "internal_zone"
@@ -80,12 +87,16 @@ _SEVERITIES: Final[dict[FindingKind, Severity]] = {
     FindingKind.INVALID_HOST_NAME: "warning",
     FindingKind.FINAL_DOT_MISSING: "warning",
     FindingKind.SPF_TERM_IGNORED: "warning",
+    FindingKind.DMARC_TAG_IGNORED: "warning",
+    FindingKind.DMARC_MISPLACED: "warning",
+    FindingKind.DMARC_REPORTS_REFUSED: "warning",
     FindingKind.DELEGATION_HIDDEN: "unchecked",
     FindingKind.PARENT_UNCHECKED: "unchecked",
     FindingKind.SERVER_UNCHECKED: "unchecked",
     FindingKind.RECORD_UNCHECKED: "unchecked",
     FindingKind.LOOKUP_FAILED: "unchecked",
     FindingKind.INTERNAL_ZONE: "unchecked",
+    FindingKind.ALIAS_UNUSED: "note",
     FindingKind.DS_NOT_DUE: "note",
     FindingKind.DS_UNUSED: "note",
     FindingKind.SERIAL_IN_TRANSIT: "note",
@@ -95,7 +106,8 @@ _SEVERITIES: Final[dict[FindingKind, Severity]] = {
 
 class Finding(Struct, frozen=True):
     """One result of a check. *text* says what was found at *name*, and *hint* what to do.
-    *address* is that of the name server concerned, or ''.
+    *address* is that of the name server concerned, or ''. *id* identifies the finding in later
+    checks of the zone.
 
     Errors and warnings are mistakes. `unchecked` means that this node could not find out, and a
     note needs no action.
@@ -108,6 +120,7 @@ class Finding(Struct, frozen=True):
     address: str
     text: str
     hint: str
+    id: str
 
     @property
     def is_mistake(self) -> bool:
@@ -128,7 +141,22 @@ def finding(
     kind: FindingKind, part: Part, name: WireName, text: str, hint: str, address: str = ""
 ) -> Finding:
     """Return a finding with the severity of its *kind*."""
-    return Finding(kind, _SEVERITIES.get(kind, "error"), part, name_text(name), address, text, hint)
+    severity, owner = _SEVERITIES.get(kind, "error"), name_text(name)
+    # The text names the wrong value, so that another wrong value is a new finding. But the texts
+    # about servers and failed lookups have details that vary, such as serials.
+    detail = address or ("" if severity == "unchecked" else text)
+    identifier = sha256(f"{kind.value} {part} {owner} {detail}".encode()).hexdigest()[:10]
+    return Finding(kind, severity, part, owner, address, text, hint, identifier)
+
+
+class Acknowledgement(Struct, frozen=True):
+    """The account *by* has accepted the finding *id*, which said *text*. *note* gives a reason."""
+
+    id: str = ""
+    text: str = ""
+    by: str = ""
+    at_ms: int = 0
+    note: str = ""
 
 
 class UncheckedError(Exception):
@@ -155,6 +183,7 @@ class ZoneCheck(Struct):
     *verdict* is `mistakes` if there are errors or warnings, otherwise `incomplete` if anything
     could not be checked, otherwise `fine`. *findings* has at most 20 of each kind, and *counts* the
     number of all findings by severity. *queries* is the number of DNS queries that were sent.
+    The *acknowledged* findings are left out of the verdict, the findings and the counts.
     """
 
     zone: str
@@ -163,6 +192,7 @@ class ZoneCheck(Struct):
     findings: list[Finding]
     counts: dict[Severity, int]
     queries: int
+    acknowledged: list[Acknowledgement]
 
 
 def by_severity(findings: Iterable[Finding]) -> list[Finding]:
@@ -170,17 +200,25 @@ def by_severity(findings: Iterable[Finding]) -> list[Finding]:
     return sorted(dict.fromkeys(findings), key=lambda each: get_args(Severity).index(each.severity))
 
 
-def summarize(apex: WireName, node: str, findings: Sequence[Finding], queries: int) -> ZoneCheck:
+def summarize(
+    apex: WireName,
+    node: str,
+    findings: Sequence[Finding],
+    queries: int,
+    acknowledged: Mapping[str, Acknowledgement],
+) -> ZoneCheck:
     """Return the report for *findings*, which are sorted by severity."""
     counts = dict.fromkeys(get_args(Severity), 0)
     of_kind: Counter[FindingKind] = Counter()
     shown = []
-    for each in findings:
+    for each in (each for each in findings if each.id not in acknowledged):
         counts[each.severity] += 1
         of_kind[each.kind] += 1
         if of_kind[each.kind] <= SHOWN_PER_KIND:
             shown.append(each)
-    report = ZoneCheck(name_text(apex), node, "fine", shown, counts, queries)
+    report = ZoneCheck(
+        name_text(apex), node, "fine", shown, counts, queries, [*acknowledged.values()]
+    )
     if counts["error"] or counts["warning"]:
         report.verdict = "mistakes"
     elif counts["unchecked"]:

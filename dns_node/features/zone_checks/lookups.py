@@ -23,14 +23,18 @@ from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.known_views import find_visibility
 from dns_node.service.slices import Slices
 from dns_node.wire.codes import NXDOMAIN
-from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, ancestors, is_subdomain, parse_name
+from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, ancestors, parse_name
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, NS, SOA, A
 
 ALIASES_MAX: Final = 16
 
 _SPECIAL: Final = SpecialNames()
-_INTERNAL: Final = parse_name("internal.")
+_LOCAL: Final = frozenset(map(parse_name, ("internal.", "localdomain.", "255.in-addr.arpa.")))
+_UNDELEGATED: Final = frozenset(
+    map(parse_name, ("lan.", "home.", "corp.", "intranet.", "private."))
+)
+"""Top-level domains that private networks use by custom (RFC 6762 appendix G)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +59,8 @@ class Found:
 
 def is_special(name: WireName) -> bool:
     """Return whether *name* is reserved for local use, so that it can't exist on the Internet."""
-    return is_subdomain(name, _INTERNAL) or _SPECIAL.find_apex(Question(name, SOA)) is not None
+    is_local = not (_LOCAL | _UNDELEGATED).isdisjoint(ancestors(name))
+    return is_local or _SPECIAL.find_apex(Question(name, SOA)) is not None
 
 
 def is_internal_zone(apex: WireName, visibility: ZoneVisibility) -> bool:

@@ -1,9 +1,11 @@
-"""Checks the records that refer to other names: aliases, delegations, MX, SRV and SPF."""
+"""Checks the records that refer to other names: aliases, delegations, MX, SRV, SPF and DMARC."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final
 
 from dns_node.features.zone_checks.contents import NAMES_MAX, RRSETS_MAX, Contents, is_followed
+from dns_node.features.zone_checks.dmarc import check_dmarc, is_meant_as_dmarc, is_policy_name
 from dns_node.features.zone_checks.findings import (
     Finding,
     FindingKind,
@@ -20,7 +22,7 @@ from dns_node.features.zone_checks.spelling import (
     targets_of,
     with_final_dot_hint,
 )
-from dns_node.features.zone_checks.spf import check_spf
+from dns_node.features.zone_checks.spf import check_spf, is_meant_as_spf
 from dns_node.service.slices import Slices
 from dns_node.wire.names import ROOT, is_subdomain, labels, parse_name
 from dns_node.wire.rrset import RRset, WireName
@@ -36,7 +38,15 @@ _DANGLING: Final = {
     NS: FindingKind.NS_DANGLING,
 }
 _NULL_MX: Final = b"\0\0" + ROOT
-_REVERSE: Final = parse_name("in-addr.arpa.")
+_REVERSE: Final = (parse_name("in-addr.arpa."), parse_name("ip6.arpa."))
+_PROOF_DOMAINS: Final = tuple(map(parse_name, (
+    "acm-validations.aws.", "comodoca.com.", "sectigo.com.", "dcv.digicert.com.",
+    "dv.googlehosted.com.", "domainverify.googlehosted.com.", "verify.bing.com.",
+    "zmverify.zoho.com.", "verify.squarespace.com.",
+)))  # fmt: skip
+"""An alias into one of these domains proves ownership by itself; its target need not exist."""
+_PROOF_MX: Final = parse_name("msv1.invalid.")
+"""Microsoft 365 accepts an MX record that points below this name as proof of ownership."""
 
 
 async def check_records(apex: WireName, contents: Contents, lookups: BaseLookups) -> list[Finding]:
@@ -75,8 +85,14 @@ async def check_rrset(
         return (await lookups.follow(name, rrtype)).rdatas
 
     findings, follows = list(check_spelling(apex, owner, rrset)), is_followed(apex, owner, rrset)
-    if follows and rrset.rrtype == TXT:
-        findings += await check_spf(owner, rrset.rdatas, look_up)
+    texts: Sequence[bytes] = rrset.rdatas if rrset.rrtype == TXT else ()
+    if any(map(is_meant_as_spf, texts)):
+        findings += await check_spf(owner, texts, look_up)
+    if rrset.rrtype == CNAME and is_policy_name(owner):
+        with suppress(UncheckedError):  # The check of the target reports it.
+            texts = await look_up(owner, TXT)
+    if any(is_meant_as_dmarc(owner, each) for each in texts):
+        findings += await check_dmarc(apex, owner, texts, look_up)
     for target in targets_of(rrset):
         found = await _check_target(apex, owner, rrset, target, lookups) if follows else []
         findings += found or check_final_dot(apex, owner, rrset.rrtype, target)
@@ -89,6 +105,8 @@ async def _check_target(
     rrtype = rrset.rrtype
     if target == ROOT:  # There is no such service (RFC 2782, RFC 7505).
         return _check_null_mx(owner, rrset) if rrtype == MX else []
+    if rrtype == MX and is_subdomain(target, _PROOF_MX):
+        return []
     if rrtype == NS and is_subdomain(target, owner):
         return _check_glue(apex, owner, target, lookups)
     check = _check_alias if rrtype in (CNAME, DNAME) else _check_host
@@ -124,11 +142,19 @@ async def _check_alias(
 ) -> list[Finding]:
     # An ACME challenge exists only for a moment, and a classless reverse delegation (RFC 2317) has
     # aliases for unused addresses too.
-    if labels(owner)[:1] == (b"_acme-challenge",) or is_subdomain(owner, _REVERSE):
+    is_challenge = any(label.startswith(b"_acme-challenge") for label in labels(owner)[:2])
+    if is_challenge or any(is_subdomain(owner, each) for each in _REVERSE):
         return []
-    found = await lookups.follow(target, A)
+    if any(is_subdomain(target, each) for each in _PROOF_DOMAINS):
+        return []
+    is_selector = b"_domainkey" in labels(owner)[1:]
+    found = await lookups.follow(target, TXT if is_selector or is_policy_name(owner) else A)
     if found.exists:
         return []
+    if is_selector and not found.is_loop and not is_subdomain(target, apex):
+        text = f"{subject_of(owner, rrtype)} points to {host_text(target)}, which has no DKIM key."
+        hint = "Keep it while you use that mail service: a spare selector gets its key later."
+        return [finding(FindingKind.ALIAS_UNUSED, "targets", owner, text, hint)]
     why = found.why_empty
     if found.alias is not None and not found.is_loop:
         why = "is an alias of a name that does not exist"

@@ -63,19 +63,19 @@ class _PermanentError(Exception):
         return finding(kind, "spf", owner, text, hint)
 
 
-def _text_of(rdata: bytes) -> str:
+def text_of(rdata: bytes) -> str:
     """Return the strings of a TXT record joined without spaces (section 3.3)."""
     return b"".join(strings_of(rdata)).decode("latin-1")
 
 
 def is_meant_as_spf(rdata: bytes) -> bool:
     """Return whether a TXT record is an SPF record, or would be one with the right spaces."""
-    return _text_of(rdata).lstrip(' "').lower().startswith("v=spf1")
+    return text_of(rdata).lstrip(' "').lower().startswith("v=spf1")
 
 
 def _spf_records(rdatas: Sequence[bytes]) -> list[str]:
     """Return the texts of those TXT records that receivers select (section 4.5)."""
-    return [text for text in map(_text_of, rdatas) if text.partition(" ")[0].lower() == "v=spf1"]
+    return [text for text in map(text_of, rdatas) if text.partition(" ")[0].lower() == "v=spf1"]
 
 
 def parse_record(text: str) -> list[Term]:

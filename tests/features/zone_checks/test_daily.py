@@ -1,15 +1,19 @@
 """When the daily check runs, and when its alarms begin and end."""
 
+import asyncio
 from collections import Counter
 from dataclasses import replace
 
 import pytest
 
 from dns_node.cluster.event import Event
+from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.note_keys import acknowledgement_key
 from dns_node.config.zone_checks_section import ZoneChecksSection
 from dns_node.features.zone_checks.daily import CONFIRM_S, DAY_S, RECHECK_S, SWEEP_S, DailyChecks
 from dns_node.features.zone_checks.findings import FindingKind, finding
 from dns_node.service.alarms import Audience, Place
+from dns_node.service.changes.request import Actor, Edits
 from dns_node.wire.names import name_text, parse_name
 from tests.features.zone_checks.test_check import do
 from tests.service.background import run_tasks
@@ -127,3 +131,19 @@ def test_many_faulty_zones_share_an_alarm(run):
         run.findings[f"z{number}.example."] = [SILENT]
     run.after(0)
     assert len(run.after(CONFIRM_S)) == 11
+
+
+def test_an_acknowledgement_from_any_node_stops_the_alarm_for_that_finding_only(run):
+    def replicate(operation):
+        asyncio.run(run.node.store.change(Actor("ctl"), Edits((operation,))))
+
+    key = acknowledgement_key(parse_name("a.example."), SILENT.id)
+    run.raise_alarm()
+    replicate(PutKey(key, "{}"))
+    assert run.after(SWEEP_S) == run.after(DAY_S) == set()
+    replicate(DeleteKey(key))
+    assert run.after(SWEEP_S) == {ALARM}
+    replicate(PutKey(key, "{}"))
+    run.findings["a.example."] += [finding(SILENT.kind, "servers", SERVER, "", "", "192.0.2.2")]
+    run.after(DAY_S)
+    assert run.after(CONFIRM_S) == {ALARM}

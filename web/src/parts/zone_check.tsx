@@ -11,10 +11,16 @@ type Report = components["schemas"]["ZoneCheck"];
 export function ZoneCheck({ zone }: { zone: string }) {
   const [report, setReport] = useState<Report>();
   const { problems, isBusy, run } = useAction();
+  const path = `/v1/zones/${encodeURIComponent(zone)}/check`;
   const check = () =>
     run(async () => {
       setReport(undefined);
-      setReport(await ask<Report>("POST", `/v1/zones/${encodeURIComponent(zone)}/check`));
+      setReport(await ask<Report>("POST", path));
+    });
+  const change = (method: "PUT" | "DELETE", id: string) =>
+    run(async () => {
+      await ask(method, `${path}/acknowledged/${encodeURIComponent(id)}`);
+      setReport(await ask<Report>("POST", path));
     });
   useEffect(() => void check(), [zone]);
   return (
@@ -22,7 +28,7 @@ export function ZoneCheck({ zone }: { zone: string }) {
       <header>
         <p role="status">
           {isBusy && texts.running}
-          {report && (
+          {report && !isBusy && (
             <>
               <b>{verdictOf(report)}</b> <span class="dim">{texts.from(report.node)}</span>
             </>
@@ -34,7 +40,7 @@ export function ZoneCheck({ zone }: { zone: string }) {
         </button>
       </header>
       <Problems of={problems} />
-      {report && <Findings report={report} />}
+      {report && <Findings report={report} isBusy={isBusy} change={may("update", zone) ? change : undefined} />}
     </div>
   );
 }
@@ -44,13 +50,20 @@ function verdictOf({ verdict, counts }: Report): string {
   return texts.mistakes(counts.error ?? 0, counts.warning ?? 0);
 }
 
-function Findings({ report: { findings, counts } }: { report: Report }) {
+interface FindingsProps {
+  report: Report;
+  isBusy: boolean;
+  /** Acknowledges a finding, or withdraws that; undefined if the account may not. */
+  change: ((method: "PUT" | "DELETE", id: string) => unknown) | undefined;
+}
+
+function Findings({ report: { findings, counts, acknowledged }, isBusy, change }: FindingsProps) {
   const omitted = Object.values(counts).reduce((sum, each) => sum + each, 0) - findings.length;
-  if (!findings.length) return null;
+  if (!findings.length && !acknowledged.length) return null;
   return (
     <>
       <ul>
-        {findings.map(({ severity, text, hint }) => (
+        {findings.map(({ id, severity, text, hint }) => (
           <li key={text}>
             <span class="badge" data-severity={severity}>
               {texts.severities[severity]}
@@ -58,6 +71,25 @@ function Findings({ report: { findings, counts } }: { report: Report }) {
             <div>
               <p>{text}</p>
               <p class="dim">{hint}</p>
+              {change && severity !== "note" && (
+                <button type="button" title={texts.acknowledgeHint} disabled={isBusy} onClick={() => change("PUT", id)}>
+                  {texts.acknowledge}
+                </button>
+              )}
+            </div>
+          </li>
+        ))}
+        {acknowledged.map(({ id = "", text, by = "", note = "" }) => (
+          <li key={id}>
+            <span class="badge">{texts.acknowledged}</span>
+            <div>
+              <p>{text}</p>
+              <p class="dim">{texts.acknowledgedBy(by, note)}</p>
+              {change && (
+                <button type="button" disabled={isBusy} onClick={() => change("DELETE", id)}>
+                  {texts.withdraw}
+                </button>
+              )}
             </div>
           </li>
         ))}

@@ -13,5 +13,10 @@ export const texts = {
   from: (node: string) => `As seen from node ${node}.`,
   severities: { error: "Error", warning: "Warning", unchecked: "Not checked", note: "Note" },
   omitted: (number: number) => `And ${t.count(number, "more finding")} of these kinds.`,
+  acknowledge: "Acknowledge",
+  acknowledgeHint: "Accept this finding, so that it raises no alarm",
+  acknowledged: "Accepted",
+  acknowledgedBy: (by: string, note: string) => `Acknowledged by ${by}${note ? `: ${note}` : "."}`,
+  withdraw: "Withdraw",
   daily: "Check all zones daily",
 };
