@@ -63,5 +63,9 @@ LEFT_OUT = {
         "POST /v1/certificate/account-key", "GET /v1/copied-zones", "POST /v1/imports",
         "POST /v1/copied-zones/{zone}/retransfer", "POST /v1/zones/{zone}/check", "GET /v1/events",
     ),
+    "Acknowledged findings affect only checks and their alarms.": (
+        "GET /v1/zones/{zone}/check/acknowledged", "PUT /v1/zones/{zone}/check/acknowledged/{id}",
+        "DELETE /v1/zones/{zone}/check/acknowledged/{id}",
+    ),
     "It merges a file's edits with other edits, which the oracle does not model.": ("reload",),
 }  # fmt: skip

@@ -11,6 +11,9 @@ from typing import Any
 import pytest
 
 from dns_node.integrations.importing.actions import UPLOAD_DIR
+from dns_node.integrations.importing.checklist import (
+    SwitchTask,
+)
 from dns_node.integrations.importing.request import FILES_MAX, UPLOAD_OCTETS_MAX
 from dns_node.transports.http.client import fetch
 from tests.end_to_end.cluster import Cluster
@@ -74,6 +77,8 @@ def test_an_upload_is_checked_imported_and_removed(node: Node) -> None:
     assert (report["complete"], report["changed"]) == (False, ["a.test."])
     topics = {section["topic"]: section["lines"] for section in report["sections"]}
     assert "/srv/db.b" in topics["not_imported"][0]
+    first, *_, last = report["sections"][-1]["lines"]
+    assert SwitchTask.ERRORS.value in first and SwitchTask.VERIFY.value in last
     assert "a.test" not in str(cluster.done(0, "ZONES").lines)
 
     report = upload(FILES | {"db.b": ZONE})

@@ -21,6 +21,7 @@ from dns_node.dns.zone.apex import template
 from dns_node.dns.zone.check import DEFAULT_LIMITS, ZoneLimits
 from dns_node.dns.zone.chunks import lines_of
 from dns_node.dns.zone.contents import ZoneContents, read_text
+from dns_node.dns.zone.file_kinds import detect_kind
 from dns_node.dns.zone.hosters.dialects import detect_dialect
 from dns_node.dns.zone.hosters.documents import is_document, read_document
 from dns_node.dns.zone.hosters.master_files import read_dialect
@@ -72,28 +73,33 @@ def read_zone_file(
     """
     text = read_text(path, allowance) if text is None else text
     allowance = allowance or ReadBudget()
-    if is_document(text):
-        return [read_document(path, text, origin, limits, allowance)]
-    if may_be_legacy and is_legacy(path, text):
-        return read_legacy_file(
-            path, text, origin, limits=limits, make_template=make_template, allowance=allowance
-        )
-    directory = os.path.dirname(os.path.abspath(path)) if zone_dir is None else zone_dir
-    if dialect := detect_dialect(text):
-        names = ZoneNaming(path, text, origin, was_loaded)
-        return [read_dialect(dialect, path, text, directory, names, limits, allowance)]
-    return [
-        read_master_file(
-            path,
-            text,
-            zone_dir=directory,
-            origin=origin,
-            limits=limits,
-            allowance=allowance,
-            records=records,
-            was_loaded=was_loaded,
-        )  # fmt: skip
-    ]
+    try:
+        if is_document(text):
+            return [read_document(path, text, origin, limits, allowance)]
+        if may_be_legacy and is_legacy(path, text):
+            return read_legacy_file(
+                path, text, origin, limits=limits, make_template=make_template, allowance=allowance
+            )
+        directory = os.path.dirname(os.path.abspath(path)) if zone_dir is None else zone_dir
+        if dialect := detect_dialect(text):
+            names = ZoneNaming(path, text, origin, was_loaded)
+            return [read_dialect(dialect, path, text, directory, names, limits, allowance)]
+        return [
+            read_master_file(
+                path,
+                text,
+                zone_dir=directory,
+                origin=origin,
+                limits=limits,
+                allowance=allowance,
+                records=records,
+                was_loaded=was_loaded,
+            )  # fmt: skip
+        ]
+    except InputError:
+        if (kind := detect_kind(text)) and kind.command != "load":
+            raise kind.refusal(path) from None
+        raise
 
 
 def is_legacy(path: str, text: str) -> bool:

@@ -14,6 +14,10 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
 from dns_node.dns.zone.contents import read_text
 from dns_node.integrations.directadmin import import_command as directadmin
+from dns_node.integrations.importing.checklist import (
+    Checklist,
+    SwitchTask,
+)
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_steps import import_all
 from dns_node.integrations.importing.model.configuration import (
@@ -26,6 +30,7 @@ from dns_node.integrations.importing.other_server import open_server
 from dns_node.integrations.importing.powerdns.api import open_powerdns
 from dns_node.integrations.importing.printed import node_words, with_node
 from dns_node.integrations.importing.source import Source, open_configuration
+from dns_node.integrations.importing.stock_zones import without_stock_zones
 from dns_node.integrations.importing.transferred_zones import with_transfers
 from dns_node.integrations.importing.verify.zones import Verification
 from dns_node.interfaces.console.node_selection import with_running_node
@@ -63,24 +68,35 @@ def import_command(words: list[str]) -> int:
         what = "a resolver is imported as a whole, without ZONE, --view, --transfer or --verify."
         raise InputError([Problem(options.source, what)])
     wanted = {read_apex(name, name) for name in options.zone}
+    if not wanted:
+        source = without_stock_zones(source, running.zone_names())
     found = _choose(source.configuration, wanted) if wanted else source.configuration
     if server is not None:
         source = with_transfers(source, found.zones, server)
     name = source.resolver.name if source.resolver else _name_of(options)
     result = ImportRun(running, here, source, name, launch.settings.access.recursion)
+    checklist = Checklist()
     with running.locked():
-        for section in import_all(result, found, node.id):
+        for section in import_all(result, found, node.id, checklist):
             for line in section.lines:
                 say(with_node(line, node_words(options)))
+    status = EXIT_NOT_ALL if result.problems else 0
     if there is not None:
         verification = Verification(there, here, running, found, source)
         for line in verification.run():
             say(line)
         if verification.differences:
-            return EXIT_NOT_ALL
-        if verification.gaps and options.strict and not result.problems:
-            return EXIT_NOT_VERIFIED
-    return EXIT_NOT_ALL if result.problems else 0
+            checklist.add(SwitchTask.DIFFERENCES)
+            status = EXIT_NOT_ALL
+        if verification.gaps:
+            checklist.add(SwitchTask.REVIEW)
+            status = status or (EXIT_NOT_VERIFIED if options.strict else 0)
+    elif not source.resolver:
+        checklist.add(SwitchTask.VERIFY)
+    say("Before you switch:")
+    for line in checklist.lines():
+        say(f"  {line}")
+    return status
 
 
 def _parse_options(words: list[str]) -> argparse.Namespace:

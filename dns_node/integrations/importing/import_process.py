@@ -15,6 +15,10 @@ import msgspec
 
 from dns_node.config.address import parse_address
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.checklist import (
+    Checklist,
+    SwitchTask,
+)
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_steps import import_all
 from dns_node.integrations.importing.node_client import RunningNode
@@ -23,6 +27,7 @@ from dns_node.integrations.importing.report import ImportSection, Topic
 from dns_node.integrations.importing.request import ImportReport, ImportRequest, UploadSource
 from dns_node.integrations.importing.settings import without_file_settings
 from dns_node.integrations.importing.source import Source, open_in_folder
+from dns_node.integrations.importing.stock_zones import without_stock_zones
 from dns_node.integrations.importing.uploaded_folder import UploadedFiles, UploadedFolder
 from dns_node.integrations.importing.zone_plan import read_zone
 from dns_node.system.process import init_helper
@@ -85,16 +90,22 @@ def _import(request: ImportRequest, start: Start) -> ImportReport:
     else:
         source, name = open_powerdns(given.url, given.key.strip()), given.url.rstrip("/")
     node = RunningNode(start.data_dir, None, request.replace, request.force, request.dry_run)
+    source = without_stock_zones(source, node.zone_names())
     run = ImportRun(node, parse_address(start.query_address), source, name, start.file_clients)
     topics: dict[Topic, list[str]] = {"not_imported": []}
+    checklist = Checklist()
     with node.locked():
         try:
-            for section in import_all(run, source.configuration, start.node_id):
+            for section in import_all(run, source.configuration, start.node_id, checklist):
                 topics.setdefault(section.topic, []).extend(section.lines)
         except InputError as error:  # Some zones may have been imported, so this is no refusal.
             topics["not_imported"] += (f"The import stopped: {each}" for each in error.problems)
+            checklist.add(SwitchTask.ERRORS)
     if files is not None:
         topics["files"] = list(files.lines())
+    if not source.resolver:
+        checklist.add(SwitchTask.VERIFY)
+    topics["before_switching"] = checklist.lines()
     sections = [
         ImportSection(topic, list(map(start.shown, lines)))
         for topic, lines in topics.items()

@@ -3,17 +3,28 @@
 import json
 import shlex
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.checklist import (
+    Checklist,
+    LostRight,
+    SwitchProblem,
+    SwitchTask,
+)
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_state import (
     ImportedRules,
     read_remembered,
     save_remembered,
 )
-from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherConfiguration
+from dns_node.integrations.importing.model.configuration import (
+    ConfiguredZone,
+    OtherConfiguration,
+    ZoneProblem,
+)
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.printed import in_groups
 from dns_node.integrations.importing.report import ImportSection
@@ -21,23 +32,29 @@ from dns_node.integrations.importing.resolver_import import ResolverImport
 from dns_node.integrations.importing.rights import confine_rules, import_rights, notify_entries
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
+from dns_node.integrations.importing.verify.comparison import find_signed
 from dns_node.system.privileges import acting_as
 from dns_node.wire.names import name_text
 
 SECONDARIES: Final = "transfers.secondaries"
 
 
-def import_all(run: ImportRun, found: OtherConfiguration, node_id: str) -> Iterator[ImportSection]:
+def import_all(
+    run: ImportRun, found: OtherConfiguration, node_id: str, checklist: Checklist
+) -> Iterator[ImportSection]:
     """Import the zones and rights in *found* through *run*, and yield the report as it grows. A
-    section may be empty, or continue the previous one. Raises InputError."""
+    section may be empty, or continue the previous one. The caller ends the report with
+    *checklist*. Raises InputError."""
     resolver = ResolverImport(run, run.source.resolver) if run.source.resolver else None
     if resolver:
         found = resolver.plan()
         run.source = replace(run.source, configuration=found)
     found = with_valid_settings(found, node_id)
     yield from _describe(found, node_id)
+    _list_configuration_tasks(run, found, checklist)
     if problems := _check_plan(run.rehearsal(), found, resolver):
         run.problems += problems
+        checklist.add(SwitchTask.ERRORS)
         refusals = (f"Not imported: {problem}" for problem in problems)
         yield ImportSection("not_imported", [*refusals, "Nothing was changed."])
         return
@@ -49,7 +66,8 @@ def import_all(run: ImportRun, found: OtherConfiguration, node_id: str) -> Itera
     if resolver:
         yield ImportSection("settings", resolver.finish(found))
     zones = tuple(zone for zone in found.zones if zone.apex not in run.left_out)
-    yield ImportSection("secondaries", list(_take_secondaries(run.node, zones)))
+    yield ImportSection("secondaries", list(_take_secondaries(run.node, zones, checklist)))
+    _list_zone_tasks(run, zones, checklist)
     yield ImportSection("warnings", [f"warning: {note}" for note in run.notes])
     yield ImportSection("not_imported", [f"Not imported: {problem}" for problem in run.problems])
     yield ImportSection("zones", list(run.lines()))
@@ -57,10 +75,51 @@ def import_all(run: ImportRun, found: OtherConfiguration, node_id: str) -> Itera
         remembered = read_remembered(run.node.data_dir)
     imported = remembered.rules.setdefault(run.name, ImportedRules())
     for line in import_rights(run.node, found, zones, imported, lacks_views=run.lacks_views):
-        yield ImportSection("rights", [line])
+        if isinstance(line, LostRight):
+            checklist.add(SwitchTask.RIGHTS)
+        elif line.startswith("warning:"):
+            checklist.add(SwitchTask.REVIEW)
+        yield ImportSection("rights", [str(line)])
     if (imported.lists or imported.general) and not run.node.is_dry_run:
         with acting_as(run.node.user):
             save_remembered(run.node.data_dir, remembered)
+
+
+def _list_configuration_tasks(
+    run: ImportRun, found: OtherConfiguration, checklist: Checklist
+) -> None:
+    """Add the tasks that follow from the old server's configuration to the checklist."""
+    apexes = {zone.apex for zone in found.zones}
+    for problem in found.left:
+        if isinstance(problem, ZoneProblem) and problem.apex not in apexes:
+            checklist.add(SwitchTask.LEFT_OUT, [name_text(problem.apex)])
+        elif isinstance(problem, SwitchProblem):
+            checklist.add(problem.task, [name_text(problem.apex)])
+        else:
+            checklist.add(SwitchTask.REVIEW)
+    if found.settings:
+        checklist.add(SwitchTask.SETTINGS)
+    if any(zone.file and zone.notified for zone in found.zones):
+        checklist.add(SwitchTask.NOTIFY)
+    if run.node.is_dry_run:
+        checklist.add(SwitchTask.DRY_RUN)
+
+
+def _list_zone_tasks(run: ImportRun, zones: Sequence[ConfiguredZone], checklist: Checklist) -> None:
+    """Add the tasks that follow from loading the zones to the checklist."""
+    if run.problems:
+        checklist.add(SwitchTask.ERRORS)
+    with suppress(InputError):  # A node that answers no query must still get the rights.
+        signed = find_signed(run.here, [z.apex for z in zones if name_text(z.apex) in run.taken])
+        if expiring := [apex for apex in signed if run.node.signer(apex) == "elsewhere"]:
+            checklist.add(SwitchTask.SIGNING, map(name_text, expiring))
+    if run.unusable:
+        checklist.add(SwitchTask.SIGNING, map(name_text, run.unusable))
+    for problem in run.key_warnings:
+        if isinstance(problem, SwitchProblem):
+            checklist.add(problem.task, [name_text(problem.apex)])
+    if run.notes:
+        checklist.add(SwitchTask.REVIEW)
 
 
 def _check_plan(
@@ -114,7 +173,9 @@ def _describe(found: OtherConfiguration, node_id: str) -> Iterator[ImportSection
         yield ImportSection("notify", [advice, f"  {command}"])
 
 
-def _take_secondaries(node: RunningNode, zones: Sequence[ConfiguredZone]) -> Iterator[str]:
+def _take_secondaries(
+    node: RunningNode, zones: Sequence[ConfiguredZone], checklist: Checklist
+) -> Iterator[str]:
     """Load the catalog zones needed for the secondary zones among *zones* into *node*, and yield
     instructions for configuring their transfers. Raises InputError."""
     if node.is_dry_run and any(zone.is_private and zone.primaries for zone in zones):
@@ -129,6 +190,7 @@ def _take_secondaries(node: RunningNode, zones: Sequence[ConfiguredZone]) -> Ite
         made = "An import without --dry-run lists" if node.is_dry_run else "The cluster now lists"
         yield f"{made} many secondary zones in a catalog, the zone {name}"
     if any(entry not in before for entry in entries):
+        checklist.add(SwitchTask.SECONDARIES, (name_text(z.apex) for z in zones if z.primaries))
         value = json.dumps(with_others(before, entries))
         yield "To go on copying the secondary zones, make accounts with their keys, then run:"
         yield f"  dns-node ctl SETTINGS {SECONDARIES} {shlex.quote(value)}"

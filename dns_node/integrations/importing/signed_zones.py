@@ -24,6 +24,10 @@ from dns_node.dns.zone.nsec3_chain import PARAMETERS_RRSET, Nsec3Zone
 from dns_node.dns.zone.nsec_chain import SignedZone, without_signing
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.zone_parts import MemoryRows
+from dns_node.integrations.importing.checklist import (
+    SwitchTask,
+    with_task,
+)
 from dns_node.integrations.importing.model.configuration import zone_problem
 from dns_node.integrations.importing.model.key_store import (
     NoKeysError,
@@ -160,7 +164,8 @@ class UnusableKeys:
             "Correct that, and import again. If the keys are not available, see "
             '"Move between signers that keep their keys" in docs/dnssec.md.'
         )
-        return (zone_problem(self.where, self.apex, f"{what} {p}", hint) for p in self.problems)
+        found = (zone_problem(self.where, self.apex, f"{what} {p}", hint) for p in self.problems)
+        return (with_task(each, SwitchTask.SIGNING) for each in found)
 
 
 def plan_takeover(

@@ -20,6 +20,7 @@ from dns_node.config.other_programs import (
 )
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents, read_octets, read_text
+from dns_node.dns.zone.file_kinds import detect_kind
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.integrations.importing.bind.named_conf import read_named_conf
 from dns_node.integrations.importing.bind.zone_data import apply_journal, parse_raw_zone
@@ -144,6 +145,8 @@ def open_in_folder(
         raise InputError([Problem(path, what, "Save it as UTF-8.")])
     if resolver := read_resolver(path, text, folder.read):
         return _open_resolver(resolver)
+    if (kind := detect_kind(text)) and kind.command != "import" and not name_by_text(text):
+        raise kind.refusal(path)
     found = _read_other(path, text, folder, view, needs_files)
 
     def read(zone: ConfiguredZone) -> ZoneContents:

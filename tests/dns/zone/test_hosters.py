@@ -216,3 +216,13 @@ REFUSED = {
 def test_an_incomplete_or_invalid_export_is_refused(name):
     with pytest.raises(InputError):
         read_zone_file("x", APEX, text=REFUSED[name], allowance=ReadBudget(FileLimits(records=20)))
+
+
+@pytest.mark.parametrize(
+    ("data", "is_placeholder"),
+    [("AAAA 100::", True), ("CNAME 1-2.cfargotunnel.com.", True), ("A 198.51.100.7", False)],
+)
+def test_a_site_that_only_cloudflare_can_serve_gets_a_warning(data, is_placeholder):
+    text = f"{HEAD}www 60 IN {data} ; cf_tags=cf-proxied:true\n"
+    (zone,) = read_zone_file("example.com.zone", text=text)
+    assert ("stop working" in str(zone.warnings)) == is_placeholder

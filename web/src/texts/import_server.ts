@@ -34,5 +34,6 @@ export const texts = {
     zones: "Zones",
     rights: "Keys and rights",
     files: "Files",
+    before_switching: "Before you switch",
   },
 };

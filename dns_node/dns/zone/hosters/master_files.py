@@ -22,11 +22,13 @@ from dns_node.dns.zone.record_line import parse_fields
 from dns_node.dns.zone.zone_name import ZoneNaming
 from dns_node.wire.names import ParseError, name_text, spell_name
 from dns_node.wire.rdata import parse_type
-from dns_node.wire.rrtypes import CNAME, A
+from dns_node.wire.rrtypes import AAAA, CNAME, A
 
 AUTOMATIC_TTL_S: Final = 300
 """The TTL that Cloudflare serves for "automatic", which it exports as 1."""
 
+_NO_ORIGIN: Final = re.compile(r"100::1?|192\.0\.2\.[01]")
+"""The addresses that Cloudflare's users enter for a name without an origin server."""
 _COMMENT: Final = re.compile(rf"{BEFORE_COMMENT}(.*)")
 _OPTION: Final = re.compile(r'\b(\w++)=(?:"((?:[^"\\]|\\.)*+)"|(\S+))')
 _OWN_RECORD: Final = re.compile(
@@ -158,12 +160,33 @@ class _DialectReader(MasterFileReader):
                 self._has_automatic_ttl = True
                 what = f'Cloudflare\'s TTL 1 means "automatic"; it becomes {AUTOMATIC_TTL_S}'
                 self.draft.warn(record.place, f"{what} in the whole file.")
-        if "cf-proxied:true" in tags:
+        is_proxied = "cf-proxied:true" in tags
+        if service := _cloudflare_service(record, is_proxied=is_proxied):
+            self.draft.warn(
+                record.place,
+                f"{record.subject} will stop working: {record.value} is a placeholder for "
+                f"{service}, which works only through Cloudflare's proxy. Point the name to a "
+                "server of your own before you switch, or leave the zone at Cloudflare.",
+            )
+        elif is_proxied:
             what = f"{record.subject} was proxied by Cloudflare; clients now connect directly to"
             self.draft.warn(record.place, f"{what} {record.value}")
         if record.rrtype == CNAME and "cf-flatten-cname" in tags:
             return replace(record, rrtype=A, is_alias=True)
         return record
+
+
+def _cloudflare_service(record: ExportedRecord, *, is_proxied: bool) -> str:
+    """Return the service for which *record* is a placeholder, or '' if it leads to a server."""
+    if record.rrtype == CNAME:
+        target = record.value.lower()
+        if ".cfargotunnel.com." in target:
+            return "a Tunnel"
+        if is_proxied and target.endswith((".workers.dev.", ".r2.dev.")):
+            return "a Worker or an R2 bucket"
+    elif is_proxied and record.rrtype in (A, AAAA) and _NO_ORIGIN.fullmatch(record.value):
+        return "a Worker or a redirect"
+    return ""
 
 
 def _parse_routing(comment: str) -> Routing:

@@ -21,6 +21,10 @@ from dns_node.integrations.importing.bind.named_settings import NamedSettings
 from dns_node.integrations.importing.bind.named_statements import check_statements
 from dns_node.integrations.importing.bind.named_syntax import Statement, read_statements
 from dns_node.integrations.importing.bind.named_views import NamedView, join_views
+from dns_node.integrations.importing.checklist import (
+    SwitchTask,
+    with_task,
+)
 from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Clients
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
@@ -312,7 +316,8 @@ class _Reader:
             self.left.append(zone_problem(zone.where, apex, what, hint))
             return
         if "allow-transfer" not in parts and kind != "native":
-            self.left.append(zone_problem(zone.where, apex, _OPEN_TRANSFER, _OPEN_TRANSFER_HINT))
+            problem = zone_problem(zone.where, apex, _OPEN_TRANSFER, _OPEN_TRANSFER_HINT)
+            self.left.append(with_task(problem, SwitchTask.TRANSFERS))
         key_store = find_key_directory(parts, self.statements, self.directory, found.file)
         yield replace(found, key_store=key_store)
 

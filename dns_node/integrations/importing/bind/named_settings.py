@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from dns_node.integrations.importing.bind.match_lists import MatchLists
+from dns_node.integrations.importing.bind.match_lists import LOOPBACK, MatchLists
 from dns_node.integrations.importing.bind.named_syntax import Statement
 from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.configuration import OtherServer
@@ -36,8 +36,11 @@ class NamedSettings:
         found: dict[str, Any] = {}
         if options.keys() & {*_LISTEN_OPTIONS, "port"}:
             found["query_loc"] = []
-            for setting, place in self._listeners(options):
-                found.setdefault(setting, []).append(place)
+            listeners = dict.fromkeys(self._listeners(options))
+            for setting, place in listeners:
+                wildcard = f"{'[::]' if '[' in place else '0.0.0.0'}:{place.rpartition(':')[2]}"
+                if place == wildcard or (setting, wildcard) not in listeners:
+                    found.setdefault(setting, []).append(place)
         recursion = dict(self._recursion(options))
         if routes := list(self._routes(zones)):
             recursion["routes"] = routes
@@ -72,10 +75,11 @@ class NamedSettings:
                     continue
                 port = one.word_after("port") or ports[setting]
                 listed = self.lists.allowed(one.items)
-                if Addresses.of(everywhere) <= listed:
-                    yield setting, f"{wildcard}:{port}"  # It includes all others.
-                    continue
-                for host in self._hosts(one, listed, is_ipv6=":" in everywhere):
+                is_all = Addresses.of(everywhere) <= listed
+                hosts = None if is_all else self._hosts(one, listed, is_ipv6=":" in everywhere)
+                if hosts is None:
+                    yield setting, f"{wildcard}:{port}"
+                for host in hosts or ():
                     yield setting, f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
     def _setting_of(self, listener: Statement) -> str | None:
@@ -90,17 +94,26 @@ class NamedSettings:
             return "https_loc"
         return "tls_loc" if has_tls else "query_loc"
 
-    def _hosts(self, option: Statement, listed: Addresses, *, is_ipv6: bool) -> Iterator[str]:
-        link_local = Addresses.of("fe80::/10")  # These need an interface name.
-        for network in self.lists.spell(listed - link_local, option.items):
-            host = "127.0.0.1" if network == "127.0.0.0/8" else network
-            if (":" in host) != is_ipv6:
+    def _hosts(self, option: Statement, listed: Addresses, *, is_ipv6: bool) -> list[str] | None:
+        """Return the addresses on which BIND listens, which are the *listed* ones that its machine
+        has. Return None, after reporting it, if they are unknown."""
+        listed -= Addresses.of("fe80::/10")  # These need an interface name.
+        own = [each.partition("/")[0] for each in self.lists.interfaces or ()] + ["127.0.0.1"]
+        hosts, unknown = [], []
+        for network in self.lists.spell(listed, option.items):
+            if (":" in network) != is_ipv6:
                 continue
-            if "/" in host:
-                what = f"{option.name}: {host} stands for addresses that only this machine knows."
-                self.leave(option.where, what)
-            else:
-                yield host
+            inside = [each for each in own if Addresses.of(each) <= Addresses.of(network)]
+            hosts += inside if "/" in network else [network]
+            if "/" in network and not inside:
+                unknown.append(network)
+        if not unknown:
+            return hosts
+        what = f"{option.name}: the old server's addresses in {', '.join(unknown[:3])} are unknown."
+        if any(host in own and not Addresses.of(host) <= LOOPBACK for host in hosts):
+            return [host for host in hosts if host in own]  # This is the old server's machine.
+        self.leave(option.where, f"{what} The suggested settings listen on all addresses instead.")
+        return None
 
     def _routes(self, zones: Iterable[Statement]) -> Iterator[dict[str, Any]]:
         for zone in zones:
