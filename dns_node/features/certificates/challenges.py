@@ -19,6 +19,7 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.certificates.state import Challenge
 from dns_node.service.access.rules import Need, Rule, known_rules
+from dns_node.service.access.zone_access import listed_clients, zone_rules
 from dns_node.service.known_views import find_visibility, view_overlays
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
@@ -149,11 +150,17 @@ class ChallengePlaces:
             yield "a primary server"
         if isinstance(source, Panel) and not (source.username and source == target):
             yield "a DirectAdmin user"
-        for who, rules in self._find_rule_holders():
+        for who, rules in self._find_rule_holders(parse_name(redirection.zone or "."), place.apex):
             if _could(rules, redirection) and not _could(rules, _update(*place, TXT)):
                 yield who
 
-    def _find_rule_holders(self) -> Iterator[tuple[str, Sequence[Rule]]]:
+    def _find_rule_holders(
+        self, source: WireName, target: WireName
+    ) -> Iterator[tuple[str, Sequence[Rule]]]:
+        for key in listed_clients(self._snapshot, source):
+            # The addresses in the lists of two zones may be those of different clients.
+            in_target = zone_rules(self._snapshot, target, key) if key else ()
+            yield "a client in its metadata", zone_rules(self._snapshot, source, key) + in_target
         for _, account in self._snapshot.accounts():
             yield "an account", known_rules(account.rules)
         # Rules for different networks are for different clients.
