@@ -16,6 +16,7 @@ from dns_node.config.spellings import unmatched_network_hint
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX, check_account
 from dns_node.features.accounts.tsig_keys import parse_secret
+from dns_node.integrations.importing.checklist import LostRight
 from dns_node.integrations.importing.import_state import ImportedRules
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
@@ -147,12 +148,14 @@ def import_rights(
     for zone in zones:
         if any(not _is_plain(zone, grant) for grant in zone.grants):
             why = "a name in it has a space or a special character"
-            yield f"{zone.where}: a right was not taken over: {why}."
+            yield LostRight(f"{zone.where}: a right was not taken over: {why}.")
         if zone.grants and _is_restricted(zone):
             name = name_text(zone.apex)
             yield f"warning: {name} is private, so its rights count only for clients of its views."
         if any(map(_loses_tls, zone.grants)):
-            yield f"{zone.where}: a right was not taken over: only transfers can require TLS."
+            yield LostRight(
+                f"{zone.where}: a right was not taken over: only transfers can require TLS."
+            )
     networks = {each for zone in zones for grant in zone.grants for each in grant.networks}
     if unmatched := sorted(filter(unmatched_network_hint, networks)):
         yield f"Left out of the rules, since no client can match: {', '.join(unmatched[:8])}"
@@ -211,7 +214,9 @@ def _without_long_lists(
     wide = wide if name else tuple(_without_updates(wide))
     if wide and all(rule in present for rule in wide):
         return wide, []
-    lines = [f"Rights of {_holder(name)} not taken over: they name too many single zones."]
+    lines: list[str] = [
+        LostRight(f"Rights of {_holder(name)} not taken over: they name too many single zones.")
+    ]
     if not _fits(name, wide):
         lines.append("  Write rules with patterns for these zones, such as: on *.example")
     else:
@@ -315,7 +320,9 @@ def _add_rules(
     rules |= {key: (_NO_RIGHT,) for key in of_views if key not in rules and key not in known}
     for name in of_views if lacks_views else ():
         if rules.pop(name, None):
-            yield f"Key {name} not taken over: without its view, it would reach the public zones."
+            yield LostRight(
+                f"Key {name} not taken over: without its view, it would reach the public zones."
+            )
     for name, wanted in rules.items():
         before = known.get(name, ())
         if new := _new_rules(wanted, before):
@@ -418,7 +425,7 @@ def _import_key(
                 node.put_account(name, key, rules)
         except InputError as error:
             why = " ".join(map(str, error.problems)).rstrip(".")
-    return f"Key {name} not taken over: {why}." if why else f"Key {name} may: {text}"
+    return LostRight(f"Key {name} not taken over: {why}.") if why else f"Key {name} may: {text}"
 
 
 def _word(name: str) -> str:
@@ -436,13 +443,15 @@ def _import_principals(
     text, refused = "; ".join(rules), "Rules for Kerberos not taken over"
     if is_known:
         command = f"dns-node ctl ACCOUNT set {_word(name)} {_quoted(text)}"
-        return f"{refused}: the account {name} has other rules; {command} adds the imported ones."
+        return LostRight(
+            f"{refused}: the account {name} has other rules; {command} adds the imported ones."
+        )
     try:
         check_account(name, rules)
         if not node.is_dry_run:
             node.put_rules(name, rules)
     except InputError as error:
-        return f"{refused}: {' '.join(map(str, error.problems))}"
+        return LostRight(f"{refused}: {' '.join(map(str, error.problems))}")
     return f"Kerberos principals may, by the account {name}: {text}"
 
 
@@ -457,5 +466,5 @@ def _import_address_rules(
         node.put_setting(SETTING, list(_merge(before, new)))
     yield from (f"Without a key: {rule}" for rule in new)
     if updates := "; ".join(rule for rule in rules if rule not in wanted):
-        yield f"Not taken over, since it needs no key: {updates}"
+        yield LostRight(f"Not taken over, since it needs no key: {updates}")
         yield f'  Give the client a key: dns-node ctl ACCOUNT add NAME tsig "{updates}"'
