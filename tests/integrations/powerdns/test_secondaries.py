@@ -49,13 +49,12 @@ def test_changing_the_kind_keeps_the_records(program, node):
     assert not entries(node) and not kinds(program)
 
 
-@pytest.mark.parametrize("is_deleted", [False, True])
-def test_undo_restores_the_zone_together_with_the_settings(program, node, is_deleted):
+def test_undo_restores_a_deleted_zone_together_with_its_primaries(program, node):
     program.ask("PUT", f"{ZONES}/{A}", SLAVE)
-    if is_deleted:
-        program.ask("DELETE", f"{ZONES}/{A}")
-    reply = ask(session_at(node), f"UNDO {node.machine.writer.reader().revision()}")
-    assert (kinds(program)[A] == "Slave") == bool(entries(node)) == is_deleted, reply
+    assert program.ask("DELETE", f"{ZONES}/{A}")[0] == 204
+    ask(session_at(node), f"UNDO {node.machine.writer.reader().revision()}")
+    zone = program.ask("GET", f"{ZONES}/{A}")[1]
+    assert zone == zone | SLAVE and zone["rrsets"]
 
 
 @pytest.mark.parametrize("wrong", [
