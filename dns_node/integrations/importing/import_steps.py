@@ -137,7 +137,7 @@ def _check_plan(
             rehearsal.run(found.zones)
         else:
             rehearsal.check_views(found.zones)
-            list(_take_secondaries(node, found.zones))
+            list(_take_secondaries(node, found.zones, Checklist()))
             list(import_rights(node, found, found.zones, imported))
     except InputError as error:
         rehearsal.problems += error.problems
