@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.checklist import SwitchTask, with_task
 from dns_node.integrations.importing.knot.kasp import KaspDatabase, KaspKeys, parse_lifetimes
 from dns_node.integrations.importing.knot.knot_access import (
     VERBS,
@@ -156,7 +157,8 @@ class _Reader:
     def _zone(self, zone: Block) -> ConfiguredZone:
         apex = read_apex(zone.value("domain"), zone.where)
         if is_on(zone, "dnssec-signing") and zone.value("master"):
-            self.left.append(signing_problem(zone.where, apex, "Knot DNS"))
+            problem = signing_problem(zone.where, apex, "Knot DNS")
+            self.left.append(with_task(problem, SwitchTask.SIGNING))
         primaries = tuple(self._servers(zone, "master"))
         default = self.known.get("template", {}).get("default")
         modules = (default.values("global-module") if default else ()) + zone.values("module")

@@ -230,7 +230,7 @@ def report_into(left: list[Problem]) -> ProblemReporter:
     return leave
 
 
-def signing_problem(where: str, apex: WireName, program: str) -> Problem:
+def signing_problem(where: str, apex: WireName, program: str) -> ZoneProblem:
     """Return the warning for a zone that *program* signs, but whose keys are not imported."""
     return zone_problem(
         where,
