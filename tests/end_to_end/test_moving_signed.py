@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from dns_node.integrations.importing.model.key_files import parse_key_files, read_fields
+from dns_node.features.dnssec.key_files import parse_key_files, read_fields
 from tests.end_to_end.cluster import environment
 from tests.end_to_end.continuous_queries import (
     REFUSED,

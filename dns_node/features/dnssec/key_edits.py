@@ -120,7 +120,7 @@ def _plan_edit(
     if is_ours(snapshot, apex, header, keys):
         before = open_keys(snapshot, apex, keys)
     elif is_signed(snapshot.node(header.zone_id, apex)):
-        if edit.added and edit.state == ACTIVE:
+        if edit.added and edit.added.is_sep and edit.state == ACTIVE:
             return plan_signing(snapshot, apex, wish, keys, now_s)
         raise _refusal(apex, "was signed elsewhere.", "First add its KSK, active and published.")
     elif is_awaited(snapshot, apex):

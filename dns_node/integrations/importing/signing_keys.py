@@ -12,7 +12,7 @@ from dns_node.config.secret_input import STANDARD_INPUT
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import say
 from dns_node.diagnostics.utf8 import decode_text_file
-from dns_node.integrations.importing.model.key_files import FoundKey, parse_key_files
+from dns_node.features.dnssec.key_files import FoundKey, parse_key_files
 from dns_node.integrations.importing.plan_lines import private_key_word
 from dns_node.interfaces.console.ctl import run_ctl
 from dns_node.interfaces.console.node_selection import select_data_dir

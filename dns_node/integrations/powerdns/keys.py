@@ -15,9 +15,9 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.keys import RSA_BITS_MAX, RSA_HASHES, digest_of
 from dns_node.dns.dnssec.signing import ALGORITHMS, CSK, FLAGS, KSK, RSA_BITS, ZSK, SigningKey
 from dns_node.features.dnssec.key_edits import KeyEdit, edit_key
+from dns_node.features.dnssec.key_files import parse_key_files
 from dns_node.features.dnssec.key_options import make_keys
 from dns_node.features.dnssec.signing_plans import find_inactive_keys
-from dns_node.integrations.importing.model.key_files import parse_key_files
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.changes import REASON, answered, options_of
 from dns_node.integrations.powerdns.lookup import AnyQuery, find_variant, find_zone, refuse_signing
@@ -111,10 +111,16 @@ def _describe(apex: WireName, node: Node, key: ZoneSigningKey) -> dict[str, Any]
     return {
         **({"cds": ds} if is_offered else {}), **({} if pair.role == ZSK else {"ds": ds}),
         "active": key.is_active, "algorithm": _NAMES.get(pair.algorithm, str(pair.algorithm)),
-        "bits": _bits_of(pair), "dnskey": rdata_text(DNSKEY, pair.dnskey),
+        "bits": _bits_of(pair), "dnskey": _dnskey_text(pair.dnskey),
         "flags": int.from_bytes(pair.dnskey[:2]), "id": pair.tag, "keytype": pair.role,
         "published": key.is_published, "type": "Cryptokey",
     }  # fmt: skip
+
+
+def _dnskey_text(dnskey: bytes) -> str:
+    """Return the record data with the public key in one piece: clients take the fourth word."""
+    words = rdata_text(DNSKEY, dnskey).split()
+    return " ".join((*words[:3], "".join(words[3:])))
 
 
 def _bits_of(pair: SigningKey) -> int:

@@ -282,7 +282,7 @@ def take_over(
     """
     by_key = {rdata[2:]: rdata for rdata in published}
     found = [
-        msgspec.structs.replace(key, dnskey=by_key[key.dnskey[2:]])
+        msgspec.structs.replace(key, dnskey=by_key[key.dnskey[2:]], role=CSK)
         for key in given
         if key.dnskey[2:] in by_key
     ]

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from dns_node.dns.dnssec.signing import ALGORITHMS, as_published, make_key, read_key
-from dns_node.integrations.importing.model.key_files import parse_key_files
+from dns_node.features.dnssec.key_files import parse_key_files
 from dns_node.wire.dnssec_codes import P384, RSASHA256, RSASHA512
 from tests.service.signed_node import SignedNode
 

@@ -6,7 +6,7 @@ import base64
 import pytest
 
 from dns_node.dns.dnssec.keys import ED25519, P256
-from dns_node.integrations.importing.model.key_files import parse_key_files
+from dns_node.features.dnssec.key_files import parse_key_files
 
 SECRET = base64.b64encode(bytes(range(32))).decode()
 BIND = f"""Private-key-format: v1.3

@@ -1,6 +1,7 @@
 """Single keys and NSEC3 through the PowerDNS API."""
 
 import base64
+from contextlib import closing
 
 import dns.dnssec
 import dns.zone
@@ -200,3 +201,26 @@ def test_nsec3_parameters_are_applied_or_refused(panel):
         assert panel.ask("PUT", ZONE, {"dnssec": True, "nsec3param": text})[0] == 204
         assert panel.ask("GET", ZONE)[1]["nsec3param"] == text
         assert bool(panel.node.rdatas(NAME, "NSEC3PARAM")) == bool(text)
+
+
+def test_a_zone_that_was_signed_elsewhere_is_taken_over_key_by_key(panel, tmp_path, monkeypatch):
+    uploads = {"ksk": PRIVATE, "zsk": PRIVATE.replace(SECRET_TEXT, f"{'A' * 43}=")}
+    (tmp_path / "former").mkdir()
+    with closing(SignedNode(tmp_path / "former", monkeypatch)) as node:
+        node.do(f"ADD: {WWW} 60 A 192.0.2.1")
+        former = Panel(node, "allow all")
+        ksk, zsk = (former.add(keytype, privatekey=text) for keytype, text in uploads.items())
+        panel.node.load(NAME, node.nodes(NAME))
+    assert panel.node.state(NAME).is_elsewhere and panel.ask("POST", KEYS, {})[0] == 422
+    for keytype, text in uploads.items():
+        panel.add(keytype, privatekey=text)
+        assert panel.listed().keys() == {ksk, zsk}
+    assert panel.served() == ({ksk, zsk}, {zsk})
+
+
+def test_signing_ends_and_resumes_with_the_field_of_the_zone(panel):
+    panel.register(key := panel.add("csk"))
+    assert panel.ask("PUT", ZONE, {"dnssec": False})[0] == 204
+    assert panel.node.rdatas(NAME, "CDS") == (bytes(5),)
+    assert panel.ask("PUT", ZONE, {"dnssec": True})[0] == 204
+    assert panel.served() == ({key}, {key})

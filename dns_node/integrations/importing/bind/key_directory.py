@@ -13,9 +13,9 @@ from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import FLAGS
 from dns_node.dns.zone.contents import ZoneContents, read_text
 from dns_node.dns.zone.record_line import parse_ttl
+from dns_node.features.dnssec.key_files import read_fields, read_times
 from dns_node.integrations.importing.bind.named_syntax import Statement
 from dns_node.integrations.importing.bind.zone_data import apply_journal, parse_raw_zone
-from dns_node.integrations.importing.model.key_files import read_fields, read_times
 from dns_node.integrations.importing.model.key_store import (
     Denial,
     Lifetimes,

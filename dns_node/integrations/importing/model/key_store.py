@@ -7,7 +7,7 @@ from typing import Literal, Protocol
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.dnssec.signing import SigningKey
 from dns_node.dns.zone.contents import ZoneContents
-from dns_node.integrations.importing.model.key_files import FoundKey, parse_key_files
+from dns_node.features.dnssec.key_files import FoundKey, parse_key_files
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NSEC3, NSEC3PARAM
 
