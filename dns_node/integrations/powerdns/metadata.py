@@ -15,7 +15,9 @@ from dns_node.integrations.powerdns.access_metadata import FIELDS, AccessMetadat
 from dns_node.integrations.powerdns.changes import make_planned
 from dns_node.integrations.powerdns.lookup import AnyQuery, Variant, find_variant
 from dns_node.integrations.powerdns.notes import read_zone_note
+from dns_node.integrations.powerdns.secondaries import KEY_IDS, describe_secondary, read_entries
 from dns_node.integrations.powerdns.signing_fields import nsec3param_of
+from dns_node.integrations.powerdns.support import STORED, find_row
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
@@ -24,24 +26,33 @@ from dns_node.service.changes.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ParseError
 
-_ALWAYS: Final = {
-    "IXFR": "1", "NOTIFY-DNSUPDATE": "1", "SLAVE-RENOTIFY": "1", "SOA-EDIT-DNSUPDATE": "DEFAULT",
-}  # fmt: skip
-"""Kinds that are stored only with the value that describes what the cluster always does."""
+_SECTION: Final = "Metadata kind"
 
 
-def _is_stored(kind: str) -> bool:
-    return kind.startswith("X-") or kind in _ALWAYS
+def _is_stored(kind: str, values: Sequence[str]) -> bool:
+    """Return whether *kind* has no effect in PowerDNS, or with these *values* only describes what
+    the cluster always does."""
+    if (row := find_row(_SECTION, kind)) is None:
+        return False
+    return row.support is STORED or (
+        kind.isupper() and bool(row.equivalent) and set(values) <= set(row.equivalent)
+    )
 
 
 def _read(call: Call, snapshot: LmdbReader) -> dict[str, Sequence[str]]:
     """Return the metadata that the account may read, by kind."""
-    apex, _, view_name = find_variant(call, snapshot)
+    apex, header, view_name = find_variant(call, snapshot)
     note, access = read_zone_note(snapshot, apex, view_name), AccessMetadata(call, snapshot, apex)
     found: dict[str, Sequence[str]] = {kind: access.show(kind) for kind in FIELDS}
     if call.may(Need("read", plain(apex))):
-        found |= {kind: values for kind, values in note.metadata.items() if _is_stored(kind)}
-    fields = {"SOA-EDIT-API": note.soa_edit_api, "NSEC3PARAM": nsec3param_of(call, snapshot, apex)}
+        found |= {kind: texts for kind, texts in note.metadata.items() if _is_stored(kind, texts)}
+    ids = describe_secondary(call, read_entries(call, snapshot), apex, header).get(KEY_IDS, ())
+    found["AXFR-MASTER-TSIG"] = [replies.parse_id(each).removesuffix(".") for each in ids]
+    fields = {
+        "SOA-EDIT": note.soa_edit,
+        "SOA-EDIT-API": note.soa_edit_api,
+        "NSEC3PARAM": nsec3param_of(call, snapshot, apex),
+    }
     return found | {kind: [value] for kind, value in fields.items() if value}
 
 
@@ -68,7 +79,7 @@ async def show_metadata(call: Call) -> HttpReply:
 
 async def add_metadata(call: Call) -> HttpReply:
     """Add values to a zone's metadata of one kind."""
-    kind = _member(call, "kind")
+    kind = str(_member(call, "kind"))
     await _change(call, kind, _member(call, "metadata"), is_added=True)
     return _reply(call, kind, 201)
 
@@ -89,12 +100,13 @@ def _member(call: Call, name: str) -> Any:
     return call.body.get(name) if isinstance(call.body, dict) else None
 
 
-async def _change(call: Call, kind: Any, given: Any, *, is_added: bool = False) -> None:
+async def _change(call: Call, kind: str, given: Any, *, is_added: bool = False) -> None:
     with call.api.store.snapshot() as snapshot:
         apex = find_variant(call, snapshot).apex
-    if not isinstance(kind, str) or not (kind in FIELDS or _is_stored(kind)):
-        raise ActionError.of(Code.INVALID, f"Unsupported metadata kind '{str(kind)[:100]}'")
     texts = check_texts("metadata", given)
+    if kind not in FIELDS and not _is_stored(kind, texts):
+        hint = row.difference if (row := find_row(_SECTION, kind)) and kind.isupper() else ""
+        raise ActionError.of(Code.INVALID, f"Unsupported metadata kind '{kind[:100]}'.", hint)
     call.require(Need("read", plain(apex)))
     if is_added and not texts:
         return
@@ -103,7 +115,7 @@ async def _change(call: Call, kind: Any, given: Any, *, is_added: bool = False) 
         variant, values = find_variant(call, snapshot), texts
         if is_added:
             values = list(dict.fromkeys((*_read(call, snapshot).get(kind, ()), *texts)))
-        if _is_stored(kind):
+        if kind not in FIELDS:
             return _store(call, snapshot, variant, kind, values)
         if variant.view_name:
             what = f"A variant has the {kind} of its zone; change that of {plain(apex)}"
@@ -118,8 +130,6 @@ def _store(
 ) -> Edits:
     key = zone_key(variant.apex, variant.view_name)
     call.require(need_of(key))
-    if kind in _ALWAYS and set(values) - {_ALWAYS[kind]}:
-        raise ActionError.of(Code.INVALID, f"{kind} can only be {_ALWAYS[kind]}")
     note = read_zone_note(snapshot, variant.apex, variant.view_name)
     metadata = {k: v for k, v in (note.metadata | {kind: tuple(values)}).items() if v}
     try:

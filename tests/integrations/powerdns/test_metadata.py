@@ -97,6 +97,19 @@ def test_a_transfer_needs_an_address_or_a_key(panel):
     assert (list(panel.shown()), panel.transferring()) == ([AXFR_FROM], {("", INSIDE)})
 
 
+def test_master_key_ids_are_the_keys_that_may_transfer(panel):
+    zone, target = "c.example", f"{ZONES}/c.example."
+    assert panel.create(zone, master_tsig_key_ids=["none."]) == 422
+    assert panel.create(zone, master_tsig_key_ids=["one."]) == 201
+    assert panel.ask("GET", target)[1]["master_tsig_key_ids"] == ["one."]
+    limited = Panel(panel.node, f"allow all on {zone}", name="limited")
+    assert limited.ask("PUT", target, limited.ask("GET", f"{target}?rrsets=false")[1])[0] == 204
+    assert limited.ask("PUT", target, {"master_tsig_key_ids": ["two."]})[0] == 403
+    assert panel.transferring(zone) == ONE
+    assert panel.ask("PUT", target, {"master_tsig_key_ids": []})[0] == 204
+    assert not panel.transferring(zone)
+
+
 def test_an_update_needs_an_address_and_a_listed_key(panel):
     panel.put(UPDATE_KEYS, "one")
     assert not panel.updating()
