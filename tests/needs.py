@@ -25,7 +25,7 @@ PACKAGES = {
     "caddy": "caddy",
     "certbot": "python3-certbot-dns-rfc2136",
     "curl": "curl",
-    "ddclient": "ddclient",
+    "ddclient": "ddclient libio-socket-ssl-perl",
     "delv": "bind9-dnsutils",
     "dhclient": "isc-dhcp-client",
     "dhcpd": "isc-dhcp-server",
