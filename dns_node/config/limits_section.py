@@ -38,7 +38,7 @@ class ResourceLimits:
         whole(1, 100, "percent"),
         "A change needs `force` if it removes at least 100 records and more than this percentage "
         "of a zone, or at least 3 zones and more than this percentage of all zones. 100: `force` "
-        "is never needed. Records that are replaced, as in renumbering, do not count.",
+        "is never needed.",
         50,
         is_live=True,
     )
