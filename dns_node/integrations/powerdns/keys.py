@@ -16,15 +16,17 @@ from dns_node.dns.dnssec.keys import RSA_BITS_MAX, RSA_HASHES, digest_of
 from dns_node.dns.dnssec.signing import ALGORITHMS, CSK, FLAGS, KSK, RSA_BITS, ZSK, SigningKey
 from dns_node.features.dnssec.key_edits import KeyEdit, edit_key
 from dns_node.features.dnssec.key_files import parse_key_files
-from dns_node.features.dnssec.key_options import make_keys
+from dns_node.features.dnssec.key_options import ANY_KEYS, make_keys
 from dns_node.features.dnssec.signing_plans import find_inactive_keys
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.changes import REASON, answered, options_of
 from dns_node.integrations.powerdns.lookup import AnyQuery, find_variant, find_zone, refuse_signing
+from dns_node.integrations.powerdns.signing_fields import apply_signing_orders
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.zone_signing import find_keys, is_ours
 from dns_node.service.signing.zone_keys import ACTIVE, STANDBY, ZoneSigningKey
 from dns_node.wire.dnssec_codes import ED448, ED25519, P256, P384, RSASHA1, RSASHA1_NSEC3
@@ -162,7 +164,8 @@ async def add_key(call: Call[KeyQuery]) -> HttpReply:
     apex, fields, others = _authorize(call), _read_fields(call), list(_find_keys(call))
     pair = await call.api.store.plan(call.actor.name, lambda _: _make_pair(fields, others))
     is_active = not others if fields.active is None else fields.active
-    await _edit(call, apex, KeyEdit(pair.tag, is_active, fields.published is not False, added=pair))
+    edit = KeyEdit(pair.tag, is_active, fields.published is not False, added=pair)
+    answered(await _edit(call, apex, edit))
     return replies.reply(_find_key(call, str(pair.tag)), 201)
 
 
@@ -214,20 +217,25 @@ async def change_key(call: Call[KeyQuery]) -> HttpReply:
         raise _invalid("Key 'active' not present or not a Bool")
     if fields.privatekey or fields.content:
         raise _invalid("The private key can't be changed.", "Add it as a new key.")
-    await _edit(call, apex, KeyEdit(tag, fields.active, fields.published is not False))
+    answered(await _edit(call, apex, KeyEdit(tag, fields.active, fields.published is not False)))
     return replies.NO_CONTENT
 
 
 async def delete_key(call: Call[KeyQuery]) -> HttpReply:
-    """Delete one key. A zone that has no active key left is no longer signed."""
+    """Delete one key. A zone that has no active key left is no longer signed. The only key of a
+    zone stays until the parent has no DS record, as after `DNSSEC off`."""
     apex, tag = _authorize(call), _find_key(call, call.path["key"])["id"]
-    await _edit(call, apex, KeyEdit(tag, is_deleted=True))
+    answer = await _edit(call, apex, KeyEdit(tag, is_deleted=True))
+    if isinstance(answer, Refused) and answer.code == Code.CONFLICT and len(_find_keys(call)) == 1:
+        await apply_signing_orders(call, apex, [("off", ANY_KEYS)])
+    else:
+        answered(answer)
     return replies.NO_CONTENT
 
 
-async def _edit(call: Call, apex: WireName, edit: KeyEdit) -> None:
+async def _edit(call: Call, apex: WireName, edit: KeyEdit) -> Answer:
     options = msgspec.structs.replace(options_of(call), reason=f"{REASON}: {edit}")
-    answered(await edit_key(call.api, call.actor, apex, edit, options))
+    return await edit_key(call.api, call.actor, apex, edit, options)
 
 
 _KEYS: Final = f"{replies.ZONES}/{{zone}}/cryptokeys"

@@ -86,7 +86,7 @@ def test_a_zsk_is_published_ahead_and_then_replaces_the_old_one(panel):
 def test_the_key_of_the_ds_record_stays_until_the_parent_has_another(panel, keytype):
     zsks = {panel.add("zsk")} if keytype == "ksk" else set()
     panel.register(old := panel.add(keytype))
-    assert panel.delete(old) == 422
+    assert panel.put(old, active=False) == 422
     new = panel.add(keytype)
     assert panel.delete(old) == panel.put(old, active=False) == 422
     assert panel.put(old, published=False) == 422
@@ -94,6 +94,16 @@ def test_the_key_of_the_ds_record_stays_until_the_parent_has_another(panel, keyt
     panel.register(new)
     assert panel.delete(old) == 204
     assert panel.served() == ({new, *zsks}, zsks or {new})
+
+
+def test_deleting_the_only_key_ends_signing_once_the_ds_record_is_gone(panel):
+    panel.register(key := panel.add("csk"))
+    assert panel.delete(key) == 204
+    assert panel.node.rdatas(NAME, "DNSKEY") and bytes(5) in panel.node.rdatas(NAME, "CDS")
+    panel.node.parents[NAME] = ParentDs()
+    for _ in range(3):
+        panel.node.wait(DAY_S)
+    assert not panel.node.rdatas(NAME, "DNSKEY")
 
 
 def test_an_algorithm_signs_before_and_after_it_is_published(panel):
@@ -146,7 +156,7 @@ def test_a_deleted_last_key_does_not_come_back(panel, monkeypatch, is_large):
     if is_large:
         monkeypatch.setattr(signing_plans, "SIGNED_AT_ONCE", 0)
     panel.node.parents[NAME] = ParentDs(problem="nobody answers")
-    assert (panel.delete(key), panel.delete(key, "?force=true")) == (422, 204)
+    assert (panel.put(key, active=False), panel.delete(key, "?force=true")) == (422, 204)
     panel.node.say(f"UNDO {panel.node.store.shared_snapshot().revision()} force")
     assert not panel.listed() and not panel.node.rdatas(NAME, "DNSKEY")
     spare = panel.add("zsk", active=False)
