@@ -187,7 +187,7 @@ INTERFACES: dict[str, tuple[Interface, set[str]]] = {
     # to take a zone over, drop it first
     "DROP": (line(f"DROP {NAME}"), COPIED),
     "DELETE": (http("DELETE", f"/v1/zones/{NAME}"), COPIED),
-    "PowerDNS DELETE": (http("DELETE", f"{ZONES}/{NAME}."), COPIED),
+    "PowerDNS DELETE": (http("DELETE", f"{ZONES}/{NAME}."), {"a catalog"}),
     "DirectAdmin delete": (panel(action="delete"), ALL),
     "UNDO": (undo, COPIED),
 }

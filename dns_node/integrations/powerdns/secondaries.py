@@ -137,7 +137,7 @@ def _open_draft(call: Call, snapshot: LmdbReader, apex: WireName) -> SettingsDra
         call.require(need)
     owner = owner_of(snapshot.zone(apex) or AWAITED)
     if isinstance(owner, Secondary) and owner.catalog:
-        _refuse(f"{name_text(apex)} is a member of a catalog zone.", "Change the catalog.")
+        _refuse(belonging(apex, owner), "Change the catalog.")
     if is_in_file(call.api.settings, SECONDARIES):
         _refuse(f"The configuration file has {SECONDARIES}.", "Change the zone there.")
     return SettingsDraft(snapshot, call.api.settings)
