@@ -6,6 +6,7 @@ from urllib.parse import quote
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
+from dns_node.integrations.importing.checklist import SwitchTask, with_task
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
@@ -49,7 +50,8 @@ def open_powerdns(url: str, key: str) -> Source:
         if reader.listed.dnssec and variants[name].file:
             variants[name] = replace(variants[name], key_store=Cryptokeys(api, reader.listed))
         elif reader.listed.dnssec:
-            left.append(signing_problem(name, reader.apex, "PowerDNS"))
+            problem = signing_problem(name, reader.apex, "PowerDNS")
+            left.append(with_task(problem, SwitchTask.SIGNING))
     networks, listed = _read_views(api) if settings.is_on("views") else ({}, {})
     zones, views = join_variants(variants, networks, listed, left)
     keys = _read_keys(api, variants.values())
