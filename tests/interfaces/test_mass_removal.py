@@ -15,7 +15,7 @@ from dns_node.service.changes.answer import Done
 from dns_node.service.changes.mass_removal import Loss, check_mass_removal
 from dns_node.service.changes.request import Edits, Options
 from dns_node.wire.names import parse_name
-from dns_node.wire.rrtypes import ANY, CNAME, TXT, A
+from dns_node.wire.rrtypes import ANY, CNAME, PTR, TXT, A
 from tests.features.zone_files.file_case import FileCase, zone_text
 from tests.interfaces.fake_node import ME, ask, dialog
 
@@ -241,3 +241,15 @@ def test_renumbering_needs_no_force_with_reverse_records_or_in_a_view(console, v
         edits = (Replace(owner(n), A, 60, addresses(1, first + n)) for n in range(110))
         operations = (InView(view_name, each) if view_name else each for each in edits)
         assert isinstance(change(console, *operations), Done)
+
+
+def test_ptr_records_may_move_to_other_addresses(console):
+    def place(number):
+        return parse_name(f"{number}.0.0.10.in-addr.arpa.")
+
+    assert ask(console, "ADD: 0.0.10.in-addr.arpa NS ns1.example.net").exit_status == 0
+    old, new = ([Add(place(at + n), PTR, 60, (owner(n),)) for n in range(110)] for at in (0, 120))
+    assert isinstance(change(console, *old), Done)
+    removals = [Remove(each.owner, PTR) for each in old]
+    assert change(console, *removals).code is Code.NEEDS_FORCE
+    assert isinstance(change(console, *removals, *new), Done)
