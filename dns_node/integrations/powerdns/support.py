@@ -62,7 +62,7 @@ _REQUESTS: Final = (
     Row("GET POST zones/{zone}/cryptokeys, GET PUT DELETE zones/{zone}/cryptokeys/{key}", APPLIED,
         "A change after which the zone would not validate is refused. A zone has up to 8 keys."),
     Row("GET POST zones/{zone}/metadata, GET PUT DELETE zones/{zone}/metadata/{kind}", APPLIED,
-        "Reading an unknown kind gives an empty list."),
+        "Reading an unknown kind gives an empty list. DELETE gives status 204."),
     Row("GET POST tsigkeys, GET PUT DELETE tsigkeys/{key}", APPLIED,
         "A key is an account. One that also has a token or a password can't be deleted here."),
     Row("GET views, GET POST views/{view}, DELETE views/{view}/{zone}, GET networks, "
@@ -114,10 +114,10 @@ _ZONE: Final = (
 _METADATA_KINDS: Final = (
     Row("ALLOW-AXFR-FROM", APPLIED, "`AUTO-NS` is refused. Loopback addresses must be listed too."),
     Row("TSIG-ALLOW-AXFR, ALSO-NOTIFY", APPLIED,
-        "The first key signs NOTIFY only to the servers in `ALSO-NOTIFY`."),
+        "Both can be changed. The first key signs NOTIFY only to the servers in `ALSO-NOTIFY`."),
     Row("ALLOW-DNSUPDATE-FROM, TSIG-ALLOW-DNSUPDATE", APPLIED,
         "They don't cover SOA and NS at the apex. Without listed keys, they allow only unsigned "
-        "updates, and loopback addresses must be listed too."),
+        "updates, and loopback addresses must be listed too. A listed key works from loopback."),
     Row("X-*", STORED),
     Row("AXFR-MASTER-TSIG, NSEC3PARAM, SOA-EDIT, SOA-EDIT-API, API-RECTIFY", REFUSED,
         "Change the zone's fields instead."),
@@ -150,7 +150,8 @@ TABLE: Final[Mapping[str, tuple[Row, ...]]] = {
     ),
     "Record": (
         Row("content", APPLIED,
-            "Any zone file syntax with absolute names is accepted. `auto` hints are refused."),
+            "Any zone file syntax with absolute names is accepted. `auto` hints are refused. "
+            "Hexadecimal digits keep their case."),
         Row("disabled", APPLIED, 'The values 0, 1, "true" and "false" are accepted too.'),
         Row("modified_at", READ_ONLY, "It is not returned."),
     ),
@@ -160,9 +161,12 @@ TABLE: Final[Mapping[str, tuple[Row, ...]]] = {
             "The default is `csk`. An inactive key with the flags 256 is shown as `zsk`, and a "
             "KSK stays a `csk` until its ZSK is published."),
         Row("active, published", APPLIED,
-            "The first key is active by default. Without an active key, none is published."),
+            "The first key is active by default. Without an active key, none is published, "
+            "and the keys outlast the deletion of their zone."),
         Row("privatekey, content", APPLIED, "Private keys are never returned."),
-        Row("algorithm, bits", APPLIED, "New keys can't use SHA-1. RSA has 1024 to 4096 bits."),
+        Row("algorithm, bits", APPLIED,
+            "The default is ECDSAP256SHA256, also for a ZSK. "
+            "New keys can't use SHA-1. RSA has 1024 to 4096 bits."),
         Row("id, type, dnskey, flags, ds, cds", READ_ONLY,
             "The id is the key tag. Digests are SHA-256. CDS records need no metadata."),
     ),
