@@ -41,7 +41,7 @@ def check_zone(zone: Zone) -> Invocation:
     CHECK,
     "ZONE acknowledge FINDING",
     "accept a finding, and end its alarm",
-    example="CHECK example.com acknowledge 3f2a9c01d4",
+    example="CHECK home.arpa acknowledge 3f2a9c01d4",
     writes=NAMES,
 )
 def acknowledge_finding(zone: Zone, finding: FindingId) -> Invocation:
@@ -52,7 +52,7 @@ def acknowledge_finding(zone: Zone, finding: FindingId) -> Invocation:
     CHECK,
     "ZONE unacknowledge FINDING",
     "let a finding count again",
-    example="CHECK example.com unacknowledge 3f2a9c01d4",
+    example="CHECK home.arpa unacknowledge 3f2a9c01d4",
     writes=NAMES,
 )
 def unacknowledge_finding(zone: Zone, finding: FindingId) -> Invocation:
@@ -64,7 +64,7 @@ def unacknowledge_finding(zone: Zone, finding: FindingId) -> Invocation:
     CHECK,
     "ZONE acknowledged",
     "list the acknowledged findings",
-    example="CHECK example.com acknowledged",
+    example="CHECK home.arpa acknowledged",
 )
 def list_acknowledged(zone: Zone) -> Invocation:
     path = {"zone": name_text(zone)}
