@@ -40,7 +40,13 @@ export function ZoneCheck({ zone }: { zone: string }) {
         </button>
       </header>
       <Problems of={problems} />
-      {report && <Findings report={report} isBusy={isBusy} change={may("update", zone) ? change : undefined} />}
+      {report && (
+        <Findings
+          report={report}
+          isBusy={isBusy}
+          change={may("update", zone) ? change : undefined}
+        />
+      )}
     </div>
   );
 }
@@ -72,7 +78,12 @@ function Findings({ report: { findings, counts, acknowledged }, isBusy, change }
               <p>{text}</p>
               <p class="dim">{hint}</p>
               {change && severity !== "note" && (
-                <button type="button" title={texts.acknowledgeHint} disabled={isBusy} onClick={() => change("PUT", id)}>
+                <button
+                  type="button"
+                  title={texts.acknowledgeHint}
+                  disabled={isBusy}
+                  onClick={() => change("PUT", id)}
+                >
                   {texts.acknowledge}
                 </button>
               )}
