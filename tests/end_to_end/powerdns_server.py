@@ -26,7 +26,8 @@ CREATE TABLE domainmetadata (
 CREATE TABLE cryptokeys (
     id INTEGER PRIMARY KEY, domain_id INTEGER, flags INTEGER, active BOOL, published BOOL,
     content TEXT);
-CREATE TABLE tsigkeys (id INTEGER PRIMARY KEY, name TEXT, algorithm TEXT, secret TEXT);
+CREATE TABLE tsigkeys (
+    id INTEGER PRIMARY KEY, name TEXT, algorithm TEXT, secret TEXT, UNIQUE (name, algorithm));
 CREATE TABLE supermasters (ip TEXT, nameserver TEXT, account TEXT);
 """
 
