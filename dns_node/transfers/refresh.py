@@ -9,6 +9,9 @@ WAIT_S_MIN: Final = 1.0
 WAIT_S_MAX: Final = 86_400.0
 FIRST_RETRY_S: Final = 2.0
 NEW_RETRY_S_MAX: Final = 600.0
+MISSING_S: Final = 5.0
+"""Wait for a zone that is missing although no check has failed: it was deleted and added again. A
+zone that was only deleted leaves the schedule sooner."""
 JITTER: Final = 0.1
 """Maximum fraction by which a wait is randomly shortened, so that the checks of zones that were
 added together drift apart."""
@@ -37,7 +40,7 @@ def wait_s(timers: SoaTimers | None, failures: int, rng: float) -> float:
     first transfer.  *rng* is a random number between 0 and 1.
     """
     if not failures:
-        wait = float(NEW_RETRY_S_MAX if timers is None else timers.refresh_s)
+        wait = float(MISSING_S if timers is None else timers.refresh_s)
     elif timers is None:
         wait = min(FIRST_RETRY_S * 2 ** min(failures - 1, 20), NEW_RETRY_S_MAX)
     else:

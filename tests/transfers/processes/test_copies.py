@@ -56,6 +56,12 @@ def test_a_version_that_another_node_brought_sets_the_next_check():
     assert not is_due(copies, 5) and is_due(copies, 6)
 
 
+def test_a_zone_that_was_deleted_and_added_again_is_transferred_soon():
+    copies = copying()
+    copies.see(check(copies, 0), None, None, 1)
+    assert not is_due(copies, 2) and is_due(copies, 10)
+
+
 def test_a_new_leader_asks_at_once():
     copies = copying(is_leading=False)
     assert not is_due(copies, 50)
