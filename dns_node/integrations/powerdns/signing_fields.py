@@ -8,7 +8,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
-from dns_node.integrations.powerdns.changes import REASON, answered
+from dns_node.integrations.powerdns.changes import REASON, answered, options_of
 from dns_node.integrations.powerdns.lookup import refuse_signing
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
@@ -88,6 +88,7 @@ def _read_denial(given: object, current: str) -> str:
 
 async def apply_signing_orders(call: Call, apex: WireName, orders: Sequence[Order]) -> None:
     """Carry out the result of `read_signing_orders`. Raises ActionError if that is refused."""
-    options = Options(wait="all", reason=REASON)
     for order, wish in orders:
+        is_forced = order == "off" and options_of(call).is_forced
+        options = Options(wait="all", is_forced=is_forced, reason=REASON)
         answered(await change_signing(call.api, call.actor, apex, order, wish, options))

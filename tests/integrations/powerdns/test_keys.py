@@ -234,3 +234,9 @@ def test_signing_ends_and_resumes_with_the_field_of_the_zone(panel):
     assert panel.node.rdatas(NAME, "CDS") == (bytes(5),)
     assert panel.ask("PUT", ZONE, {"dnssec": True})[0] == 204
     assert panel.served() == ({key}, {key})
+
+
+def test_force_ends_signing_without_the_parent(panel):
+    panel.register(panel.add("csk"))
+    assert panel.ask("PUT", f"{ZONE}?force=true", {"dnssec": False})[0] == 204
+    assert panel.ask("GET", ZONE)[1]["dnssec"] is False
