@@ -158,7 +158,7 @@ TABLE: Final[Mapping[str, tuple[Row, ...]]] = {
     "Comment": (Row("content, account, modified_at", STORED, "An invalid time is replaced."),),
     "Cryptokey": (
         Row("keytype", APPLIED,
-            "The default is `csk`. An inactive key with the flags 256 is shown as `zsk`, and a "
+            "The default is `csk`. An inactive key may be a `zsk` or `ksk` instead of a `csk`. A "
             "KSK stays a `csk` until its ZSK is published."),
         Row("active, published", APPLIED,
             "The first key is active by default. Without an active key, none is published, "
