@@ -288,6 +288,11 @@ def _primary_zones_only_store_masters(found: Difference) -> bool:
     return is_retrieval or found.is_accepted_despite("is not an IP address")
 
 
+@_row("Request.PUT zones/{zone}/axfr-retrieve")
+def _retrieval_is_awaited(found: Difference) -> bool:
+    return found.is_at("reply/body/result") and found.request.target.endswith("/axfr-retrieve")
+
+
 @_row("Zone.soa_edit_api")
 def _empty_serial_policy(found: Difference) -> bool:
     return found.is_at("*/soa_edit_api") and (found.theirs, found.ours) == ("", "DEFAULT")
