@@ -22,8 +22,10 @@ from dns_node.cluster.operations.note_keys import zone_key
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.settings import PutSetting
+from dns_node.cluster.operations.undo_local_names import revert_local_names
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
+from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
@@ -48,6 +50,8 @@ from dns_node.wire.spelling import spell_like
 
 CHECKED_MAX: Final = 200
 """`can_undo` looks for conflicts only in a revision with at most this many changes."""
+CHECKED_OCTETS_MAX: Final = 16_384
+"""`can_undo` looks for conflicts only in a list of local names of at most this size."""
 
 
 def undo_command_parts(
@@ -70,6 +74,10 @@ def _changes_signing_keys(row: HistoryRow) -> bool:
     return any(isinstance(one, SecretChanged) and one.name.startswith(SIGNING) for one in events)
 
 
+def _changes_only_local_names(row: HistoryRow) -> bool:
+    return not (row.zones or row.keys) and [each.key for each in row.settings] == [LOCAL_NAMES]
+
+
 def can_undo(snapshot: StoreSnapshot, row: HistoryRow) -> bool:
     """Cheaply predict whether UNDO of *row* would succeed.  Return False if UNDO does not cover
     this kind of change, or if the data has changed again since.  Rights are not checked."""
@@ -83,6 +91,10 @@ def can_undo(snapshot: StoreSnapshot, row: HistoryRow) -> bool:
     edited = (len(overlay.edited) for zone in row.zones for overlay in zone.overlays)
     if len(row.keys) + sum(edited) + sum(1 + len(zone.diff) for zone in row.zones) > CHECKED_MAX:
         return True
+    if _changes_only_local_names(row):
+        values = row.settings[0].before, row.settings[0].after, snapshot.setting(LOCAL_NAMES)
+        if any(len(value or "") > CHECKED_OCTETS_MAX for value in values):
+            return True
     try:
         # Drop the import events, to avoid reading the records of all zone files.
         _, preconditions = _reverse(snapshot, replace(row, others=()))
@@ -124,6 +136,10 @@ def _reverse(
         operations.append(DeleteKey(key.key) if value is None else PutKey(key.key, value))
         preconditions.append(_key_is(snapshot, key.key, key.after))
     for setting in row.settings:
+        now = snapshot.setting(setting.key)
+        may_merge = now != setting.after and _changes_only_local_names(row)
+        if may_merge and (merged := revert_local_names(setting.before, setting.after, now)):
+            return (PutSetting(setting.key, merged),), (SettingIs(setting.key, now),)
         operations.append(PutSetting(setting.key, setting.before))
         preconditions.append(SettingIs(setting.key, setting.after))
     if not operations:

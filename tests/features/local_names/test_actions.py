@@ -44,6 +44,28 @@ def test_records_are_added_once_removed_singly_and_restored_by_undo(node):
     assert stored(node) == [ipv6] and "fd00::9" in do(node, "LOCAL show nas.lan")
 
 
+def test_undo_of_an_earlier_change_keeps_the_names_that_were_added_since(node):
+    do(node, ADD, "LOCAL add tv.lan 10.0.0.8", "LOCAL remove nas.lan")
+    removal = node.store.shared_snapshot().revision()
+    do(node, "LOCAL add pc.lan 10.0.0.7", f"UNDO {removal - 1}", f"UNDO {removal}")
+    assert stored(node) == [NAS, NAS | {"name": "pc.lan", "value": "10.0.0.7"}]
+
+
+@pytest.mark.parametrize(
+    ("earlier", "later"),
+    [
+        ("LOCAL remove a.lan", "LOCAL add A.lan 10.0.0.1"),
+        ("LOCAL remove a.lan", "LOCAL add b.lan a.lan"),
+        ("VIEW rename kids teens", "LOCAL add tv.lan 10.0.0.1 view=teens"),
+    ],
+)
+def test_undo_is_refused_if_it_conflicts_with_a_later_name(node, earlier, later):
+    do(node, KIDS, f"{ADD} view=kids", "LOCAL add a.lan b.lan", earlier, later)
+    before, revision = stored(node), node.store.shared_snapshot().revision() - 1
+    assert ask(session_at(node), f"UNDO {revision}").exit_status == 1
+    assert stored(node) == before
+
+
 def test_mistakes_are_refused(node):
     do(node, ADD, "LOCAL add a.lan b.lan")
     for words in (
