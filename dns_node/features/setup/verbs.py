@@ -128,6 +128,7 @@ def _render_setup(found: Setup, call: Call) -> Iterator[str]:
         yield from (f"alarm: {text}" for text in call.api.alarms.texts())
         if call.api.launch.node.http_loc:
             yield "LOGIN prints a link to the web page."
+            yield "Your browser will warn you if the page's certificate is self-signed."
 
 
 def _lines(steps: Iterable[Instruction]) -> Iterator[str]:

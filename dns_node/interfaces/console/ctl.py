@@ -224,7 +224,8 @@ def _describe_connect_error(data_dir: str, error: OSError) -> str:
     if not os.path.isdir(data_dir):
         return (
             f"there is no data directory {data_dir}. Start the node, or select it with "
-            "-n ID -c FILE. If it runs as a service, run this command as root."
+            "-n ID -c FILE. If it runs as a service, run this command as root; if you did, "
+            "the service is stopped or still starting: see systemctl status dns-node."
         )
     return (
         f"no node answers on data directory {data_dir}: it is stopped, or still starting. Start "
