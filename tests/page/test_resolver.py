@@ -272,6 +272,15 @@ def test_a_parent_starts_at_the_device(
     person.click("End extra time for Kid's phone")
     wait_answer(person, "news.example.net", client=phone)
 
+    person.open("resolver")
+    form = page.locator("form", has_text="Explain")
+    form.get_by_label("Name").fill("news.example.net")
+    form.get_by_label("As this client").fill(phone)
+    person.click("Explain")
+    person.click("Always allow on Kid's phone")
+    wait_answer(person, "news.example.net", "127.0.0.1", client=phone)
+
+    person.open("home")
     person.click("Choose a device")
     person.click(page.get_by_role("button", name="tablet.lan"))
     person.click("Continue")
@@ -306,6 +315,8 @@ def test_a_list_is_updated_and_switched_and_answers_in_the_chosen_mode(
     person.click("Save")
     wait_answer(person, "two.example.net", "192.0.2.9")
     assert not person.find_barriers()
+    page.get_by_label("Answer to blocked queries").select_option("null")
+    wait_answer(person, "two.example.net", "0.0.0.0")
     api("POST", "/v1/blocking/mode", {"mode": "nxdomain"})
 
 

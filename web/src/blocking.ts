@@ -121,7 +121,7 @@ export const blocksAnything = ({ everybody, views }: Overview): boolean =>
   );
 
 /** A view with only one device is shown as that device. */
-const deviceOf = ({ device, devices, has_only_devices }: Group): string | undefined =>
+export const deviceOf = ({ device, devices, has_only_devices }: Group): string | undefined =>
   device ?? (has_only_devices && devices.length === 1 ? devices[0] : undefined);
 
 export const labelOf = (group: Group): string => deviceOf(group) ?? group.view ?? texts.everybody;

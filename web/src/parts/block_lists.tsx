@@ -208,6 +208,7 @@ export function BlockLists(props: Props) {
                 title={titleOf(row.list, catalog)}
                 group={group}
                 all={all}
+                hasState={may("resolver") && Boolean(zones.value)}
                 isUpdated={updated.includes(row.list)}
                 onTurn={() => turn(row)}
                 onUpdate={() => update(row)}
@@ -263,6 +264,7 @@ function ListRow(props: {
   group: Group;
   all: Overview;
   isUpdated: boolean;
+  hasState: boolean;
   onTurn: () => void;
   onUpdate: () => void;
   hasUsers: boolean;
@@ -301,7 +303,7 @@ function ListRow(props: {
           />
         )}
         {!isOn && <span class="badge">{isOffForAll ? words.offForAll : words.off}</span>}
-        {isOn && may("resolver") && <State of={zone} view={group.view} />}
+        {isOn && props.hasState && <State of={zone} view={group.view} />}
         <div class="dim" aria-live="polite">
           {props.isUpdated && words.updating}
         </div>

@@ -1,5 +1,5 @@
 // The answer that all clients get for a blocked name.
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { may } from "../api";
 import { changeBlocking, type Overview } from "../blocking";
 import { t } from "../texts";
@@ -16,12 +16,20 @@ export function BlockingMode({ all, onChanged }: { all: Overview; onChanged: () 
   const stored = all.blocking_addresses.join(" ");
   const [mode, setMode] = useState(all.blocking_mode as Mode);
   const [typed, setTyped] = useState(stored);
+  useEffect(() => setMode(all.blocking_mode as Mode), [all.blocking_mode]);
+  useEffect(() => setTyped(stored), [stored]);
   const hasAddresses = mode === "address";
   const save = (event: SubmitEvent) => {
     event.preventDefault();
     const addresses = hasAddresses ? wordsOf(typed) : [];
     void run(() => changeBlocking("mode", { mode, addresses }).then(onChanged));
   };
+  const choose = (chosen: Mode) => {
+    setMode(chosen);
+    if (chosen === "address") return;
+    void run(() => changeBlocking("mode", { mode: chosen, addresses: [] }).then(onChanged));
+  };
+  const isUnsaved = mode !== all.blocking_mode || (hasAddresses && typed !== stored);
   return (
     <>
       <h2>{words.title}</h2>
@@ -31,7 +39,7 @@ export function BlockingMode({ all, onChanged }: { all: Overview; onChanged: () 
           <select
             value={mode}
             disabled={!may("settings")}
-            onChange={(event) => setMode(event.currentTarget.value as Mode)}
+            onChange={(event) => choose(event.currentTarget.value as Mode)}
           >
             {Object.entries(words.modes).map(([value, label]) => (
               <option key={value} value={value}>
@@ -52,7 +60,7 @@ export function BlockingMode({ all, onChanged }: { all: Overview; onChanged: () 
             />
           </label>
         )}
-        {(mode !== all.blocking_mode || (hasAddresses && typed !== stored)) && (
+        {isUnsaved && (hasAddresses || problems.length > 0) && (
           <button type="submit" class="main" disabled={isBusy}>
             {t.save}
           </button>

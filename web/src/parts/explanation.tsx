@@ -1,7 +1,7 @@
 // Why a name is answered as it is for a client, and the ways to let it through or to block it.
 import { useState } from "preact/hooks";
 import { get, may, type Explained } from "../api";
-import { setName } from "../blocking";
+import { deviceOf, setName, type Overview } from "../blocking";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { knownViews } from "../views";
@@ -40,6 +40,11 @@ async function explainEffect(asked: Asked, isBlocked: boolean): Promise<Explaine
 function Steps(asked: Asked) {
   const { name } = asked;
   const first = useLoad(() => explain(asked), []);
+  const rules = useLoad(async () => (may("settings") ? get<Overview>("/v1/blocking") : undefined), []);
+  const scope = (view: string) => {
+    const group = rules.value?.views.find((each) => each.view === view);
+    return t.views.scope(view, group && deviceOf(group));
+  };
   const [later, setLater] = useState<Explained>();
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
@@ -57,7 +62,7 @@ function Steps(asked: Asked) {
   const allowing = (label: string, hours: number, success: string, view?: string) =>
     button(label, () => setName("allow", [name], hours * 3600, { view }), false, success, texts.remedies.stillBlocked(name));
   const blocking = (label: string, view?: string) =>
-    button(label, () => setName("block", [name], 0, { view }), true, texts.remedies.blocked(name, view), texts.remedies.stillAnswered(name));
+    button(label, () => setName("block", [name], 0, { view }), true, texts.remedies.blocked(name, view && scope(view)), texts.remedies.stillAnswered(name));
   if (first.problems.length) return <Problems of={first.problems} />;
   return (
     <Contents of={later ? { ...first, value: later } : first}>
@@ -68,15 +73,15 @@ function Steps(asked: Asked) {
           {failure && <p class="failure"><b class="warning">{failure}</b> {cure}</p>}
           {may("settings") && list && (
             <div class="tools">
-              {view && allowing(t.views.allow(view), 1, t.views.allowed(name, view), view)}
+              {view && allowing(t.views.allow(scope(view)), 1, t.views.allowed(name, scope(view)), view)}
               {allowing(view ? t.views.allowAll : t.activity.allowHour, 1, t.activity.allowed(name))}
-              {view && allowing(t.queries.allowIn(view), 0, t.queries.allowed(name, view), view)}
+              {view && allowing(t.queries.allowIn(scope(view)), 0, t.queries.allowed(name, scope(view)), view)}
               {allowing(view ? t.queries.allowAll : t.queries.allow, 0, t.queries.allowed(name))}
             </div>
           )}
           {may("settings") && !list && lines.some((line) => BY_RESOLVER.test(line)) && (
             <div class="tools">
-              {view && blocking(t.views.block(view), view)}
+              {view && blocking(t.views.block(scope(view)), view)}
               {blocking(t.queries.block)}
             </div>
           )}

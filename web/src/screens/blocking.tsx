@@ -63,11 +63,7 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
               <Services {...props} />
               <BlockedNames {...props} />
               <Switches {...props} />
-              {isForAll(group) ? (
-                <BlockingMode key={`${all.blocking_mode} ${all.blocking_addresses}`} {...props} />
-              ) : (
-                lists
-              )}
+              {isForAll(group) ? <BlockingMode {...props} /> : lists}
               {device && <DeviceDetails name={device} />}
             </div>
           );

@@ -1,7 +1,5 @@
 // Texts of the header, Home, alarms, the buttons for queries, and new secondary zones.
 
-const inView = (view?: string) => (view ? ` in ${view}` : "");
-
 export const texts = {
   header: {
     skip: "Skip to the contents",
@@ -53,8 +51,8 @@ export const texts = {
   },
   remedies: {
     working: "Waiting until the change takes effect …",
-    blocked: (name: string, view?: string) =>
-      `${name} is now blocked${view ? inView(view) : " for everybody"}. To undo this, remove it under Blocking.`,
+    blocked: (name: string, scope?: string) =>
+      `${name} is now blocked${scope ? ` ${scope}` : " for everybody"}. To undo this, remove it under Blocking.`,
     stillAnswered: (name: string) =>
       `${name} is among the blocked names, but this node still answers it for this client. The steps below show why.`,
     stillBlocked: (name: string) =>
