@@ -128,6 +128,9 @@ def _read(value: Any, path: str, reading: ParseContext) -> Any:
     if reverse_name(entry.name):
         what = f"{entry.name[:-1]} is an IP address, not a name."
         return reading.refuse(path, what, "The name comes first, then its address.")
+    if "," in entry.name:
+        what = f"{entry.name[:-1]} is not one name."
+        return reading.refuse(path, what, "Add an entry for each name.")
     if entry.name == "*." or "*" in entry.name.removeprefix("*."):
         what = f"{entry.name[:-1]} is not a valid wildcard."
         return reading.refuse(path, what, "Write it like *.example.com.")
@@ -152,6 +155,8 @@ def canonical_record(kind: str | None, value: str | None) -> tuple[str, str | No
     follows from *value*. Raises ParseError."""
     from dns_node.wire.rdata import parse_rdata, parse_type, rdata_text
 
+    if not kind and value and "://" in value:
+        raise ParseError("the value must be an address or a host name, not a URL")
     kind = canonical_type(kind or _implied_type(value or ""))
     if kind in (PASS, ABSENT):
         if value is not None:

@@ -39,6 +39,14 @@ def corrections(typed: str) -> Iterator[str]:
             yield from (head + each + tail[1:], head + each + tail)
 
 
+def mistyped_keyword(typed: str, known: Iterable[str]) -> str:
+    """Return the one of *known* that *typed* misspells by one error or cuts short, or ''. Mere
+    likeness is not enough, because "unpause" resembles "pause", and "move" resembles "remove"."""
+    word = typed[:40].lower()
+    near = set(corrections(word))
+    return nearest(word, (k for k in known if k.lower() in near or k.lower().startswith(word)))
+
+
 def did_you_mean(typed: str, known: Iterable[str]) -> str:
     """Return a question that names the `nearest` of *known*, or '' if none is close."""
     near = nearest(typed, known)

@@ -102,7 +102,7 @@ def parse_type(text: str) -> int:
     near = difflib.get_close_matches(text.upper(), dns.rdatatype.RdataType.__members__, 1, 0.75)
     letters = sorted(text.upper())
     near += [each.name for each in TYPES.values() if sorted(each.name) == letters]
-    hint = f"; did you mean {near[0]}?" if near else "; write unknown types like TYPE65534"
+    hint = f"; did you mean {near[0]}?" if near else " like A, MX or TYPE65534"
     raise TypeParseError(f'"{text[:40]}" is not a record type{hint}')
 
 

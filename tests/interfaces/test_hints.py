@@ -1,9 +1,12 @@
 """The answer to a plausible mistake names what the user meant."""
 
+import re
+
 import pytest
 
 from dns_node.diagnostics.suggestions import nearest
 from dns_node.interfaces.console.session import Session
+from dns_node.service.actions.foreign_terms import HINTS
 from tests.interfaces.fake_node import ask
 
 
@@ -27,6 +30,13 @@ from tests.interfaces.fake_node import ask
         ("ADD: www.example.com A 2001:db8::1", "AAAA"),
         ("ADD: www.example.com SVR 1 1 1 a.example", "SRV"),
         ("ALLOW add 192.0.2.0/24", "access.recursion"),
+        ("rndc reload", "RELOAD"),
+        ("named-checkzone a.example db.a", "LOAD"),
+        ("HELP allow-transfer", "transfers.rules"),
+        ("SETTINGS also-notify 192.0.2.1", "transfers.notify"),
+        ("DROP VIEW kids", "VIEW remove"),
+        ("FLUSH a.example", "FLUSH name NAME"),
+        ("DEVICE remvoe Tablet", "mean remove"),
         ("CACHE clear", "FLUSH all"),
         ("BLOCKING resume", "no pause"),
         ("SETTINGS access.recursion 192.0.2.0/24", "access.recursion add"),
@@ -77,6 +87,40 @@ def test_an_unknown_name_gets_the_nearest_one(
 ) -> None:
     ask(console, setup)
     assert meant in " ".join(ask(console, line).lines)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "DEVICE move Tablet kids",
+        "SETUP disallow 10.0.0.0/8",
+        "server 192.0.2.1",
+        "ADD: 192.0.2.1 A www.example.com",
+        "LOCAL remove 192.0.2.1",
+        "LOCAL add a.lan,b.lan 192.0.2.1",
+        "SERVICE add tiktok for 1h",
+        "SETUP allow 192.168.1.0 255.255.255.0",
+        "ROUTE add default 192.0.2.1",
+        "restart",
+        "LOCAL add 'a.lan' 192.0.2.1",
+        "SETUP ads 10.0.0.0/8 query-log=off",
+        "ZONE add a.example ns=ns1",
+    ],
+)
+def test_an_unclear_line_is_refused_without_a_guess(console: Session, line: str) -> None:
+    reply = ask(console, line)
+    assert reply.exit_status == 1
+    assert not re.search("Did you mean|in-addr|BEGIN", " ".join(reply.lines))
+
+
+def test_the_help_that_foreign_terms_refer_to_exists(console: Session) -> None:
+    for line in set(re.findall(r"HELP [\w.]*\w", " ".join(HINTS.values()))):
+        assert ask(console, line).exit_status == 0, line
+
+
+def test_show_names_only_the_service_that_was_asked_for(console: Session) -> None:
+    ask(console, "SERVICE add chat video")
+    assert [line.split()[0] for line in ask(console, "SERVICE show chat").lines[1:]] == ["chat"]
 
 
 def test_a_common_suffix_does_not_make_names_alike() -> None:

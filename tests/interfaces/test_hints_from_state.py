@@ -12,6 +12,10 @@ from tests.interfaces.fake_node import ask
         ("DEVICE add Tablet 192.0.2.2", "DEVICE show Tablt", "Tablet"),
         ("ADD: w.a.example A 10.0.0.1 view=kids", "REMOVE: w.a.example A 10.0.0.1", "view=kids"),
         ("BLOCK add ads.a.example", "REMOVE: ads.a.example A", "BLOCK remove ads.a.example"),
+        ("LOCAL add nas.lan 10.0.0.9", "REMOVE: nas.lan A", "LOCAL"),
+        ("LOCAL add nas.lan 10.0.0.9", "SHOW nas.lan", "LOCAL"),
+        ("LOCAL add nas.lan 10.0.0.9", "LOCAL add nas.lan 10.0.0.8", "LOCAL show"),
+        ("LOCAL add nas.lan 10.0.0.9", "LOCAL add files.lan nas", '"nas."'),
         *(
             ("ADD: w.garden.example TXT x", f"ACCOUNT team zone {typed}.example", "garden.example")
             for typed in ("gardden", "agrden", "harden", "garen")

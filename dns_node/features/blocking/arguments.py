@@ -32,10 +32,10 @@ def _read_names(text: str) -> list[str]:
         if re.match(r"\w+://[^/]*/.", name):
             hint = "For a site, write only its domain. For a list of names, write: LIST add URL"
             raise bad_line("a URL is not a domain name.", hint)
-        if reverse_name(name.partition("/")[0]) and "/" in name:
-            hint = "To choose who may use the resolver, see: HELP access.recursion"
-            raise bad_line(f'"{name[:50]}" is a network, and this verb takes domains.', hint)
-        if "." not in name or "=" in name:
+        if reverse_name(name.partition("/")[0]):
+            hint = "This verb takes only domains. For who may ask, see: HELP access.recursion"
+            raise bad_line(f'"{name[:50]}" is not a domain name.', hint)
+        if "." not in name or "=" in name or name.endswith(";"):
             raise bad_line(f'"{name[:40]}" is not a domain name.', _hint_for(name[:40].lower()))
     return names
 
@@ -56,15 +56,15 @@ def _hint_for(word: str) -> str:
     if word in ("view", "in", "for") or not word.replace("-", "").isalnum():
         return ""
     return (
-        f'Write a whole name like {word}.com, or "{word}." for a TLD. To choose the clients, add '
-        f"device=NAME or view=NAME. For a whole service, write: SERVICE block {word}"
+        'A domain has a dot, like example.com or the TLD "zip.". To choose the clients, add '
+        "device=NAME or view=NAME. See also HELP SERVICE and HELP BLOCKING."
     )
 
 
 def _read_duration(text: str) -> int:
     if text.isdigit():
         number = text[:9]
-        hint = f"Write the time as one word, such as {number}m, {number}h or {number}d."
+        hint = f"Write the time as one word, such as {number}s, {number}m or {number}h."
         raise bad_line(f'"{number}" is not a time.', hint)
     try:
         duration_s = parse_ttl(text, DURATION_S_MAX) if text[-1:].isalpha() else 0
@@ -88,6 +88,14 @@ def _read_days(text: str) -> list[str]:
         raise bad_line(f'"{text[:40]}" is neither days nor a list.', hint)
     spans = ((DAYS.index(part[:3]), DAYS.index(part[-3:])) for part in text.split(","))
     return [DAYS[(first + n) % 7] for first, last in spans for n in range((last - first) % 7 + 1)]
+
+
+def _read_id(text: str) -> str:
+    """Return the id of a service or a list, unless *text* begins a time as it does after BLOCK."""
+    if text.lower() in ("for", "until"):
+        hint = "This form takes no time. For certain hours, see HELP BLOCKING schedule."
+        raise bad_line(f'"{text}" is unexpected.', f"{hint} For clients, add device= or view=.")
+    return text
 
 
 def _read_scheduled(text: str) -> str:
@@ -122,7 +130,7 @@ def _service_ids(context: Completing) -> list[str]:
 
 
 Device = Annotated[str, Kind("NAME", complete=device_names)]
-ServiceId = Annotated[str, Kind("ID", complete=_service_ids)]
+ServiceId = Annotated[str, Kind("ID", _read_id, _service_ids)]
 Address = Annotated[str, Kind("ADDRESS")]
 Url = Annotated[str, Kind("URL")]
 Names = Annotated[list[str], Kind("NAME", _read_names)]
@@ -131,6 +139,6 @@ AllowedNames = Annotated[list[str], _stored_names("allowed_names")]
 Duration = Annotated[int, Kind("TIME", _read_duration, lambda _: ("5m", "30m", "2h", "1d"))]
 Hours = Annotated[tuple[str, str], Kind("HOURS", _read_hours)]
 Days = Annotated[list[str], Kind("DAYS", _read_days, lambda _: (*DAYS, "mon-fri", "sat,sun"))]
-NewList = Annotated[str, Kind("LIST", complete=_known_lists)]
-UsedList = Annotated[str, Kind("LIST", complete=_used_lists)]
+NewList = Annotated[str, Kind("LIST", _read_id, _known_lists)]
+UsedList = Annotated[str, Kind("LIST", _read_id, _used_lists)]
 ScheduledList = Annotated[str, Kind("LIST", _read_scheduled, lambda at: [ALL, *_known_lists(at)])]

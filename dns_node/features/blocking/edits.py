@@ -377,8 +377,9 @@ def _read_services(draft: Draft, texts: list[str]) -> list[str]:
         has_failed = read_state(draft.directory, source)[1] is not None
         state = "could not be loaded" if has_failed else "are not loaded yet"
         draft.notes.append(
-            f"warning: the definitions of services {state}. Blocking begins when they are; a "
-            "failed download or an unknown service raises an alarm."
+            f"warning: the definitions of services {state}, so these ids are not checked: "
+            f"{', '.join(ids)}. Blocking begins when the definitions arrive; a failed download or "
+            "an unknown service raises an alarm."
         )
     elif unknown := [each for each in ids if each not in known]:
         hint = did_you_mean(unknown[0], known) or "SERVICE catalog lists the ids."

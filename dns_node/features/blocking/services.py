@@ -100,15 +100,25 @@ def list_services(
     *, view: View | None = None, device: arguments.Device | None = None
 ) -> Invocation:
     query = requests.DeviceFilter(device)
-    return Invocation(controls.show_blocking, query=query, render=partial(_render_blocked, view))
+    return Invocation(
+        controls.show_blocking, query=query, render=partial(_render_blocked, view, "")
+    )
+
+
+@form(SERVICE, "show ID", "show for whom a service is blocked", example="SERVICE show tiktok")
+def show_service(
+    id_: arguments.ServiceId, *, view: View | None = None, device: arguments.Device | None = None
+) -> Invocation:
+    query, render = requests.DeviceFilter(device), partial(_render_blocked, view, id_.lower())
+    return Invocation(controls.show_blocking, query=query, render=render, is_text_only=True)
 
 
 @form(
     SERVICE,
-    "block ID...",
+    "add ID...",
     "block services",
-    example="SERVICE block tiktok device=Tablet",
-    also=("add|create|new ID...",),
+    example="SERVICE add tiktok device=Tablet",
+    also=("block|create|new ID...",),
     writes=NAMES,
 )
 def block_services(
@@ -122,10 +132,10 @@ def block_services(
 
 @form(
     SERVICE,
-    "unblock ID...",
+    "remove ID...",
     "stop blocking services",
-    example="SERVICE unblock tiktok device=Tablet",
-    also=("remove|delete|del|rm ID...",),
+    example="SERVICE remove tiktok device=Tablet",
+    also=("unblock|delete|del|rm ID...",),
     writes=NAMES,
 )
 def unblock_services(
@@ -153,13 +163,17 @@ def subscribe(url: arguments.Url | None = None) -> Invocation:
     return Invocation(subscribe_to_services, body=requests.ServiceSource(url))
 
 
-def _render_blocked(view: str | None, found: BlockingOverview, call: Call) -> Iterable[str]:
+def _render_blocked(
+    view: str | None, only: str, found: BlockingOverview, call: Call
+) -> Iterable[str]:
     rows = []
     for label, group in groups_for(found, view):
         rows += [(each, label, "always") for each in group.blocked_services]
         for period in (each.period for each in group.schedule):
             when = f"{period.start}-{period.end} {','.join(period.days)}"
             rows += [(each, label, when) for each in period.blocked_services]
+    if only and not (rows := [row for row in rows if row[0] == only]):
+        return [f"{only} is not among the blocked services; SERVICE list shows them"]
     if not rows:
         return ["no services are blocked; SERVICE catalog shows those that can be"]
     return table(("SERVICE", "FOR", "WHEN"), rows)

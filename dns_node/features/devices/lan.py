@@ -104,7 +104,13 @@ LAN: Final = Verb(
 )
 
 
-@form(LAN, "", "list the connected networks, and the clients seen in them", example="LAN")
+@form(
+    LAN,
+    "",
+    "list the connected networks, and the clients seen in them",
+    example="LAN",
+    also=("list|ls|show",),
+)
 def list_lan() -> Invocation:
     return Invocation(LanActions.show_lan, render=lambda found, call: _lines(found))
 

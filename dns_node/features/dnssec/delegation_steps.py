@@ -27,7 +27,7 @@ def plan_off(
         # Caches may still have a DS record that the parent has just removed.
         reason = f"{name} still waits for its parent zone"
         return plan_keys(snapshot, apex, zone_keys, keys, now_s, reason, is_whole=False)
-    if parent.problem:
+    if parent.problem and (zone_keys is not None or snapshot.zone(apex) is not None):
         hint = "add force if you are sure that the parent zone has no DS record for it"
         raise InputError([Problem("", f"{parent.problem}; {hint}")])
     if not parent.records:

@@ -1,5 +1,6 @@
 """The actions that list, add and remove local names."""
 
+from collections.abc import Collection, Iterator
 from typing import Annotated, Any
 
 from msgspec import Meta, Struct, structs
@@ -113,6 +114,7 @@ async def add_local_names(call: Call[object, NewLocalNames]) -> Answer:
         for view in {each.view for each in added if each.view}:
             check_view(find_sections(draft.snapshot, draft.settings), view)
         items = {entry.identity: item for entry, item in _stored(draft)}
+        draft.notes += _doubts(added[0], items) if len(added) == 1 else ()
         items |= {each.identity: each.as_json() for each in added}
         draft[LOCAL_NAMES] = list(items.values())
 
@@ -141,6 +143,16 @@ async def remove_local_name(call: Call[LocalNameRemoval]) -> Answer:
         draft[LOCAL_NAMES] = kept
 
     return await edit_settings(call, [LOCAL_NAMES], remove)
+
+
+def _doubts(new: LocalNameSection, old: Collection[tuple[str | None, ...]]) -> Iterator[str]:
+    """Yield notes on unexpected effects of *new*; *old* has the identities of the other entries."""
+    name = new.name[:-1]
+    if new.identity not in old and any(each[:3] == new.identity[:3] for each in old):
+        yield f"note: {name} keeps its other {new.type} values; LOCAL show {name} lists them"
+    target = new.value or ""
+    if new.type == "CNAME" and target.count(".") == 1 and all(each[0] != target for each in old):
+        yield f'warning: {name} is now an alias of "{target}", which is taken as a complete name'
 
 
 def _stored(draft: SettingsDraft) -> list[tuple[LocalNameSection, Any]]:

@@ -7,7 +7,7 @@ from dns_node.config.local_names import ABSENT, DEFAULT_TTL_S, PASS, canonical_t
 from dns_node.config.shared_settings import in_force
 from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.features.local_names import actions
-from dns_node.service.actions.arguments import View
+from dns_node.service.actions.arguments import View, refuse_address
 from dns_node.service.actions.grammar import Completing, Kind, Remainder, form
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.tables import table
@@ -35,9 +35,14 @@ def _read_record(words: Sequence[Word]) -> _Record:
     except ParseError:
         if len(words) == 1:
             return None, words[0].text
-        hint = "Add one value at a time, like: LOCAL add nas.lan 192.168.1.9 ttl=5m"
-        raise bad_line(f'"{words[0].text[:64]}" is not a record type.', hint) from None
+        what = f'expected one value, or a type and its value, found "{raw_text(words)[:80]}".'
+        raise bad_line(what) from None
     return kind, raw_text(words[1:]) if words[1:] else None
+
+
+def _read_owner(text: str) -> str:
+    refuse_address(text, "The name comes first, then its address. LOCAL list shows both.")
+    return text
 
 
 def _read_ttl(text: str) -> int:
@@ -47,7 +52,7 @@ def _read_ttl(text: str) -> int:
         raise bad_line(f"{error}.") from None
 
 
-Owner = Annotated[str, Kind("NAME", complete=_known_names)]
+Owner = Annotated[str, Kind("NAME", _read_owner, _known_names)]
 Record = Annotated[_Record, Remainder(_read_record, _types, "[TYPE] VALUE")]
 Ttl = Annotated[int, Kind("TIME", _read_ttl)]
 

@@ -17,7 +17,7 @@ from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.record_line import ParsedRecord
 from dns_node.features.records.mistyped_zone import warn_of_mistyped_zone
-from dns_node.features.records.record_verbs import Show, find_shown
+from dns_node.features.records.record_verbs import Show, find_shown, note_local_name
 from dns_node.features.records.typed_record import (
     NewRecord,
     OldRecord,
@@ -243,6 +243,7 @@ def _look_elsewhere(call: Call[object, Change], edit: Remove) -> Iterator[Detail
         blocked = effective_value(call.api.settings, _BLOCKED, snapshot.setting(_BLOCKED))
         if any(each.rstrip(".") == name for each in blocked):
             yield Detail(f"note: this name is blocked; BLOCK remove {name} ends that")
+        yield from note_local_name(call, snapshot, edit.owner)
         zone = find_shown(snapshot, call.api.settings, Show(edit.owner, rrtype, zone=edit.zone))
         for view in zone.find_differing(edit.owner, rrtype) if zone else ():
             yield Detail(f"note: the view {view} differs here; for its records, add view={view}")

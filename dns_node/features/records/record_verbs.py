@@ -6,6 +6,7 @@ from itertools import chain
 from typing import Annotated, Final
 
 from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.nsec_chain import without_signing
@@ -41,13 +42,14 @@ from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import (
     bad_line,
 )
-from dns_node.service.actions.replies import DONE, REFUSED, VerbReply
+from dns_node.service.actions.replies import DONE, REFUSED, Detail, VerbReply
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.zone_signing import is_ours
 from dns_node.service.known_views import check_view, find_sections, view_overlays
 from dns_node.service.reading import rrsets_of
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text, reverse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
@@ -134,6 +136,15 @@ def show_name(
     return Invocation(show, query=wanted, for_json=Invocation(list_shown, query=wanted))
 
 
+def note_local_name(call: Call, snapshot: StoreSnapshot, owner: WireName) -> Iterator[Detail]:
+    """Yield a note if *owner* is a local name, which the verbs for records don't reach."""
+    if call.read_filter().may_read_all:
+        name = name_text(owner)
+        settings = in_force(call.api.settings, dict(snapshot.settings()))
+        if any(each.name == name for each in settings.local_names):
+            yield Detail(f"note: this is a local name; see LOCAL show {name[:-1]} and HELP LOCAL")
+
+
 @action(right=Need("read"))
 async def show(call: Call[Show]) -> VerbReply:
     """Print the records at one name in master-file form (AXFR: of the whole zone)."""
@@ -143,9 +154,8 @@ async def show(call: Call[Show]) -> VerbReply:
         zone = find_shown(snapshot, call.api.settings, value)
         if zone is None:
             which = "" if value.zone is None else f" {name_text(value.zone)}"
-            return VerbReply(
-                (f"no zone{which} here holds {name}; ZONE list shows the zones",), REFUSED
-            )
+            missing = f"no zone{which} here holds {name}; ZONE list shows the zones"
+            return VerbReply((missing, *note_local_name(call, snapshot, value.owner)), REFUSED)
         lines, octets, slices = [], 0, Slices()
         for line in _record_lines(zone, value):
             await slices.rest()

@@ -84,7 +84,9 @@ def read_record(words: Sequence[Word], example: str) -> ParsedRecord:
     """
     text = _record_text(words)
     owner, rest = split_field(text)
-    refuse_address(owner)
+    is_reverse = not rest.strip() or "PTR" in rest.upper().split()
+    order = f"The name comes first, as in: {example.replace('{name}', 'www.example.com')}"
+    refuse_address(owner, "" if is_reverse else order)
     if owner.startswith('"'):
         raise bad_line("write the name without quotes.")
     if owner and not rest.strip():
@@ -102,6 +104,8 @@ def _invalid(error: ParseError, rest: str) -> InputError:
     with suppress(ParseError):
         _, rrtype, data = parse_fields(rest)
         values = data.replace(",", " ").split()
+        if rrtype in (A, AAAA) and len(values) == 2 and any(map(is_ttl, values)):
+            return bad_line(what, _MISPLACED["ttl"])
         if rrtype in (A, AAAA) and values and all(map(reverse_name, values)):
             if len(values) > 1:
                 return bad_line(what, "A record has one address; add each further one with ADD:")

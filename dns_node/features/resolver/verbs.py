@@ -46,8 +46,7 @@ def _read_query_type(text: str) -> int:
     try:
         return read_type(text)
     except InputError:
-        hint = "To ask as somebody, write client=ADDRESS, view=NAME or device=NAME."
-        raise bad_line(f'"{text[:40]}" is not a record type like A or MX.', hint) from None
+        raise bad_line(f'"{text[:40]}" is not a record type like A or MX.') from None
 
 
 def _read_client(text: str) -> str:

@@ -15,6 +15,7 @@ from dns_node.config.typed_values import UNREADABLE, ParseContext, Shape
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.devices.verbs import device_names
 from dns_node.features.settings.list_edits import VIEW_KEYS, find_view, item_name
+from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.arguments import view_names, zone_names
 from dns_node.service.actions.grammar import Completer, Completing, Remainder
 from dns_node.service.actions.options import bad_line
@@ -59,6 +60,8 @@ def read_key(text: str) -> str:
         return outer[0]
     if meant := [each for each in known if each.endswith(f".{name}")]:
         raise bad_line(f'"{name}" is not a setting.', f"Did you mean {' or '.join(meant[:3])}?")
+    if hint := foreign_terms.HINTS.get(text.lower()):
+        raise bad_line(f'"{text}" is not a setting.', hint)
     if near := [each for each in get_close_matches(name[:80], known, 1) if each in FILE_KEYS]:
         raise bad_line(f'"{name[:80]}" is not a setting.', f"Did you mean {near[0]}?")
     return find_setting(text).name

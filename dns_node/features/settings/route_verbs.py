@@ -28,6 +28,9 @@ _SERVER: Final = re.compile(r"\d+(\.\d+){3}|[^/]*:[^/]*|\w+://.*")
 
 
 def _read_domain(text: str) -> str:
+    if text.lower() in ("*", "all", "any", "default"):
+        hint = "To forward all names, see HELP recursion.upstreams. End a TLD with a dot."
+        raise bad_line(f'"{text}" is not a domain.', hint)
     if _SERVER.fullmatch(text):
         hint = "The domain comes first, as in: ROUTE add lan 192.0.2.53. For reverse names, give "
         raise bad_line(f'"{text[:40]}" is not a domain.', f"{hint}a network such as 192.0.2.0/24.")

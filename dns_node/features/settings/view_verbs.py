@@ -89,7 +89,8 @@ async def create_view(call: Call[object, dict[str, list[str]]]) -> Answer:
     def edit(draft: SettingsDraft) -> Edited:
         draft.require_stored(VIEWS)
         if name in view_names(draft.snapshot.setting(VIEWS)):
-            hint = f"To add clients, write VIEW set {name} networks add NETWORK."
+            hint = f"To add clients, write VIEW set {name} networks add NETWORK, "
+            hint += f"or DEVICE set NAME view={name}."
             raise ActionError.of(Code.ALREADY_EXISTS, f"There is a view {name} already.", hint)
         entry, hints = {"name": name, **call.body}, []
         if entry.keys().isdisjoint(_CLIENT_KEYS):

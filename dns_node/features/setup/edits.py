@@ -150,6 +150,9 @@ def _servers(upstream: str) -> list[str]:
 
 
 def _parse_network(text: str) -> str:
+    if text.startswith("255."):
+        what = f'"{text[:64]}" is a netmask, not a network.'
+        raise ActionError.of(Code.INVALID, what, "Write both as one word, like 192.168.1.0/24.")
     try:
         return str(ip_network(text, strict=False))
     except ValueError:

@@ -41,7 +41,10 @@ _OPTIONS: Final = (*NAMES, FORCE)
 def _read_server(text: str) -> WireName:
     if "," in text:
         raise bad_line("ns= takes one name.", "Repeat ns= for each name server.")
-    return read_name(text, "Write the host name of the name server.")
+    name = read_name(text, "Write the host name of the name server.")
+    if "." not in text and text.lower() != "localhost":
+        raise bad_line(f'"{text}" is not a whole name.', "Write it like ns=ns1.example.com.")
+    return name
 
 
 def _read_new_name(text: str) -> str:

@@ -112,6 +112,8 @@ def unknown_option(form: Form, word: Word) -> InputError:
     """Return the error for a *word* that looks like an option which *form* does not have."""
     name = word.text.partition("=")[0][:40]
     near = _similar_option(form, name.lstrip("-").lower())
+    if near == name.lower():
+        return bad_line(f'"{word.text[:40]}" is unexpected.', f"Usage: {form.usage}")
     hint = f"Did you mean {near}?" if near else f"Usage: {form.usage}"
     return bad_line(f'"{name}" is not an option here.', hint)
 

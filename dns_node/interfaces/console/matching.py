@@ -4,11 +4,12 @@ The pattern whose keywords match first decides, even if the rest of the line doe
 incomplete ``ACCOUNT add anna`` is an error, and never a line about an account named ``add``.
 """
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
-from difflib import get_close_matches
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.suggestions import mistyped_keyword
 from dns_node.interfaces.console.line_options import as_option, separate, unknown_option
 from dns_node.service.actions.grammar import (
     Argument,
@@ -24,6 +25,7 @@ from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.tokens import Word
 
 Values = Mapping[str, Any]
+_FORMS_SHOWN_MAX: Final = 8
 
 
 class Stop(NamedTuple):
@@ -127,6 +129,8 @@ class Attempt:
             return kind.parse(word.raw)
         if word.has_open_quote:
             raise bad_line("a closing double quote is missing.")
+        if not word.is_from_shell and re.fullmatch(r"'\S+\.\S+'", word.raw):
+            raise bad_line(f"{word.raw[:60]} has single quotes.", "Leave them out.")
         if _looks_like_option(word):
             raise unknown_option(self.form, word)
         return kind.parse(word.text)
@@ -168,8 +172,8 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
     if is_last and not _looks_like_option(word) and (errors := first.option_errors()):
         return errors[0]  # The word may be the value of the option that is missing.
     keywords = [each.spellings[0] for each in expected if isinstance(each, Keyword)]
-    if near := get_close_matches(word.text[:40].lower(), keywords, 1, 0.7):
-        hint = f"Did you mean {near[0]}? {hint}"
+    if len(word.text) > 2 and (near := mistyped_keyword(word.text, keywords)):
+        hint = f"Did you mean {near}? {hint}"
     elif errors := [stop.error for each in closest for stop in each.last_stops() if stop.error]:
         problem = errors[0].problems[0]
         return errors[0] if problem.hint else bad_line(problem.what, hint)
@@ -181,6 +185,12 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
 
 
 def _usage_hint(forms: Sequence[Form]) -> str:
-    if len(set(forms)) == 1 and forms[0].summary:
-        return f"Usage: {forms[0].usage}"
+    taught = [form for form in dict.fromkeys(forms) if form.summary]
+    if len(taught) == 1:
+        usage = taught[0].usage
+        examples = [each for each in taught[0].examples if not usage.startswith(each)]
+        return f"Usage: {usage}" + (f", as in: {examples[0]}" if examples else "")
+    if taught:
+        short = (re.sub(r" \[\S+=\S+\]", "", form.usage) for form in taught[:_FORMS_SHOWN_MAX])
+        return f"Usage: {'; '.join(short)} (HELP {taught[0].verb.name} shows more)"
     return f"HELP {forms[0].verb.name} shows the forms."

@@ -18,7 +18,16 @@ _COLLECTIONS: Final = (
     "MEMBER",
     "LIST",
     "BLOCK",
+    "LOCAL",
+    "SERVICE",
 )
+_ACTIONS: Final = {
+    "ADD": "add",
+    "REMOVE": "remove",
+    "DROP": "remove",
+    "SHOW": "show",
+    "LIST": "list",
+}
 _HINTS: Final = (
     ("CACHE", "clear flush purge", "To empty the caches, write: FLUSH all"),
     ("FLUSH", "cache caches", "To empty the caches, write: FLUSH all"),
@@ -27,6 +36,7 @@ _HINTS: Final = (
     ("ZONE", "forward", "To forward a domain, see: HELP ROUTE"),
     ("DNSSEC", "enable sign", "Write: DNSSEC ZONE on"),
     ("DNSSEC", "disable unsign", "Write: DNSSEC ZONE off"),
+    ("BLOCKING", "disable enable unpause", "Use BLOCKING pause [for TIME], or BLOCKING resume."),
     ("EXPORT", ">", "To save it, run this in a shell: dns-node ctl EXPORT ZONE > FILE"),
 )
 """A verb, words that it does not take, and what to do instead."""
@@ -36,11 +46,11 @@ def explain_habit(verb_name: str, words: Sequence[Word]) -> InputError | None:
     """Return a better error for an invalid line with *words* after its verb, or None."""
     texts = [word.raw.lower().rstrip(";") for word in words]
     is_record = any(text.upper() in TYPE_NAMES for text in texts[1:])
-    if texts and verb_name in ("ADD", "REMOVE", "SHOW") and not is_record:
+    if texts and verb_name in _ACTIONS and not is_record:
         noun = texts[0].upper().removesuffix("S")
-        if noun in _COLLECTIONS:
-            action = "list" if verb_name == "SHOW" and not texts[1:] else verb_name.lower()
-            return bad_line(f"{verb_name} is for records.", f"Use: {noun} {action}")
+        if noun in _COLLECTIONS and noun != verb_name:
+            action = "list" if verb_name == "SHOW" and not texts[1:] else _ACTIONS[verb_name]
+            return bad_line(f'"{texts[0]}" is unexpected.', f"Use: {noun} {action}")
     for name, foreign, hint in _HINTS:
         if name == verb_name and (found := [text for text in texts if text in foreign.split()]):
             return bad_line(f'"{found[0]}" is unexpected.', hint)

@@ -19,6 +19,7 @@ from dns_node.interfaces.console.conversation import Conversation, Transaction
 from dns_node.interfaces.console.layout import lay_out
 from dns_node.interfaces.console.transaction_lines import is_meant_as_begin
 from dns_node.interfaces.console.verb_table import SETTINGS, Request, verb_table
+from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.options import bad_line, join_options
@@ -346,7 +347,8 @@ class Session:
     async def _help(self, call: Call[object, tuple[str, ...]]) -> VerbReply:
         """Explain a verb, else a setting, else list the forms that mention the word."""
         name, *words = call.body or ("",)
-        if name and name.rstrip(":").upper() not in self.table.verbs:
+        is_foreign = name.lower() in foreign_terms.HINTS
+        if name and not is_foreign and name.rstrip(":").upper() not in self.table.verbs:
             try:
                 request = self.table.parse(SETTINGS, arguments=[name])
             except InputError:

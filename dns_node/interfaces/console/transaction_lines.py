@@ -61,5 +61,5 @@ def _resembles_begin(text: str) -> bool:
     return any(
         "BEGIN" in word or get_close_matches(word, (*_OPENERS, "START"), 1, _LATER_WORD_LIKENESS)
         for word in words
-        if not word.startswith("STAT")  # It is closer to STATUS.
+        if not word.startswith(("STAT", "RESTART"))  # These only look like START.
     )

@@ -10,11 +10,13 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.diagnostics.errors import InputError
-from dns_node.diagnostics.suggestions import nearest
+from dns_node.diagnostics.suggestions import mistyped_keyword
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.interfaces.console import help, session_verbs
+from dns_node.interfaces.console.layout import wrap
 from dns_node.interfaces.console.matching import attempts, usage_error
 from dns_node.interfaces.console.other_habits import explain_habit
+from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.grammar import DEFAULT_TTL, Form
 from dns_node.service.actions.options import DRY_RUN, bad_line, options_from
@@ -43,6 +45,7 @@ _SUGGESTIONS = {
     "RESUME": "BLOCKING resume", "UNHIDE": "REMOVE with view=NAME", "UNLOAD": "ZONE remove",
     "STOP": "QUIT", "CERT": "CERTIFICATE", "UPDATE": "ADD, REMOVE or REPLACE",
     "BEDTIME": "BLOCKING schedule", "START": "BEGIN", "TRANSACTION": "BEGIN",
+    "DISABLE": "BLOCKING pause or LIST disable", "ENABLE": "BLOCKING resume or LIST enable",
     "ROLLBACK": "ABORT (for an open transaction) or UNDO (for an applied change)",
 }  # fmt: skip
 """Maps verbs familiar from other tools to the equivalent verb here, for suggestions."""
@@ -106,6 +109,8 @@ class VerbTable:
         hint = f"Did you mean {near}? " * bool(near) + "HELP lists the verbs."
         if word in ("CTL", "DNS-NODE", "./DNS-NODE"):
             hint = "This is the console already: type the verb alone, for example STATUS."
+        elif word.lower() in foreign_terms.HINTS:
+            hint = foreign_terms.HINTS[word.lower()]
         elif word.startswith((";", "//", "--", "/*")):
             hint = "A comment begins with #."
         elif word.rstrip(";") in self.verbs:
@@ -117,8 +122,7 @@ class VerbTable:
     def _suggest(self, word: str) -> str:
         if known := _SUGGESTIONS.get(word) or _SUGGESTIONS.get(word.removesuffix("S")):
             return known
-        near = nearest(word, self.verbs)
-        return "" if word.startswith(("UN", "DIS", "NO")) and near[:2] != word[:2] else near
+        return mistyped_keyword(word, self.verbs)
 
     def verb_of(self, line: str) -> Verb | None:
         """Return the verb of *line*; None for a blank line or a comment.  Raises InputError."""
@@ -180,6 +184,8 @@ class VerbTable:
         of a search for *name*. Raises InputError if nothing is found."""
         if name is None:
             return list(help.overview(self.verbs.values()))
+        if hint := foreign_terms.HINTS.get(name.lower()):
+            return list(wrap(hint, help.COLUMNS))
         try:
             verb = self.find(name.rstrip(":"))
         except InputError:
