@@ -110,7 +110,7 @@ def test_names_and_values_are_completed(node):
     for line, word in {
         "SETTINGS recursion.mo": "recursion.mode", "SETTINGS recursion.mode forw": "forwarding",
         "SETTINGS quiet t": "true", "SETTINGS recursion.routes remove c": "corp.example",
-        "VIEW set office safe": "safe_search", "VIEW set office recursion fa": "false",
+        "VIEW set office sched": "schedule", "VIEW set office recursion fa": "false",
         "VIEW set office networks remove 1": "10.0.0.0/8", "ROUTE remove c": "corp.example",
     }.items():  # fmt: skip
         assert list(complete(VERBS, node, line, "console")) == [f"{word} "]
