@@ -13,7 +13,7 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.config.patterns import matches
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.references.changed_names import ZoneMove
-from dns_node.service.access.principals import OWN_NAMES
+from dns_node.service.access.principals import OWN_NAMES, OWN_POINTERS
 from dns_node.service.access.rules import Rule, known_rules, parse_rule, plain_pattern
 from dns_node.wire.rrset import WireName
 
@@ -97,7 +97,7 @@ def _may_concern(rule: Rule, domain: str) -> bool:
     for name in map(plain_pattern, rule.names):
         _, star, end = name.rpartition("*")
         is_within = f".{end}".endswith(f".{domain}") or (star and f".{domain}".endswith(end))
-        if is_within or (rule.principals and name in OWN_NAMES):
+        if is_within or (rule.principals and name in (*OWN_NAMES, OWN_POINTERS)):
             return True
     return False
 

@@ -8,6 +8,8 @@ from dns_node.config.patterns import matches
 OWN_NAME: Final = "self"
 """In the names of a rule for principals, this stands for the name of the machine that asks."""
 OWN_NAMES: Final = (OWN_NAME, f"*.{OWN_NAME}")
+OWN_POINTERS: Final = "self-ptr"
+"""This stands for the PTR records of the machine's addresses."""
 COMPUTER_NAME_MAX: Final = 15
 """Windows cuts a host name to this length for the name of the computer account."""
 

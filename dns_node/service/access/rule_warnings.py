@@ -6,7 +6,7 @@ from typing import Final
 
 from dns_node.config.spellings import pattern_hint, unmatched_network_hint
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.service.access.principals import OWN_NAMES
+from dns_node.service.access.principals import OWN_NAMES, OWN_POINTERS
 from dns_node.service.access.rules import Rule, known_rules, plain_pattern
 from dns_node.wire.names import reverse_name
 from dns_node.wire.rrtypes import ANY
@@ -80,7 +80,7 @@ def _check_names(rule: Rule) -> Iterator[tuple[str, str]]:
     if unfit or (not rule.zones and rule.verbs & {"keys", "all"}):
         return  # The names may be keys, which can be any text.
     for name in rule.names:
-        if rule.principals and name.lower() in OWN_NAMES:
+        if rule.principals and name.lower() in (*OWN_NAMES, OWN_POINTERS):
             continue
         plain = plain_pattern(name)
         if rule.zones and not any(_may_contain(zone, plain) for zone in rule.zones):

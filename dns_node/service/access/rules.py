@@ -28,6 +28,7 @@ from dns_node.dns.answer.access import Networks
 from dns_node.service.access.principals import (
     OWN_NAME,
     OWN_NAMES,
+    OWN_POINTERS,
     check_pattern,
     is_machine,
     is_matched,
@@ -94,7 +95,8 @@ class Rule:
     @property
     def has_own_pointers(self) -> bool:
         """Whether the rule also covers the PTR records that point to the machine."""
-        return self.has_own_name and PTR in self.types
+        is_named = bool(self.grantor) and OWN_POINTERS in map(str.lower, self.names)
+        return is_named and PTR in (self.types or (PTR,))
 
     def allows(self, need: Need, address: str, now_ms: int, interface: str = "") -> bool:
         """Return whether this rule grants the permission *need* at *now_ms* to a client at
@@ -299,6 +301,8 @@ def rules_for_principal(principal: str, account: str, rules: Iterable[Rule]) -> 
             names += (name.removesuffix(OWN_NAME) + own for name in relative)
         elif relative and rule.is_denial and is_machine(principal):
             names = ["*"]  # It is not known which name is meant.
+        if rule.is_denial and OWN_POINTERS in map(str.lower, names):
+            names += ("*.in-addr.arpa", "*.ip6.arpa")  # Its addresses are not known here.
         if names or not rule.names:
             resolved = replace(rule, names=tuple(names), principals=(), grantor=account)
             found.append(replace(resolved, has_own_name=own is not None and OWN_NAME in relative))

@@ -1,5 +1,5 @@
 """The names of a Kerberos machine that its ticket does not state: a long host name, and the reverse
-names of its addresses. The records in the store decide whether ``self`` covers them.
+names of its addresses. The stored records decide whether ``self`` and ``self-ptr`` cover them.
 
 Windows cuts a host name to 15 characters for the computer account, so the account fits many names.
 A machine gets one only if it is unused, and then holds it with a DHCID record, as a DHCP client
@@ -36,7 +36,7 @@ def extend_self(
 ) -> tuple[Actor, Edits]:
     """Return the principal *actor* with rules for the names in the update *edits* that are its own,
     and *edits* with the records and preconditions that this needs."""
-    if not any(rule.has_own_name for rule in actor.rules or ()):
+    if not any(rule.has_own_name or rule.has_own_pointers for rule in actor.rules or ()):
         return actor, edits
     view_name = next((each.view_name for each in edits.operations if isinstance(each, InView)), "")
     machine, operations = _Machine(snapshot, actor.name, view_name), list(edits.operations)
@@ -71,7 +71,7 @@ def _by_name(edits: Edits) -> dict[tuple[WireName, WireName], list[_Edit]]:
 
 
 def _rules_with(actor: Actor, name: str, *, is_pointer: bool) -> Iterator[Rule]:
-    """Yield the rules of *actor*, each rule for ``self`` followed by a copy for *name*."""
+    """Yield the rules of *actor*, each that stands for *name* followed by a copy that lists it."""
     for rule in actor.rules or ():
         yield rule
         if rule.has_own_pointers if is_pointer else rule.has_own_name:

@@ -401,11 +401,14 @@ def test_a_machine_sets_only_its_own_ptr_records(realm, server, principal, name)
     server.do(f"ADD: 9.{reverse} PTR www.ad.example", "ADD: www.ad.example A 192.0.2.7")
     for address in ("192.0.2.7", "192.0.2.9"):
         assert client.add(server, name, data=address) == "NOERROR"
-    server.do(f"ACCOUNT pointers allow update on {reverse} names self principals *@{REALM}")
-    assert point("7", name) == "REFUSED", "the rule has to list PTR"
-    server.do(
-        f"ACCOUNT pointers allow update on {reverse} names self types PTR principals *@{REALM}"
-    )
+    rule = f"update on {reverse} names {{}} principals *@{REALM}".format
+    for rules in (
+        f"allow {rule('self')}; allow {rule('self types A, PTR')}",
+        f"deny {rule('self-ptr')}; allow {rule('*')}",
+    ):
+        server.do(f"ACCOUNT pointers {rules}")
+        assert point("7", name) == "REFUSED", rules
+    server.do(f"ACCOUNT pointers allow {rule('self-ptr')}")
     assert point("7", name) == point("7", name) == "NOERROR"
     assert name in server.do(f"SHOW 7.{reverse} PTR")
     assert {point("7", "www"), point("8", name), point("9", name), point("9")} == {"REFUSED"}
