@@ -23,6 +23,7 @@ LISTS = {
     "ads.rpz.": ("ads.example 60 CNAME .", "*.google.de 60 CNAME rpz-passthru."),
     "games.rpz.": ("games.example 60 CNAME .", "www.youtube.com 60 CNAME ."),
     "video.blocked-service.": ("video.example 60 CNAME .",),
+    "open.rpz.": ("www.youtube.com 60 CNAME rpz-passthru.",),
     "malware.rpz.": ("malware.example 60 CNAME .",),
 }
 
@@ -278,3 +279,9 @@ def test_safe_search_leaves_mail_alone_and_youtube_on_request():
     policy = policy_at(NOON, {"safe_search_youtube": False}, safe_search=True)
     asked = ("yandex.com A", "yandex.com MX", "yandex.com TXT", "www.youtube.com A")
     assert [each for each in asked if play(policy, each, Internet())[0].is_rewritten] == [asked[0]]
+
+
+@pytest.mark.parametrize("allow_lists", [[], [ALLOW_LIST]])
+def test_a_policy_zone_precedes_a_scheduled_list(allow_lists):
+    keys = {"allow_lists": allow_lists, "zones": [{"name": "open.rpz"}]}
+    assert not blocked(policy_at(NIGHT, {"schedule": [EVENING]}, **keys), "www.youtube.com")

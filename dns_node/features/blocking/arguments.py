@@ -84,7 +84,7 @@ def _read_hours(text: str) -> tuple[str, str]:
 def _read_days(text: str) -> list[str]:
     """Return the days in a list like ``fri-mon,wed``."""
     if not _DAYS.fullmatch(text := text.rstrip(",").lower()):
-        hint = "Write days like mon-fri or sat,sun, and then all, lists, domains or service=ID."
+        hint = "Write days like mon-fri or sat,sun, and then all, lists, name= or service=."
         raise bad_line(f'"{text[:40]}" is neither days nor a list.', hint)
     spans = ((DAYS.index(part[:3]), DAYS.index(part[-3:])) for part in text.split(","))
     return [DAYS[(first + n) % 7] for first, last in spans for n in range((last - first) % 7 + 1)]

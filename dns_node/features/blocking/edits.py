@@ -391,11 +391,6 @@ def change_schedule(draft: Draft, view_name: str | None, wanted: requests.Schedu
     """Add and remove periods of a view's schedule."""
     _require(view_name, _NEEDS_VIEW)
     _require(wanted.add or wanted.remove, "Give the periods to add or to remove.")
-    if isinstance(wanted, requests.TypedScheduleChange):
-        wanted = requests.ScheduleChange(
-            [_sort_domains(draft, each) for each in wanted.add],
-            [_sort_domains(draft, each) for each in wanted.remove],
-        )
     periods = [(_read(period(), each), each) for each in draft.get(view_name, "schedule") or ()]
     for pattern in wanted.remove:
         found = [each for each, _ in periods if _matches(each, pattern)]
@@ -431,29 +426,13 @@ def _warn_of_period(draft: Draft, view_name: str | None, new: Period) -> None:
     """Warn of the lists and names that the period *new* can't block."""
     for entry in new.block_lists:
         _warn_if_disabled(draft, view_name, entry)
+        if is_zone(entry) and draft.snapshot.zone(_parse_entry(entry)[0]) is None:
+            draft.notes.append(f"{entry} is taken for a list. For a domain, write name={entry}")
     entries = (*draft.policy.allowed_names, *(draft.get(view_name, ALLOWED) or ()))
     allowed = _current_names(entries, draft.now_s)
     for entry in new.blocked_names:
         if not allowed.isdisjoint(ancestors(_parse_entry(entry)[0])):
             draft.notes.append(f"warning: an exception keeps {entry} allowed; see ALLOW list")
-
-
-def _sort_domains(draft: Draft, given: requests.SchedulePeriod) -> requests.SchedulePeriod:
-    """Return *given* with the domains among its lists moved to its names. A domain is an entry that
-    is not a URL, a known zone, or a name in .rpz, whose zone may be created later."""
-    lists = (*_subscriptions(draft, None), *(zone.name for zone in draft.policy.zones))
-    domains = [
-        entry
-        for entry in given.block_lists
-        if is_zone(list_entry(entry))
-        and not entry.lower().rstrip(".").endswith(".rpz")
-        and not _has_list(lists, entry)
-        and draft.snapshot.zone(_parse_entry(_read(blocked_name(), entry))[0]) is None
-    ]
-    kept = [entry for entry in given.block_lists if entry not in domains]
-    return msgspec.structs.replace(
-        given, block_lists=kept, blocked_names=given.blocked_names + domains
-    )
 
 
 def _blocked_kinds(one: Period | requests.SchedulePeriod) -> list[bool]:

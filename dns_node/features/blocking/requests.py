@@ -111,10 +111,6 @@ class ScheduleChange(Struct, forbid_unknown_fields=True):
     time_zone: str | None = None
 
 
-class TypedScheduleChange(ScheduleChange):
-    """A change from the console, where the lists of a period may also be single domains."""
-
-
 class SafeSearch(Struct, forbid_unknown_fields=True):
     """Whether safe search is *enabled*. With null, a view follows the cluster. *youtube* says
     whether it includes YouTube's restricted mode; null leaves that as it is."""

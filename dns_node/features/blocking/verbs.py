@@ -23,7 +23,7 @@ BLOCKING: Final = Verb(
     "pause blocking, or set schedules and safe search",
     "A change is for all clients, unless it names a view or a device. A device that no view lists "
     "gets a view of its own. In a schedule, such as a bedtime, HOURS are like "
-    "21:00-07:00, and DAYS like sun-thu or sat,sun. A period takes lists, domains and services, "
+    "21:00-07:00, and DAYS like sun-thu or sat,sun. A period takes lists, name= and service=, "
     "or all, which blocks every name.\n\n"
     "BLOCK and ALLOW are for single names, LIST for lists, and SERVICE for whole services.",
     rank=326,
@@ -174,7 +174,7 @@ def change_schedule(
     each_day = list(dict.fromkeys(chain(*days)))
     names, is_all = list(chain(*name)), arguments.ALL in list_
     periods = [requests.SchedulePeriod(*hours, each_day, is_all, lists, names, list(service))]
-    wanted = requests.TypedScheduleChange(periods if add else [], [] if add else periods)
+    wanted = requests.ScheduleChange(periods if add else [], [] if add else periods)
     return change("BLOCKING schedule", controls.change_schedule, view, device, wanted)
 
 

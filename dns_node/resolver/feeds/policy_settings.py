@@ -80,11 +80,12 @@ def make_policy(
     always = pool.lists(policy.block_lists)
     pool.lists(entry for period in schedule for entry in period.block_lists)
     scheduled = pool.lists(entry for period in state.periods for entry in period.block_lists)
-    if allowing:
+    if allowing and not configured:
         # Subscribed allow lists name popular sites, so they must not lift a service or a schedule.
-        zones += scheduled + allowing
+        # With policy zones no such order exists: they follow allow lists, and precede schedules.
+        zones += scheduled
     # Scheduled lists go before other lists, whose exceptions would weaken them.
-    zones += configured + canary + scheduled
+    zones += allowing + configured + canary + scheduled
     zones += () if is_paused else always
     return Policy(
         policy_settings(section),

@@ -87,12 +87,10 @@ def test_more_time_adds_up_and_can_be_taken_back(home: Home) -> None:
 
 def test_a_period_takes_lists_domains_and_services(home: Home) -> None:
     home.do("SERVICE subscribe file:///lists/services.json")
-    home.do(
-        "BLOCKING schedule add 15:00-17:00 a.rpz a.example name=b.example service=Chat view=kids"
-    )
+    home.do("BLOCKING schedule add 15:00-17:00 later.example name=b.example service=Chat view=kids")
     [period] = views(home)["kids"]["schedule"]
-    assert (period["block_lists"], period["blocked_services"]) == (["a.rpz"], ["chat"])
-    assert sorted(period["blocked_names"]) == ["a.example", "b.example"]
+    assert (period["block_lists"], period["blocked_services"]) == (["later.example"], ["chat"])
+    assert period["blocked_names"] == ["b.example"]
     assert is_refused(home, "BLOCKING schedule remove 15:00-17:00 c.example view=kids")
     home.do(
         "BLOCKING", "SERVICE list", "BLOCKING schedule remove 15:00-17:00 service=chat view=kids"
