@@ -305,3 +305,16 @@ def test_local_names_replace_the_zones_of_an_earlier_import_with_their_edits(hom
     assert "lan." not in home.cluster.done(0, "ZONES").out
     hosts = {"nas.lan": 10, "printer.lan": 11, "tv.lan": 20}
     home.wait_for({(name, TV): ("NOERROR", [f"192.168.1.{n}"]) for name, n in hosts.items()})
+
+
+def test_a_name_inside_a_hosted_zone_is_only_for_the_clients_of_the_resolver(home: Home) -> None:
+    home.cluster.done(0, "ADD:", "git.example.org", "A", "192.0.2.80")
+    home.cluster.done(0, "SETTINGS", "access.recursion", '["127.0.0.1"]')
+    for address in ("192.168.1.10", "192.168.1.11"):
+        text = "server:\n access-control: 127.0.0.0/8 refuse\n access-control: 127.0.0.1/32 allow\n"
+        text += f' local-data: "git.example.org A {address}"\n'
+        home.take("unbound.conf", text)
+        home.wait_for({
+            ("git.example.org", "127.0.0.1"): ("NOERROR", [address]),
+            ("git.example.org", "127.0.1.1"): ("NOERROR", ["192.0.2.80"]),
+        })  # fmt: skip

@@ -31,6 +31,10 @@ from dns_node.integrations.importing.resolvers.cluster_plan import (
     plan_cluster,
 )
 from dns_node.integrations.importing.resolvers.local_names import Entry
+from dns_node.integrations.importing.resolvers.nested_zones import (
+    compose_nested_zones,
+    with_private_zones,
+)
 from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver, shown_url
 from dns_node.integrations.importing.resolvers.valid_settings import check_value, make_valid
 from dns_node.integrations.importing.views_setting import find_listing, with_listing
@@ -64,6 +68,11 @@ class ResolverImport:
         self._last = self._remembered.resolvers.setdefault(run.name, ImportedResolver())
         self._changes: dict[str, Any] = {}
         self._replaced_zones: list[str] = []
+        self._hosted = set(map(parse_name, self._node.zone_names() - self._last.zones))
+        earlier = set(map(parse_name, self._last.zones))
+        self._nested = tuple(compose_nested_zones(found, self._hosted, earlier))
+        self._private = OtherConfiguration(())
+        """What to import if the cluster answers other clients too."""
 
     def plan(self) -> OtherConfiguration:
         """Work out the new settings, and return the zones and views to import. Nothing is written.
@@ -78,11 +87,15 @@ class ResolverImport:
             self._plan_setting(name, value)
         if found.serves_clients:
             self._plan_setting(RECURSION, own)
-        configuration = self._with_used_view(plan.configuration)
+        zones = (*plan.configuration.zones, *self._nested)
+        configuration = self._with_used_view(replace(plan.configuration, zones=zones))
+        self._private = self._with_used_view(
+            with_private_zones(plan.configuration, self._nested, found, _addresses(clients))
+        )
         is_limited = not _addresses(self._node.setting(QUERY).value).is_public
         needs_limit = configuration.zones or (is_limited and found.serves_clients)
         if needs_limit and not self._limit_queries(clients):
-            configuration = _with_private_zones(configuration)
+            configuration = self._private
         return replace(configuration, left=tuple(found.problems()))
 
     def check(self) -> None:
@@ -96,7 +109,7 @@ class ResolverImport:
         self._last.zones -= set(self._replaced_zones)
         self._save()
         if QUERY in self._changes and (change.not_visible_on or change.unreachable):
-            return _with_private_zones(configuration)
+            return replace(configuration, zones=self._private.zones, views=self._private.views)
         return configuration
 
     def finish(self, configuration: OtherConfiguration) -> list[str]:
@@ -202,6 +215,8 @@ class ResolverImport:
         """Plan to delete the zones that release 1.0 made for local names, and return the records
         that were edited in them. A zone stays if local names can't express its contents."""
         zones = {zone for zone in self._last.zones if not zone.endswith(".rpz.")}
+        # Local names would be hidden by the zone above.
+        zones = {zone for zone in zones if self._hosted.isdisjoint(ancestors(parse_name(zone)))}
         if not zones:
             return []
         zones -= {zone for each in self._node.differing_zones().values() for zone in each}
@@ -242,12 +257,14 @@ class ResolverImport:
     def _without_hidden(self, entries: list[Entry]) -> list[Entry]:
         """Return *entries* without those for which a zone of the cluster answers; report them."""
         zones = set(map(parse_name, self._node.zone_names() - set(self._replaced_zones)))
+        nested = {zone.apex for zone in self._nested}  # Their entries give the reverse names.
+        zones |= nested
         routes, visible = self._found.routes, []
         hidden: dict[WireName, list[Entry]] = {}
         for entry in entries:
             above = ancestors(parse_name(entry["name"]))
             closest = next((each for each in above if each in zones or each in routes), None)
-            if closest is None or closest not in zones:
+            if closest is None or closest not in zones or closest in nested:
                 visible.append(entry)
             elif "value" in entry:
                 hidden.setdefault(closest, []).append(entry)
@@ -302,11 +319,6 @@ class ResolverImport:
             what = f"{name} was changed here, so it does not become {_shown(wanted)}."
             self._run.notes.append(f"{what} Add --replace to overwrite it.")
         return present
-
-
-def _with_private_zones(configuration: OtherConfiguration) -> OtherConfiguration:
-    zones = tuple(replace(zone, is_private=True) for zone in configuration.zones)
-    return replace(configuration, zones=zones)
 
 
 def _identity(item: Any) -> str:

@@ -7,7 +7,7 @@ from dns_node.resolver.policy.name_lists import compose_list
 from dns_node.resolver.policy.rpz_rules import SkippedRules, compose_rules
 from dns_node.wire.names import parse_name
 
-_START: Final = "@ 60 SOA localhost. nobody.invalid. 1 3600 1200 604800 60\n@ 60 NS localhost.\n"
+HEADER: Final = "@ 60 SOA localhost. nobody.invalid. 1 3600 1200 604800 60\n@ 60 NS localhost.\n"
 
 
 class _ReportedRules(SkippedRules):
@@ -28,4 +28,4 @@ def compose_policy_zone(found: OtherResolver, name: str, rules: Rules) -> str:
     owners = {line.partition(" ")[0] for line in listed.splitlines()}
     own = compose_rules(apex, rules.actions.items())
     lines = "".join(each for each in own if each.partition(" ")[0] not in owners) + listed
-    return lines and _START + lines
+    return lines and HEADER + lines
