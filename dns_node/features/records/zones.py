@@ -13,6 +13,7 @@ from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.records.zone_times import ZoneTimes
+from dns_node.service.access.zone_access import NO_ACCESS, ZoneAccess, existing_keys, read_access
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -21,6 +22,7 @@ from dns_node.service.actions.messages import (
     NameServers,
     Sender,
     Zone,
+    ZoneGrants,
     Zones,
 )
 from dns_node.service.actions.paging import compose_place, place_of, read_name, read_place
@@ -181,7 +183,22 @@ class ZoneListing:
         with call.api.store.snapshot() as snapshot:
             zone = find_zone(call, snapshot)
             await self._zone_times.follow(snapshot)
-            return self.describe_zone(call, snapshot, *zone, _find_private(call, snapshot))
+            found = self.describe_zone(call, snapshot, *zone, _find_private(call, snapshot))
+            access = read_access(snapshot, zone[0])
+            if access != NO_ACCESS and call.read_filter().may_read_all:
+                found.grants = _describe_grants(snapshot, access)
+            return found
+
+
+def _describe_grants(snapshot: LmdbReader, access: ZoneAccess) -> ZoneGrants:
+    return ZoneGrants(
+        list(access.transfer_from),
+        existing_keys(snapshot, access.transfer_keys),
+        list(access.update_networks),
+        existing_keys(snapshot, access.update_keys),
+        bool(access.update_keys),
+        list(access.notify),
+    )
 
 
 def find_zone(call: Call, snapshot: LmdbReader) -> _Found:

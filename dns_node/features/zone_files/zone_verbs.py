@@ -160,8 +160,20 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
         "views": ", ".join(zone.views or ()),
         "private to": ", ".join(zone.private_to or ()),
         "pools": zone.pools,
+        **(_grant_facts(zone.grants) if isinstance(zone.grants, messages.ZoneGrants) else {}),
     }
     return (f"{label:<12}{value}" for label, value in facts.items() if value)
+
+
+def _grant_facts(grants: messages.ZoneGrants) -> dict[str, str]:
+    transfers = (*grants.transfer_from, *(f"key {name}" for name in grants.transfer_keys))
+    updates = ", ".join(grants.update_from)
+    if grants.update_needs_key:
+        keys = " or ".join(grants.update_keys)
+        updates = f"key {keys} from {updates}" if keys else "none: the listed keys were deleted"
+    notified = ", ".join(grants.notify)
+    facts = {"transfers": ", ".join(transfers), "updates": updates, "notify": notified}
+    return {label: f"{text} (PowerDNS metadata)" for label, text in facts.items() if text}
 
 
 def _render_created(made: messages.Changed, call: Call) -> Iterator[str]:

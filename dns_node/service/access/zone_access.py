@@ -74,6 +74,11 @@ class ZoneAccess(msgspec.Struct, frozen=True, omit_defaults=True):
     notify: tuple[str, ...] = ()
     spellings: Mapping[str, Mapping[str, str]] = {}
 
+    @property
+    def update_networks(self) -> tuple[str, ...]:
+        """The networks from which updates are accepted. A listed key also works from loopback."""
+        return self.update_from + (LOOPBACK if self.update_keys else ())
+
 
 NO_ACCESS: Final = ZoneAccess()
 
@@ -111,10 +116,9 @@ def listed_clients(snapshot: StoreSnapshot, apex: WireName) -> list[str]:
 @lru_cache(maxsize=1024)
 def _rules(stored: str, zone: str, key: str, identity: str | None) -> tuple[Rule, ...]:
     access = _parse(stored)
-    update_from = access.update_from + (LOOPBACK if access.update_keys else ())
     lists = (
         ("transfer", transfer_permits, access.transfer_from, access.transfer_keys),
-        ("update", update_permits, update_from, access.update_keys),
+        ("update", update_permits, access.update_networks, access.update_keys),
     )
     return tuple(
         Rule(

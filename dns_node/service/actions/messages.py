@@ -63,6 +63,21 @@ class Sender(Struct):
     username: str
 
 
+class ZoneGrants(Struct):
+    """A zone's metadata from the PowerDNS API, which applies after a client's own rules.
+
+    A transfer needs a listed address or a listed key. An update needs a listed address, and with
+    *update_needs_key* also a listed key. Deleted keys are left out.
+    """
+
+    transfer_from: list[str]
+    transfer_keys: list[str]
+    update_from: list[str]
+    update_keys: list[str]
+    update_needs_key: bool
+    notify: list[str]
+
+
 class Zone(Struct):
     """Summary of a zone; *records* is the number of records.
 
@@ -74,6 +89,7 @@ class Zone(Struct):
     The other fields are present only where they apply: *views* lists the views that differ from the
     base zone, *private_to* the views to which the zone is restricted, and *pools* counts its pools.
     *signed* is true if the zone has signatures, and *display_name* is its name in Unicode.
+    *grants* is given only for a single zone, to accounts that may read everything.
     """
 
     name: str
@@ -88,6 +104,7 @@ class Zone(Struct):
     pools: int | UnsetType = UNSET
     signed: bool | UnsetType = UNSET
     display_name: str | UnsetType = UNSET
+    grants: ZoneGrants | UnsetType = UNSET
 
 
 class Zones(Struct):

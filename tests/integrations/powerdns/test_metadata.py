@@ -251,3 +251,26 @@ def test_zones_have_more_grants_than_an_account_or_the_settings_could_hold(panel
         assert panel.put(AXFR_KEYS, "one", zone=zone) == 200
         assert panel.put(AXFR_FROM, *networks, zone=zone) == 200
     assert panel.transferring(zones[0]) == panel.transferring(zones[-1]) == ONE
+
+
+def test_a_zone_shows_its_grants_only_to_readers_of_everything(panel):
+    def grants(who):
+        reply = who.raw("GET", f"/v1/zones/{A}", authorization=f"Bearer {who.token}")
+        assert reply.status == 200
+        return json.loads(reply.octets).get("grants")
+
+    assert grants(panel) is None
+    assert panel.put(AXFR_FROM, NETWORK) == panel.put(UPDATE_KEYS, "two") == 200
+    assert (grants(panel)["transfer_from"], grants(panel)["update_keys"]) == ([NETWORK], ["two"])
+    assert all(each in panel.say(f"ZONE show {A}") for each in (NETWORK, "two"))
+    assert grants(Panel(panel.node, f"allow all on {A}", name="limited")) is None
+    panel.ask("DELETE", f"{KEYS}/two.")
+    assert (grants(panel)["update_keys"], grants(panel)["update_needs_key"]) == ([], True)
+
+
+def test_a_limited_account_brings_no_grant_back_by_undo(panel):
+    limited = Panel(panel.node, "allow read, settings", f"allow all on {A}", name="limited")
+    assert panel.put(AXFR_KEYS, "one") == panel.put(AXFR_KEYS) == 200
+    target = f"/v1/history/{panel.revision()}/undo"
+    assert limited.raw("POST", target, authorization=f"Bearer {limited.token}").status == 403
+    assert not panel.transferring()
