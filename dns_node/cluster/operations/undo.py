@@ -26,6 +26,7 @@ from dns_node.cluster.operations.undo_local_names import revert_local_names
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.local_names import LOCAL_NAMES
+from dns_node.config.shared_settings import read_shared
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
@@ -43,7 +44,7 @@ from dns_node.store.past_view import compare_contents
 from dns_node.store.past_zone import PastZone, search_rows
 from dns_node.store.rewind import check_history_covers
 from dns_node.store.rows import StoreSnapshot, compose_u64
-from dns_node.wire.names import name_text
+from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.spelling import spell_like
@@ -66,6 +67,7 @@ def undo_command_parts(
     row = snapshot.history(revision)
     if row is None:
         raise _refusal(_why_missing(snapshot, revision))
+    _check_released(snapshot, row)
     return _reverse(snapshot, row)
 
 
@@ -96,6 +98,7 @@ def can_undo(snapshot: StoreSnapshot, row: HistoryRow) -> bool:
         if any(len(value or "") > CHECKED_OCTETS_MAX for value in values):
             return True
     try:
+        _check_released(snapshot, row)
         # Drop the import events, to avoid reading the records of all zone files.
         _, preconditions = _reverse(snapshot, replace(row, others=()))
     except InputError:
@@ -149,6 +152,22 @@ def _reverse(
             hint += " Use the DNSSEC command to change how a zone is signed."
         raise _refusal(f"revision {row.revision} can't be undone ({what}).", hint)
     return tuple(operations), tuple(preconditions)
+
+
+def _check_released(snapshot: StoreSnapshot, row: HistoryRow) -> None:
+    """Raise InputError if *row* made a secondary zone editable. Restoring the setting alone would
+    list a zone that is never transferred."""
+    if row.zones or not row.others:
+        return  # A new owner is recorded as an event, not as a change of the zone.
+    for setting in (each for each in row.settings if each.key == "transfers.secondaries"):
+        before, after = (
+            {parse_name(one.zone) for one in read_shared(setting.key, text) if not one.own_catalog}
+            for text in (setting.before, setting.after)
+        )
+        for apex in sorted(before - after):
+            if (header := snapshot.zone(apex)) and not is_secondary(header):
+                what = f"UNDO can't make {name_text(apex)} a secondary zone again."
+                raise _refusal(what, "Change its kind through the PowerDNS API.")
 
 
 def _key_is(snapshot: StoreSnapshot, key: str, value: str | None) -> KeyIs:

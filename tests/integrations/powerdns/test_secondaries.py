@@ -49,6 +49,14 @@ def test_changing_the_kind_keeps_the_records(program, node):
     assert not entries(node) and not kinds(program)
 
 
+def test_undo_of_a_change_of_kind_is_refused_whole(program, node):
+    for body in (SLAVE, {"kind": "Native"}):
+        program.ask("PUT", f"{ZONES}/{A}", body)
+        before = entries(node)
+        assert ask(session_at(node), f"UNDO {node.machine.writer.reader().revision()}").exit_status
+        assert entries(node) == before and kinds(program) == {A: body["kind"]}
+
+
 def test_undo_restores_a_deleted_zone_together_with_its_primaries(program, node):
     program.ask("PUT", f"{ZONES}/{A}", SLAVE)
     assert program.ask("DELETE", f"{ZONES}/{A}")[0] == 204
