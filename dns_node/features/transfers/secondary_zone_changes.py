@@ -9,11 +9,12 @@ import msgspec
 from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
-from dns_node.cluster.operations.conditions import Precondition, ZoneIs, ZoneIsFrom
+from dns_node.cluster.operations.conditions import Precondition, SettingIs, ZoneIs, ZoneIsFrom
 from dns_node.cluster.operations.members import Trim
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import RELEASED, Owner, Secondary, is_listed_as, owner_of
@@ -23,9 +24,11 @@ from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
+from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 
 INTERFACE: Final = "transfer"
+SECONDARIES: Final = "transfers.secondaries"
 TOGETHER_MAX: Final = 500
 """Maximum number of zones reassigned or removed in one change."""
 
@@ -61,7 +64,7 @@ class SecondaryZoneWriter:
         if handover.names:
             answer = await self._publish(handover, slices, conditions)
         else:
-            answer = await self._change((change,), conditions)
+            answer = await self._commit(handover, change, conditions)
         if isinstance(answer, Refused):
             with self._api.store.snapshot() as snapshot:
                 zone = snapshot.zone(apex)
@@ -85,10 +88,31 @@ class SecondaryZoneWriter:
             publish = PublishRows(
                 stage, handover.apex, "copy", handover.digest, "", handover.origin, True
             )
-            answer = await self._change((publish,), conditions)
+            answer = await self._commit(handover, publish, conditions)
         if isinstance(answer, Refused):
             await self._change((Trim(0, (), (stage,)),))
         return answer
+
+    async def _commit(
+        self, handover: Handover, change: Import | PublishRows, conditions: tuple[Precondition, ...]
+    ) -> Answer:
+        """Make *change*. A new zone is created only if the settings still list it or its catalog,
+        because it may have been deleted during its first transfer."""
+        if handover.base is not None:
+            return await self._change((change,), conditions)
+        listed = _listing(handover).catalog or handover.apex
+        while True:
+            text = self._read_setting()
+            entries = effective_value(self._api.settings, SECONDARIES, text)
+            if all(parse_name(each.zone) != listed for each in entries):
+                return Refused.because(Code.CONFLICT, f"it is no longer in {SECONDARIES}")
+            answer = await self._change((change,), (*conditions, SettingIs(SECONDARIES, text)))
+            if not isinstance(answer, Refused) or self._read_setting() == text:
+                return answer
+
+    def _read_setting(self) -> str | None:
+        with self._api.store.snapshot() as snapshot:
+            return snapshot.setting(SECONDARIES)
 
     async def give(self, zones: dict[WireName, tuple[Secondary, Owner]]) -> None:
         """Change which source (settings, catalog or none) manages *zones*, given as {apex: (old

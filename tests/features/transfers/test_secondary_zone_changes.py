@@ -5,6 +5,7 @@ from itertools import groupby
 
 import pytest
 
+from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.staged_rows import encode_rows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.owner import Secondary, compose_owner
@@ -26,6 +27,7 @@ BASE = (
     (APEX, make_rrset(SOA, 60, [HOST + HOST + bytes((0, 0, 0, 1)) * 5])),
     (APEX, make_rrset(NS, 60, [HOST])),
 )
+LISTED = '[{"zone": "example.com", "primaries": ["192.0.2.1"]}]'
 ODD = {
     "MX to an address": ((APEX, make_rrset(MX, 60, [b"\0\1" + NUMERIC])),),
     "CNAME to an address": ((SUB, make_rrset(CNAME, 60, [NUMERIC])),),
@@ -44,6 +46,7 @@ def node(request, tmp_path, monkeypatch):
 
     monkeypatch.setattr(copy_log, "deferToThread", at_once)  # No reactor runs here.
     made = FakeNode(tmp_path, getattr(request, "param", STORE_SCHEMA))
+    asyncio.run(made.apply(PutSetting("transfers.secondaries", LISTED)))
     yield made
     made.close()
 
@@ -82,3 +85,11 @@ def test_at_the_schema_of_an_earlier_release_they_are_refused_as_there(node, tmp
 def test_they_are_refused_in_a_zone_of_the_cluster(node, kind):
     own = Import(SourceKey("0", "/zone", APEX), "file", BASE + ODD[kind], (), b"")
     assert isinstance(asyncio.run(node.store.change(Actor("file"), Edits((own,)))), Refused)
+
+
+@pytest.mark.parametrize("is_staged", [False, True])
+def test_a_zone_deleted_during_its_first_transfer_is_not_created(node, tmp_path, is_staged):
+    asyncio.run(node.apply(PutSetting("transfers.secondaries", None)))
+    assert take(SecondaryZoneWriter(node), tmp_path / "zone", BASE, is_staged=is_staged)
+    with node.store.snapshot() as snapshot:
+        assert snapshot.zone(APEX) is None
