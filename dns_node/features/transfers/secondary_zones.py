@@ -229,6 +229,8 @@ class SecondaryZones:
         if self._is_leading or SUBJECT not in self._processes.pids:
             return
         now_s, leader = self._reactor.seconds(), self._member.replica.status().leader
+        if leader == self._api.node_id:
+            return  # This node was elected since the last `look`.
         if leader and now_s - self._polled_s >= LEADER_POLL_S:
             await self._ask(leader)
             self._polled_s = now_s
