@@ -106,6 +106,11 @@ class NotifyScheduler:
             state.behind_since_s = state.behind_since_s or now_s
             self._schedule(apex, server, state, max(now_s, state.told_s + COALESCED_S))
 
+    def forget_serials(self, apex: WireName) -> None:
+        """Forget what the servers have of the zone at *apex*, so that `want` notifies them all."""
+        for state in self.zones.get(apex, {}).values():
+            state.serial, state.is_told = None, False
+
     def check(self, server: Secondary, apex: WireName, serial: int, due_s: float) -> None:
         """Schedule an SOA query to *server* at *due_s*, followed by a NOTIFY only if the server
         does not have *serial*.  Does nothing if the zone is already tracked for that server."""

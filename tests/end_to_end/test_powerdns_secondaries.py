@@ -5,9 +5,9 @@ from functools import partial
 import pytest
 
 from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.differential.sequences import APEX, ZONE
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.powerdns_server import KEY, ZONES, PowerDns, ask
-from tests.end_to_end.test_powerdns_api import APEX, ZONE, new_zone
 from tests.interfaces.programs import rrset
 
 pytestmark = [pytest.mark.needs("pdns_server"), pytest.mark.long]
@@ -38,10 +38,12 @@ def test_a_zone_is_transferred_with_a_key_and_changes_its_kind(servers):
         return [each["records"][0]["content"] for each in rrsets]
 
     key = {"name": "k", "algorithm": "hmac-sha256", "key": "a" * 44}
+    text = '@ 60 SOA ns hostmaster 5 3600 600 86400 60\n@ 60 NS ns\n@ 60 TXT "there"\n'
+    made = {"name": APEX, "kind": "Native", "zone": text, "master_tsig_key_ids": ["k."]}
     for server in (here, there):
         assert server("POST", "/api/v1/servers/localhost/tsigkeys", key)[0] == 201
-        made = new_zone(APEX, rrset(APEX, "TXT", '"there"'), master_tsig_key_ids=["k."])
         assert server("POST", ZONES, made)[2]["master_tsig_key_ids"] == ["k."]
+    assert texts() == ['"there"']
     assert here("PUT", ZONE, {"master_tsig_key_ids": []})[0] == 204
     assert here("GET", ZONE)[2]["master_tsig_key_ids"] == []
     assert here("DELETE", ZONE)[0] == 204

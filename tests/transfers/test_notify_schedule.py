@@ -30,6 +30,14 @@ def test_a_server_that_follows_is_told_once_and_asked_once():
     assert notices.zones[APEX][NS2].behind_since_s is None
 
 
+def test_a_current_server_is_told_again_on_request():
+    notices = NotifyScheduler()
+    for now_s in (1000, 1010):
+        notices.forget_serials(APEX)
+        notices.want(NS2, APEX, 7, now_s)
+        assert play(notices, lambda *_: TaskResult(7), now_s + 5, now_s) == [(now_s, "notify", 7)]
+
+
 def test_many_changes_are_one_notice():
     notices = NotifyScheduler()
     for serial in range(1, 100):

@@ -32,6 +32,7 @@ from dns_node.features.transfers.processes.exchange_control import (
     Notified,
     RequestCounts,
     SecondaryReport,
+    SendNotify,
     UpdatePart,
     UpdateResult,
 )
@@ -52,7 +53,8 @@ from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.transports.worker_control import FollowExchange
 from dns_node.wire.codes import NOERROR, SERVFAIL
 from dns_node.wire.messages import BULK_LIMITS, parse
-from dns_node.wire.names import parse_name
+from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.rrset import WireName
 from dns_node.wire.tsig import TsigKey
 
 SUBJECT: Final = "transfers"
@@ -146,6 +148,10 @@ class TransferServer:
 
     def _send(self, command: ExchangeCommand) -> None:
         self._processes.tell(SUBJECT, msgspec.to_builtins(command))
+
+    def notify(self, apex: WireName) -> None:
+        """Notify the secondary servers of the zone at *apex*, if this node is the leader."""
+        self._send(SendNotify(name_text(apex)))
 
     def may_transfer(self) -> bool:
         """Return whether a rule or an access list may allow somebody to transfer zones."""

@@ -33,6 +33,7 @@ _TYPES: Final[Mapping[str, Any]] = {
     **dict.fromkeys(("masters", "master_tsig_key_ids", KEY_IDS, "nameservers"), list[str]),
     **dict.fromkeys(("dnssec", "api_rectify"), bool),
     "rrsets": list,
+    "zone": str,
 }
 _SOA_EDITS: Final = ("DEFAULT", "INCREASE", "EPOCH", "SOA-EDIT", "SOA-EDIT-INCREASE", "NONE")
 _TEXT_MAX: Final = 255
@@ -66,8 +67,8 @@ def check_primary(fields: Mapping[str, Any]) -> None:
 
 class ZoneBody:
     """The parsed body of a request to create a zone: its JSON *members*, the *apex*, the
-    *view_name* if it is a variant, and the unparsed *rrsets*. Raises ActionError if the body is
-    invalid."""
+    *view_name* if it is a variant, and the unparsed *rrsets* or *zone_text*. Raises ActionError if
+    the body is invalid."""
 
     def __init__(self, body: Any):
         self.members: Mapping[str, Any] = read_fields(body)
@@ -83,6 +84,11 @@ class ZoneBody:
         self.is_secondary = self.members.get("kind") in SECONDARY_KINDS and not self.view_name
         if not self.is_secondary:
             check_primary(self.members)
+        self.zone_text: str = self.members.get("zone", "")
+        if self.zone_text and self.rrsets:
+            raise ActionError.of(Code.INVALID, "You cannot give rrsets AND zone data as text")
+        if self.zone_text and (self.is_secondary or self.view_name):
+            raise ActionError.of(Code.INVALID, "A secondary zone or a variant can't have 'zone'.")
         if self._servers and any(map(self._is_apex_ns, self.rrsets)):
             what = "Nameservers list MUST NOT be mixed with zone-level NS in rrsets"
             raise ActionError.of(Code.INVALID, what)

@@ -186,13 +186,6 @@ async def list_nothing(call: Call) -> HttpReply:
     return replies.reply([])
 
 
-async def notify(call: Call) -> HttpReply:
-    """Do nothing: NOTIFY is sent automatically after every change."""
-    with call.api.store.snapshot() as snapshot:
-        find_zone(call, snapshot)
-    return replies.reply({"result": "Notification queued"})
-
-
 async def rectify(call: Call) -> HttpReply:
     """Do nothing: zones never need to be rectified."""
     with call.api.store.snapshot() as snapshot:
@@ -222,6 +215,5 @@ ENDPOINTS: Final = (
     Endpoint("GET", f"{_SERVER}/search-data", search, None, SearchQuery, is_search=True),
     Endpoint("PUT", f"{_SERVER}/cache/flush", flush, None, AnyQuery, may_lag=True),
     Endpoint("GET", f"{_SERVER}/autoprimaries", list_nothing, None, AnyQuery),
-    Endpoint("PUT", f"{_ZONE}/notify", notify, None, AnyQuery),
     Endpoint("PUT", f"{_ZONE}/rectify", rectify, None, AnyQuery),
 )

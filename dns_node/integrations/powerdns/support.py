@@ -57,7 +57,9 @@ _REQUESTS: Final = (
         "The records of a secondary zone can't be edited."),
     Row("PUT zones/{zone}/axfr-retrieve", APPLIED,
         "The reply waits for the transfer, and has status 422 if that fails."),
-    Row("PUT zones/{zone}/notify, PUT zones/{zone}/rectify, PUT cache/flush", APPLIED,
+    Row("PUT zones/{zone}/notify", APPLIED,
+        "Any account that sees the zone may ask. A quiet cluster sends nothing."),
+    Row("PUT zones/{zone}/rectify, PUT cache/flush", APPLIED,
         "Every change does this by itself, so the request adds nothing."),
     Row("GET POST zones/{zone}/cryptokeys, GET PUT DELETE zones/{zone}/cryptokeys/{key}", APPLIED,
         "A change after which the zone would not validate is refused. A zone has up to 8 keys."),
@@ -99,7 +101,8 @@ _ZONE: Final = (
     Row("account", STORED),
     Row("api_rectify", STORED, "Zones are always rectified."),
     Row("soa_edit, soa_edit_api", STORED,
-        f"{_SERIALS} An empty or unknown `soa_edit_api` is returned as `DEFAULT`."),
+        f"{_SERIALS} An empty or unknown `soa_edit_api` is returned as `DEFAULT`, because "
+        "dnscontrol can't read it otherwise."),
     Row("id, type, url, record_count", READ_ONLY),
     Row("serial, edited_serial", READ_ONLY, "A request that changes no record keeps the serial."),
     Row("notified_serial, last_check", READ_ONLY, "They are always 0."),
@@ -108,7 +111,9 @@ _ZONE: Final = (
     Row("soa_edit=EPOCH, soa_edit=INCEPTION-EPOCH", REFUSED, "Serials don't follow the clock."),
     Row("nsec3narrow", REFUSED, "Zones are signed in advance, with a full NSEC3 chain."),
     Row("presigned", REFUSED, "Signatures in a transfer or a zone file are recognized without it."),
-    Row("zone", REFUSED, "Send RRsets, or use `PUT /v1/zones/NAME/file`."),
+    Row("zone", APPLIED,
+        "Only a new primary zone takes it. It is read like an uploaded zone file, so it needs "
+        "an SOA record, and LUA records are left out."),
 )  # fmt: skip
 
 _METADATA_KINDS: Final = (

@@ -25,6 +25,7 @@ from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.dns.zone.zone_text import portable_text
 from dns_node.features.history.zone_history import SMALL_OCTETS, parts_of
+from dns_node.features.transfers.notify_requests import NotifyRequests
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.powerdns import replies
@@ -85,7 +86,7 @@ from dns_node.service.changes.resources import Resource
 from dns_node.service.features import Features
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
-from dns_node.wire.names import name_text
+from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
@@ -258,6 +259,8 @@ async def create_zone(files: ManagedFiles, call: Call[ZoneQuery]) -> HttpReply:
         await create_variant(call, body)
     elif body.is_secondary:
         await _create_secondary(call, body)
+    elif body.zone_text:
+        await _create_from_text(files, call, body)
     else:
         await _create(files, call, body)
     with call.api.store.snapshot() as snapshot:
@@ -284,6 +287,22 @@ async def _create_secondary(call: Call, body: ZoneBody) -> None:
         return joined(listing, Edits(note, (ZoneIs(apex, None),)))
 
     await make_planned(call, Resource.zone(apex), plan, _SECONDARIES)
+
+
+async def _create_from_text(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) -> None:
+    apex = body.apex
+    with call.api.store.snapshot() as snapshot:
+        _check_new(call, snapshot, apex)
+        orders = read_signing_orders(call, snapshot, apex, body.members)
+        grants = master_key_edits(call, snapshot, apex, body.members.get(MASTER_KEY_IDS, []))
+        note = Edits(tuple(write(snapshot, zone_key(apex), note_of(body.members))))
+    servers = (name_text(parse_name(each)) for each in body.find_servers(()))
+    ttl_s = call.api.settings.default_ttl_s
+    lines = body.zone_text, *(f"{name_text(apex)} {ttl_s} IN NS {each}" for each in servers)
+    await _load_lines(files, call, apex, lines)
+    if (rest := joined(grants, note)).operations:
+        await make(call, rest.operations, rest.preconditions)
+    await apply_signing_orders(call, apex, orders)
 
 
 async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) -> None:
@@ -338,6 +357,12 @@ async def _load(
         if rrset.rrtype == SOA:
             rrset = with_serial(rrset, serial_from(soa_serial(rrset.rdatas[0]), floor))
         lines += rrset_lines(owner, rrset, portable_text)
+    await _load_lines(files, call, apex, lines)
+
+
+async def _load_lines(
+    files: ManagedFiles, call: Call[ZoneQuery], apex: WireName, lines: Iterable[str]
+) -> None:
     text = "\n".join(lines)
     options = Options(is_forced=call.query.force, reason=REASON)
     beside = Edits((), (ZoneIs(apex, None),))  # It may be created concurrently.
@@ -351,6 +376,8 @@ async def _load(
 async def change_zone(call: Call) -> HttpReply:
     """Change a zone's attributes, such as its account, and turn signing on or off."""
     members = read_fields(call.body)
+    if members.get("zone"):
+        raise ActionError.of(Code.INVALID, "Only a new zone can have 'zone'.", "Use PATCH.")
     with call.api.store.snapshot() as snapshot:
         apex, _, view_name = variant = find_variant(call, snapshot)
         orders = read_signing_orders(call, snapshot, apex, members, view_name)
@@ -416,14 +443,23 @@ async def retrieve_zone(features: Features, call: Call) -> HttpReply:
     return replies.reply({"result": f"Retrieved '{name}' from its primary"})
 
 
+async def notify_zone(features: Features, call: Call) -> HttpReply:
+    """Send NOTIFY to the secondary servers of a zone."""
+    with call.api.store.snapshot() as snapshot:
+        apex = find_variant(call, snapshot).apex
+    await features.get(NotifyRequests).request(apex)
+    return replies.reply({"result": "Notification queued"})
+
+
 _ZONE: Final = f"{replies.ZONES}/{{zone}}"
 
 
 def endpoints(files: ManagedFiles, features: Features) -> tuple[Endpoint, ...]:
-    """Return the PowerDNS API's zone endpoints. *files* is used to load very large new zones."""
+    """Return the PowerDNS API's zone endpoints. *files* loads zone text and very large zones."""
     retrieve = partial(retrieve_zone, features)
     return (
         Endpoint("PUT", f"{_ZONE}/axfr-retrieve", retrieve, None, AnyQuery, dict | None),
+        Endpoint("PUT", f"{_ZONE}/notify", partial(notify_zone, features), None, AnyQuery),
         Endpoint("GET", replies.ZONES, list_zones, None, ListQuery, is_search=True),
         Endpoint("POST", replies.ZONES, partial(create_zone, files), None, ZoneQuery, Any),
         Endpoint("GET", _ZONE, show_zone, None, ZoneQuery, is_search=True),

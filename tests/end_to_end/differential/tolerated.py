@@ -275,11 +275,6 @@ _refused("Zone.catalog", "catalog", "catalog.test.")
 _refused("TSIGKey.algorithm", "algorithm", "none")
 
 
-@_row("Zone.zone", diverges=True)
-def _zone_files(found: Difference) -> bool:
-    return found.is_refused and "zone" in found.request.fields
-
-
 @_row("Zone.masters", diverges=True)
 def _primary_zones_only_store_masters(found: Difference) -> bool:
     if found.request.fields.get("kind", found.zone["kind"]) == "Slave":

@@ -204,6 +204,14 @@ def test_searching_finds_the_last_name_of_a_large_zone(program):
     assert [each["name"] for each in found] == ["h24999.a.example."]
 
 
+def test_zone_text_is_refused_where_it_would_be_ignored(program):
+    body = {"name": "b.example.", "kind": "Native", "zone": "www 60 A 192.0.2.1"}
+    assert program.ask("PUT", f"{ZONES}/{A}", body)[0] == 422
+    records = {"rrsets": [rrset("b.example.", "A", "192.0.2.1")]}
+    for other in (records, {"kind": "Slave", "masters": ["192.0.2.1"]}):
+        assert program.ask("POST", ZONES, body | other)[0] == 422
+
+
 def test_a_large_zone_is_loaded_like_a_file(program, monkeypatch):
     monkeypatch.setattr("dns_node.integrations.powerdns.zone_endpoints.STAGED_RRSETS_MIN", 2)
     loaded = []

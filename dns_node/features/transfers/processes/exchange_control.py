@@ -42,6 +42,12 @@ class ConfigureNotify(msgspec.Struct, frozen=True):
     orders: NotifyOrders = msgspec.field(name="notify")
 
 
+class SendNotify(msgspec.Struct, frozen=True):
+    """Asks for a NOTIFY to all secondary servers of *zone*, even those that are up to date."""
+
+    zone: str = msgspec.field(name="send_notify")
+
+
 class UpdateResult(msgspec.Struct, frozen=True):
     """Tells the exchange process the result of the DNS UPDATE that it forwarded as *number*. The
     other fields are as in `ExchangeOutcome`."""
@@ -59,7 +65,7 @@ class AddressesFound(msgspec.Struct, frozen=True):
     addresses: tuple[str, ...]
 
 
-ExchangeCommand = AddressesFound | UpdateResult | AccessPart | ConfigureNotify
+ExchangeCommand = AddressesFound | UpdateResult | AccessPart | ConfigureNotify | SendNotify
 
 
 class UpdatePart(msgspec.Struct, frozen=True):

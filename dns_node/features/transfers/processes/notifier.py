@@ -70,6 +70,7 @@ class Notifier:
         self._waiting: defaultdict[WireName, set[WireName]] = defaultdict(set)
         """Zones waiting for a name server's addresses, keyed by that server's name."""
         self._again: set[WireName] = set()
+        self._requested: set[WireName] = set()
         self._asker = NotifyClient()
         self._tasks: set[asyncio.Task[None]] = set()
 
@@ -79,6 +80,11 @@ class Notifier:
             self._orders, self._notices, self._revision = orders, NotifyScheduler(), -1
             self._asker.sources = Sources(*orders.sources)
 
+    def request(self, apex: WireName) -> None:
+        """Notify all secondaries of the zone at *apex*, whichever serial they have."""
+        if self._orders.is_leading:
+            self._requested.add(apex)
+
     async def run(self) -> None:
         """Run the notification loop forever."""
         reported_s = 0.0
@@ -87,6 +93,7 @@ class Notifier:
                 has_servers = self._orders.servers or self._orders.has_access_lists
                 if self._orders.is_leading and (has_servers or self._orders.has_ns):
                     await self._follow()
+                    self._schedule_requested()
                     self._send()
                 if time.monotonic() - reported_s > REPORT_S:
                     self._report(describe_states(self._notices, self._node))
@@ -117,6 +124,13 @@ class Notifier:
             await self._compare_all()
         if orders is self._orders:
             self._revision = revision
+
+    def _schedule_requested(self) -> None:
+        while self._requested:
+            with self._store.snapshot() as snapshot:
+                apex = self._requested.pop()
+                self._notices.forget_serials(apex)
+                self._want(snapshot, apex)
 
     def _want(self, snapshot: LmdbSnapshot, apex: WireName) -> None:
         header, now_s = snapshot.zone(apex), time.time()

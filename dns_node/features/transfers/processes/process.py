@@ -42,6 +42,7 @@ from dns_node.features.transfers.processes.exchange_control import (
     Notified,
     RequestCounts,
     SecondaryReport,
+    SendNotify,
     UpdatePart,
     UpdateResult,
 )
@@ -190,6 +191,8 @@ class Exchange:
                     self._notifier.name_servers.take(parse_name(server), addresses)
                 case ConfigureNotify(orders):
                     self._notifier.obey(orders)
+                case SendNotify(zone):
+                    self._notifier.request(parse_name(zone))
 
     def _receive_keys(self, part: AccessPart) -> None:
         if part.is_first:
