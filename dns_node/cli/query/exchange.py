@@ -111,12 +111,14 @@ class ServerExchange:
 
     def _start_tls(self, connection: socket.socket) -> socket.socket:
         options = self._options
-        context = ssl.create_default_context(cafile=options.tls_ca or None)
-        context.set_alpn_protocols(["dot"])
-        if not (options.tls_host or options.tls_ca):
+        if options.tls_host or options.tls_ca:
+            context = ssl.create_default_context(cafile=options.tls_ca or None)
+        else:
             # No name to verify: encryption without authentication (RFC 7858 section 4.1).
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.check_hostname = False
             context.verify_mode = ssl.CERT_NONE
+        context.set_alpn_protocols(["dot"])
         # The ssl module sends no SNI for an IP address. RFC 6066 section 3 also forbids a final
         # dot.
         name = options.tls_host.removesuffix(".") or self._address[0].partition("%")[0]
