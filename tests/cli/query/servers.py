@@ -30,6 +30,7 @@ class _Stream(socketserver.StreamRequestHandler):
 class _Tcp(socketserver.ThreadingTCPServer):
     allow_reuse_address = True
     daemon_threads = True
+    request_queue_size = 64
     context = None
 
     def get_request(self):

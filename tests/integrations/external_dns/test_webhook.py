@@ -97,7 +97,7 @@ def test_names_without_a_zone_are_left_out_and_no_zone_is_made(hook, caplog):
     inside = endpoint("www.a.example", "A", "192.0.2.1", setIdentifier="x", labels={"owner": "me"})
     _, adjusted = hook.ask("POST", f"{HOOK}/adjustendpoints", [outside, inside])
     assert adjusted == [endpoint("www.a.example", "A", "192.0.2.1", labels={"owner": "me"})]
-    assert hook.ask("POST", f"{HOOK}/adjustendpoints")[0] == 400
+    assert hook.ask("POST", f"{HOOK}/adjustendpoints") == (200, [])  # Like JSON null.
     with caplog.at_level(logging.WARNING):
         assert hook.ask("POST", f"{HOOK}/records", {"create": [outside, inside]})[0] == 204
     assert "www.elsewhere.example" in caplog.text

@@ -14,7 +14,7 @@ LINES = [
     ADD, "REMOVE: www.b.example A", "REPLACE: www.a.example A 192.0.2.2", "LOAD a.zone", "RELOAD",
     "ZONES", "SHOW www.a.example", "EXPORT a.example", "STATUS", "MEMBERS",
     "VIEWS", "HIDE www.a.example view=office", "POOL w.a.example 192.0.2.1", "POOL w.a.example",
-    "POOLS", "COMMENT www.a.example A the shop",
+    "POOLS", "COMMENT www.a.example A the shop", "LOCAL list", "SERVICE list", "SETUP", "LAN",
     "JOIN-TOKEN 5m", "ROLL-COOKIES", "ROTATE-KEY", "MEMBER show 0",
     "KEY-EXPORTED 1", "REMOVE-MEMBER 1", "HISTORY a.example 1", "UNDO 2", "WHY a.example",
     "FLUSH type MX", "CACHE", "NTA", "POLICY", "UPSTREAMS", "KV SET key value", "SETTINGS",
