@@ -135,7 +135,7 @@ def time_zone() -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         name = inner.read(value, path, reading)
         if isinstance(name, str) and find_time_zone(name) is None:
-            hint = 'Write a name like "Europe/Oslo"; the package tzdata must be installed.'
+            hint = 'Write a name like "Europe/Oslo".'
             return reading.refuse(path, f'the time zone "{name}" is unknown.', hint)
         return name
 
