@@ -151,6 +151,12 @@ class _Version:
                 node.pop(each.rrtype, None)
         return node
 
+    def remaining(self, records: _Records) -> _Records:
+        """Yield what the changes leave of the stored *records*, which in a dry run predate them."""
+        for owner, stored in records:
+            if (rrset := self.node(owner).get(stored.rrtype)) is not None:
+                yield owner, rrset
+
     def find_obstacle(
         self, owner: WireName, rrset: RRset, servers: Collection[WireName]
     ) -> tuple[Obstacle, WireName] | None:
@@ -360,7 +366,7 @@ class _Search:
         for each in changes:
             if _is_new_obstacle(each) and (each.owner, each.rrtype) != (version.apex, NS):
                 below = self._stored(version.header.zone_id, each.owner, version.seen)
-                self._check(version, below, is_old=True)
+                self._check(version, version.remaining(below), is_old=True)
         for owner, rrset in added if version.header.wildcards else ():
             if rrset.rrtype not in _NOT_DATA and (hidden := version.find_hidden_wildcard(owner)):
                 self._others[hidden] = None

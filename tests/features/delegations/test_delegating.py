@@ -59,6 +59,8 @@ def test_everything_below_the_cut_moves_in_one_change_that_undo_reverses(
         *[f"DNSSEC {PARENT} on"] * is_signed,
     )
     before, revision = node.contents(), node.revision()
+    preview = node.do(f"{DELEGATE} dry-run")
+    assert sum(line.startswith("warning") for line in preview) == is_signed, preview
     if is_over_http:
         status, reply = client.ask("POST", "/v1/zones", {"name": CHILD, "delegate": True})
         assert status == 200, reply
