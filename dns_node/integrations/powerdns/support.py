@@ -1,4 +1,4 @@
-"""The table of what we do with each request, parameter, field and metadata kind of the PowerDNS API.
+"""Our handling of each request, parameter, field and metadata kind of the PowerDNS API.
 
 The API and the importer read `TABLE`, and `scripts/generate` copies it into the manual.
 """
