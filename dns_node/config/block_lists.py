@@ -132,7 +132,9 @@ def allowed_name() -> Shape:
         try:
             parse_allowed_name(text)
         except ValueError as error:
-            why = f"expected {expected}, found {shown_json(value)}: {error}."
+            # The parser would advise escapes, which turn a pattern into a useless name.
+            reason = "" if hint and "(" in text else f": {error}"
+            why = f"expected {expected}, found {shown_json(value)}{reason}."
             return reading.refuse(path, why, hint)
         if hint:
             reading.warn(path, f"{shown_json(value)} is not a name, so it allows nothing.", hint)

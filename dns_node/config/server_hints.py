@@ -41,6 +41,10 @@ def upstream_hint(text: str) -> str:
         return _write(servers)
     host = re.split("[:/#]", bare)[0]
     if is_host(host) and not _is_address(host) and not is_url:
+        if host.lower() == "localhost" and (servers := _servers(f"127.0.0.1{bare[len(host) :]}")):
+            return _write(servers)
+        if "." not in host:
+            return "Write the IP address of the server, or a URL with its whole host name."
         schemes = ("https",) if "/" in bare else ("tls", "https", "quic", "udp")
         urls = " or ".join(json.dumps(f"{each}://{bare}") for each in schemes)
         return f"A host name needs the protocol before it. Write {urls}."

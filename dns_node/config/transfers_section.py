@@ -83,7 +83,8 @@ class TransfersSection:
     secondaries: tuple[SecondarySection, ...] = setting(
         secondaries(),
         "Secondary zones, which are transferred from other nameservers. A zone that is removed "
-        "from the list is kept, and becomes editable here.",
+        "from the list is kept, and becomes editable here. An item is like "
+        '`{"zone": "example.com", "primaries": ["192.0.2.1"]}`.',
         [],
         is_live=True,
     )

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from dns_node.diagnostics.suggestions import nearest
+from dns_node.features.zone_files.zone_verbs import add_zone
 from dns_node.interfaces.console.session import Session
 from dns_node.service.actions.foreign_terms import HINTS
 from tests.interfaces.fake_node import ask
@@ -37,6 +38,8 @@ from tests.interfaces.fake_node import ask
         ("DROP VIEW kids", "VIEW remove"),
         ("FLUSH a.example", "FLUSH name NAME"),
         ("DEVICE remvoe Tablet", "mean remove"),
+        ("LIST remove 1", "LIST list"),
+        ("HELP transfers.secondaries", '"primaries"'),
         ("CACHE clear", "FLUSH all"),
         ("BLOCKING resume", "no pause"),
         ("SETTINGS access.recursion 192.0.2.0/24", "access.recursion add"),
@@ -113,6 +116,41 @@ def test_an_unclear_line_is_refused_without_a_guess(console: Session, line: str)
     assert not re.search("Did you mean|in-addr|BEGIN", " ".join(reply.lines))
 
 
+@pytest.mark.parametrize(
+    ("line", "meant", "clear_line"),
+    [
+        ("BLOCK add hosts.txt", "LIST add", "BLOCK add txt.example"),
+        ("ALLOW add good.list", " allow", "ALLOW add list.example"),
+        ("VIEW add a 192.0.2.0", "prefix", "VIEW add b 198.51.100.0/24 192.0.2.10"),
+    ],
+)
+def test_a_valid_line_that_may_mean_something_else_gets_a_warning(
+    console: Session, line: str, meant: str, clear_line: str
+) -> None:
+    doubtful, clear = ask(console, line), ask(console, clear_line)
+    assert doubtful.exit_status == clear.exit_status == 0
+    assert meant in " ".join(doubtful.lines)
+    assert meant not in " ".join(clear.lines)
+
+
+@pytest.mark.parametrize(
+    ("line", "meant", "wrong"),
+    [
+        ("LIST add hosts.txt", "file:///", "BLOCK add"),
+        ("BLOCK add 0.0.0.0 a.example", "hosts file", "access.recursion"),
+        (r"BLOCK add (^|\.)a\.example$", '"a.example"', "backslash"),
+        ("SETTINGS recursion.upstreams quad9", "IP address", "://quad9"),
+        ("SETTINGS recursion.upstreams localhost#5335", "127.0.0.1:5335", "://localhost"),
+    ],
+)
+def test_a_refusal_gives_no_wrong_advice(
+    console: Session, line: str, meant: str, wrong: str
+) -> None:
+    text = " ".join(ask(console, line).lines)
+    assert meant in text
+    assert wrong not in text
+
+
 def test_the_help_that_foreign_terms_refer_to_exists(console: Session) -> None:
     for line in set(re.findall(r"HELP [\w.]*\w", " ".join(HINTS.values()))):
         assert ask(console, line).exit_status == 0, line
@@ -125,3 +163,16 @@ def test_show_names_only_the_service_that_was_asked_for(console: Session) -> Non
 
 def test_a_common_suffix_does_not_make_names_alike() -> None:
     assert nearest("shop.example.com", ["mail.example.com"]) == ""
+
+
+@pytest.mark.parametrize(
+    ("name", "meant", "clear_name"),
+    [
+        ("secondary", "transfers.secondaries", "secondary.example"),
+        ("db.lab", "LOAD", "lab"),
+        ("a.example.zone", "LOAD", "example.zone"),
+    ],
+)
+def test_a_zone_named_like_a_type_or_file_warns(name: str, meant: str, clear_name: str) -> None:
+    assert meant in " ".join(add_zone(name).warnings)
+    assert not add_zone(clear_name).warnings

@@ -34,6 +34,8 @@ def _read_names(text: str) -> list[str]:
             raise bad_line("a URL is not a domain name.", hint)
         if reverse_name(name.partition("/")[0]):
             hint = "This verb takes only domains. For who may ask, see: HELP access.recursion"
+            if name in ("0.0.0.0", "::"):
+                hint = "From a line of a hosts file, write only the names."
             raise bad_line(f'"{name[:50]}" is not a domain name.', hint)
         if "." not in name or "=" in name or name.endswith(";"):
             raise bad_line(f'"{name[:40]}" is not a domain name.', _hint_for(name[:40].lower()))

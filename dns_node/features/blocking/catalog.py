@@ -109,5 +109,8 @@ def list_entry(text: str) -> str:
     InputError for any other single word."""
     if text.replace("-", "").isalnum() and all(known.id != text.lower() for known in CATALOG):
         what = f'"{text[:80]}" is not a URL, a zone or an id from the catalog.'
-        raise InputError([Problem("", what, "LIST catalog lists the ids.")])
+        hint = "LIST catalog lists the ids."
+        if text.isdigit():
+            hint = f"Lists have no numbers. LIST list shows those in use, and {hint}"
+        raise InputError([Problem("", what, hint)])
     return next((known.url for known in CATALOG if known.id == text.lower()), text)

@@ -49,6 +49,8 @@ BLOCKED: Final = "blocked_names"
 SERVICES: Final = "blocked_services"
 DISABLED: Final = "disabled_lists"
 NAMES_NOTED: Final = 5
+_FILE_SUFFIXES: Final = (".txt", ".list", ".lst", ".hosts", ".conf", ".csv", ".json")
+"""Endings of list files that are not top-level domains."""
 _NEEDS_VIEW: Final = "A schedule is for a device or a view. Add device=NAME or view=NAME."
 _MISSING: Final = {
     BLOCKED: ("blocked names", "BLOCK list shows them by view. If a list blocks it, use ALLOW."),
@@ -169,6 +171,11 @@ def _add_names(
             hint = "Give each name by itself."
             raise InputError([Problem("", f'"{text[:80]}" is not a name.', hint)])
         _read(blocked_name(), text)
+        if text.lower().endswith(_FILE_SUFFIXES):
+            draft.notes.append(
+                f"warning: {text} is taken as a domain name. For the names in a file, write: "
+                f"LIST add file:///PATH/{text}{' allow' if key == ALLOWED else ''}"
+            )
         names[parse_allowed_name(text)[0]] = text.lower().removesuffix(".") or "."
     until_s = inf if wanted.duration_s is None else ceil(draft.now_s) + wanted.duration_s
     suffix = "" if until_s == inf else f" until {compose_instant(until_s)}"
@@ -315,6 +322,8 @@ def _check_new_list(draft: Draft, view_name: str | None, keys: list[str], entry:
         if apex not in external and draft.snapshot.zone(apex) is None:
             what = f"{entry} is neither a URL nor a zone of this cluster."
             hint = f"To block this domain, write BLOCK add {entry}"
+            if entry.lower().endswith(_FILE_SUFFIXES):
+                hint = f"For a file on every node, write file:///PATH/{entry}"
             raise ActionError.of(Code.NOT_FOUND, what, hint)
 
 

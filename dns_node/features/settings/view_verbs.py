@@ -191,7 +191,12 @@ def add_view(
         "zones": [name_text(each).removesuffix(".") or "." for each in zone],
     }
     body = {part: list(items) for part, items in lists.items() if items}
-    return Invocation(create_view, {"view": name}, body=body)
+    warnings = tuple(
+        f"{each} is taken as one address. A network needs a prefix length, as in 192.0.2.0/24."
+        for each in lists["networks"]
+        if "/" not in each and each.endswith((".0", "::"))
+    )
+    return Invocation(create_view, {"view": name}, body=body, warnings=warnings)
 
 
 @form(

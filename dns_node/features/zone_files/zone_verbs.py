@@ -36,6 +36,14 @@ NO_LIMIT: Final = 2**62
 _CLUSTER: Final = "cluster"
 """The source of a zone that was created or uploaded, and has no file that users could edit."""
 _OPTIONS: Final = (*NAMES, FORCE)
+_MISTAKEN_NAMES: Final = {
+    "secondary|slave": "For a secondary zone, see: HELP transfers.secondaries",
+    "forward|stub": "To forward a domain, see: HELP ROUTE",
+    "primary|master": "For a primary zone, write only its domain after ZONE add.",
+    "reverse": "For a reverse zone, write a network like 192.0.2.0/24.",
+    r"db\..+|.+\.(db|txt)|.+\..+\.zone": "If you meant a zone file, write: LOAD FILE",
+}
+"""Patterns of valid zone names that may be meant as a zone type or a file, with their hints."""
 
 
 def _read_server(text: str) -> WireName:
@@ -101,7 +109,11 @@ def show_zone(zone: Zone) -> Invocation:
 def add_zone(
     zone: NewName, *, ns: Sequence[Server] = (), template: Template | None = None
 ) -> Invocation:
-    warnings: list[str] = []
+    warnings = [
+        f'"{zone}" is taken as the name of a new zone. {hint}'
+        for pattern, hint in _MISTAKEN_NAMES.items()
+        if re.fullmatch(pattern, zone.lower())
+    ]
     try:
         name = name_text(read_zone_name(zone, warnings.append))
     except ParseError as error:
