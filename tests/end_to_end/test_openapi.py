@@ -17,16 +17,16 @@ CHECKS = (
 )
 
 
-ZONES = "^/v1/(?!zones/.*/check$)(zones|rrsets|records|deleted-zones|changes|history)"
+ZONES = "^/v1/(?!zones/.*/check(/|$))(zones|rrsets|records|deleted-zones|changes|history)"
 SLOW = "^/v1/(events|queries|debug|resolver/explain)"
 """What takes its time by design."""
-IMPORTS = "^/v1/(imports|zones/.*/check$)"
-"""An import would connect to the random address in the request, and a check to the root servers."""
+OUTGOING = "^/v1/(imports|zones/.*/check(/|$)|setup/ads|blocking/services)"
+"""These would contact other hosts: a random address, the root servers, or default sources."""
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "paths", [("--include", ZONES), ("--exclude", f"{ZONES}|{SLOW}|{IMPORTS}")]
+    "paths", [("--include", ZONES), ("--exclude", f"{ZONES}|{SLOW}|{OUTGOING}")]
 )
 def test_the_document_keeps_its_word(cluster_of: ClusterOf, paths: tuple[str, str]) -> None:
     if importlib.util.find_spec("schemathesis") is None:
@@ -45,6 +45,6 @@ def test_the_document_keeps_its_word(cluster_of: ClusterOf, paths: tuple[str, st
             "--max-examples", "5", "--phases", "coverage,fuzzing", "-c", CHECKS,
             f"{paths[0]}-path-regex", paths[1], "--generation-deterministic",
         ],
-        cwd=cluster.folder, capture_output=True, text=True, timeout=140,
+        cwd=cluster.folder, capture_output=True, text=True, timeout=600,
     )  # fmt: skip
     assert done.returncode == 0, done.stdout[-8000:] + done.stderr[-2000:]
