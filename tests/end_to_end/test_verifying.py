@@ -116,7 +116,7 @@ def test_clients_at_foreign_addresses_are_compared_by_what_is_stored(newcomer, t
     old.start()
     try:
         status, _, output = verify(newcomer, old, str(old.file))
-        assert status == 0 and not output.endswith(": 0 differences.\n"), output
+        assert status == 0 and ": 0 differences.\n" not in output, output
         assert verify(newcomer, old, str(old.file), "--strict")[0] == 2
         assert_found(newcomer, old, [str(old.file)], {
             "HIDE web.dept.a.example A view=office": ("web.dept.a.example. A", "10.201."),
@@ -147,7 +147,7 @@ def test_a_client_that_only_one_server_refuses_is_found(newcomer, tmp_path):
     old.start()
     try:
         status, _, output = verify(newcomer, old, str(old.file), "--strict")
-        assert status == 0 and output.endswith(": 0 differences.\n"), output
+        assert status == 0 and ": 0 differences.\n" in output, output
         view = '{"name": "guests", "networks": ["127.5.0.0/16"], "zones": ["a.example"]}'
         assert_found(newcomer, old, [str(old.file)], {
             f"SETTINGS views add {view}": ("a.example.:", "127.5.0.0"),

@@ -25,6 +25,7 @@ from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.service.changes.compose import zone_template
 from dns_node.transfers.catalog import member_owner
 from dns_node.transports.answering import Answering
+from dns_node.transports.lan_watcher import LanWatcher
 from dns_node.transports.native_core import NoNativeError, load_core, make_core
 from dns_node.wire.names import NAME_OCTETS_MAX, parse_name
 
@@ -91,6 +92,7 @@ def use(launch):
     answering = Answering(Counters(), complain)
     with suppress(NoNativeError):
         answering.native = make_core(load_core())
+    given = LanWatcher(MemoryReactorClock(), answering, lambda: None).prepare(given)
     answers, has_native = answer_settings(given), answering.native is not None
     answering.configure(answers)
     resolving = Resolving(answering, MemoryReactorClock())
