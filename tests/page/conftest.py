@@ -72,6 +72,7 @@ def person(browser: Any, cluster: tuple[Cluster, list[int]]) -> Iterator[Person]
     running, ports = cluster
     running.done(0, "REPLACE", "www.a.test", "300", "A", "192.0.2.1")
     found = Person(browser, running, ports)
+    found.context.grant_permissions(["clipboard-read", "clipboard-write"])
     yield found
     assert not found.faults
     found.context.close()

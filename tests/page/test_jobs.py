@@ -261,7 +261,6 @@ def test_sign_a_zone(person, finish):
     shown = person.page.locator("section pre")
     eventually(lambda: shown.count() == 1, 10, "the DS record")
     assert shown.inner_text().startswith("a.test. IN DS ")
-    person.context.grant_permissions(["clipboard-read", "clipboard-write"])
     person.click("Copy: Digest")
     person.page.get_by_text("Copied").wait_for()
     assert person.page.evaluate("navigator.clipboard.readText()") == shown.inner_text().split()[-1]
