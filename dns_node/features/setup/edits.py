@@ -61,7 +61,7 @@ def suggested_networks(launch: Launch, lan: Lan) -> list[str]:
 
 
 class SetupEditor:
-    """Edits *draft*. What the node's own configuration prevents is collected in `overrides`.
+    """Edits *draft*. Conflicts with the node's own configuration are collected in `overrides`.
     Methods raise ActionError or InputError for invalid input."""
 
     def __init__(self, draft: SettingsDraft, launch: Launch, lan: Lan):

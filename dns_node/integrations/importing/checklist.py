@@ -1,4 +1,4 @@
-"""The end of an import's report: what to do before switching from the old server."""
+"""The checklist for switching from the old server, which ends an import's report."""
 
 import enum
 from collections.abc import Iterable
@@ -19,7 +19,7 @@ class LostRight(str):
 
 
 class SwitchTask(enum.Enum):
-    """What the operator has to do before switching, the most serious first."""
+    """The operator's tasks before switching, the most serious first."""
 
     ERRORS = "Correct the errors above, and import again. Until then, data is missing here."
     LEFT_OUT = "Move the zones that were left out by other means. Otherwise, they are not served."

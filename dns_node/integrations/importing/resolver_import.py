@@ -72,7 +72,7 @@ class ResolverImport:
         earlier = set(map(parse_name, self._last.zones))
         self._nested = tuple(compose_nested_zones(found, self._hosted, earlier))
         self._private = OtherConfiguration(())
-        """What to import if the cluster answers other clients too."""
+        """The configuration to import if the cluster answers other clients too."""
 
     def plan(self) -> OtherConfiguration:
         """Work out the new settings, and return the zones and views to import. Nothing is written.
