@@ -11,6 +11,7 @@ import pytest
 from dns_node.cli import health_check
 from dns_node.system import data_directory
 from dns_node.wire.codes import NOERROR, REFUSED, SERVFAIL
+from tests.end_to_end.ports import free_ports
 
 
 class Nameserver:
@@ -63,7 +64,7 @@ def health(directory: Path, *places: tuple[str, int]) -> int:
 def test_a_node_is_healthy_if_it_answers_and_can_read_its_store(
     directory: Path, monkeypatch: pytest.MonkeyPatch, rcode: int | None, status: int
 ) -> None:
-    monkeypatch.setattr(health_check, "REPLY_S", 0.2)
+    monkeypatch.setattr(health_check, "REPLY_S", 0.2 if rcode is None else 30)
     server = Nameserver(rcode)
     try:
         assert health(directory, ("0.0.0.0", server.port)) == status
@@ -74,7 +75,7 @@ def test_a_node_is_healthy_if_it_answers_and_can_read_its_store(
 def test_one_address_that_answers_is_enough(directory: Path) -> None:
     server = Nameserver(NOERROR)
     try:
-        assert health(directory, ("::1", 1), ("127.0.0.1", server.port)) == 0
+        assert health(directory, ("::1", *free_ports(1)), ("127.0.0.1", server.port)) == 0
     finally:
         server.close()
 

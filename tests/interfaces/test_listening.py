@@ -9,6 +9,7 @@ from twisted.internet.task import Clock
 from twisted.trial.unittest import TestCase
 
 from dns_node.interfaces.listening import RETRY_S, Ports
+from tests.end_to_end.ports import free_ports
 
 
 class Later(Clock):
@@ -23,9 +24,7 @@ class PortsTest(TestCase):
 
     async def test_a_port_that_somebody_holds_is_tried_again(self) -> None:
         clock = Later()
-        with socket.socket() as squatter:
-            squatter.bind(("127.0.0.1", 0))
-            squatter.listen(1)
+        with socket.create_server(("127.0.0.1", *free_ports(1))) as squatter:
             place = squatter.getsockname()
             ports = Ports(clock, "kv", [("127.0.0.1", 0), place])
             assert len(ports.start(Factory())) == 1

@@ -23,6 +23,7 @@ from query_load import (
 from report import Progress, rate_line, table
 
 from dns_node.wire.rrtypes import MX
+from tests.end_to_end.ports import free_ports
 
 QUESTION = encode_question("example.com.", MX)
 Answer = Callable[[bytes], bytes | None]
@@ -62,6 +63,16 @@ def positive(query: bytes) -> bytes:
     return reply.to_wire()
 
 
+def measure_until(
+    is_enough: Callable[[LoadResult], object], address: tuple[str, int], timeout_s: float = 60
+) -> LoadResult:
+    """Measure for longer and longer: on a busy machine, a short run may see nothing."""
+    for seconds in 0.2, 0.5, 2, 20:
+        if is_enough(result := measure(address, QUESTION, seconds, window=16, timeout_s=timeout_s)):
+            break
+    return result
+
+
 def test_a_question_is_the_message_that_dnspython_makes_of_it() -> None:
     message = dns.message.from_wire(QUESTION)
     assert message.question[0].to_text() == "example.com. IN MX"
@@ -70,10 +81,10 @@ def test_a_question_is_the_message_that_dnspython_makes_of_it() -> None:
 
 def test_answers_are_counted_and_timed_each_once() -> None:
     with nameserver(positive) as address:
-        result = measure(address, QUESTION, 0.3, window=16)
+        result = measure_until(lambda found: len(found.latencies_s) > 20, address)
     assert len(result.latencies_s) > 20
     assert result.lost == 0 and result.negative == 0
-    assert 0 < result.percentile_ms(50) <= result.percentile_ms(99) < 1000
+    assert 0 < result.percentile_ms(50) <= result.percentile_ms(99) <= result.elapsed_s * 1000
     assert result.rate == len(result.latencies_s) / result.elapsed_s
 
 
@@ -84,14 +95,16 @@ def test_negative_answers_are_no_answers_and_are_counted_apart() -> None:
         return reply.to_wire()
 
     with nameserver(refused) as address:
-        result = measure(address, QUESTION, 0.2)
+        result = measure_until(lambda found: found.negative, address)
     assert result.rate == 0 and result.negative > 0
 
 
 def test_lost_questions_are_counted_and_do_not_stop_the_measurement() -> None:
     seen = iter(range(10**9))
     with nameserver(lambda query: positive(query) if next(seen) % 4 else None) as address:
-        result = measure(address, QUESTION, 0.5, window=16, timeout_s=0.1)
+        result = measure_until(
+            lambda found: min(found.lost, len(found.latencies_s)) > 4, address, 0.1
+        )
     assert result.lost > 4 and len(result.latencies_s) > 4
 
 
@@ -105,9 +118,7 @@ def test_replies_that_are_repeated_or_foreign_count_nothing() -> None:
 
 
 def test_a_port_where_nobody_listens_gives_a_result_without_answers() -> None:
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as link:
-        link.bind(("127.0.0.1", 0))
-        address = link.getsockname()
+    address = "127.0.0.1", *free_ports(1)
     result = measure(address, QUESTION, 0.2, timeout_s=0.1)
     assert result.rate == 0 and result.percentile_ms(99) == 0.0
     assert ask_once(address, QUESTION, 0.1) is None

@@ -40,6 +40,7 @@ class SlicesTest(TestCase):
                 Replace(parse_name(f"n{number}.example.com."), TXT, 60, (b"\1x",))
                 for number in range(500)
             ))  # fmt: skip
+            self.patch(slices, "SLICE_S", 0.0)
             for options in (Options(is_dry_run=True), Options()):
                 turns: list[Options] = []
                 reactor.callLater(0, turns.append, options)

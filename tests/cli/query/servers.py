@@ -1,7 +1,6 @@
 """Servers for the tool to query, each in a thread; a function determines their replies."""
 
 import contextlib
-import socket
 import socketserver
 import ssl
 import struct
@@ -60,7 +59,7 @@ def serve(answer, *, certificate=None, closes_at_once=False):
         threads = []
         for server in (tcp, udp):
             server.answer, server.closes_at_once = answer, closes_at_once
-            threads.append(threading.Thread(target=server.serve_forever, args=(0.05,)))
+            threads.append(threading.Thread(target=server.serve_forever, args=(0.01,)))
             threads[-1].start()
         try:
             yield tcp.server_address[1]
@@ -90,10 +89,3 @@ def reply_to(octets, *records, rcode=0, flags=0):
     for name, ttl, rrtype, data in records:
         reply.answer.append(dns.rrset.from_text(name, ttl, "IN", rrtype, data))
     return reply.to_wire()
-
-
-def free_port():
-    """Return a free port."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]

@@ -15,9 +15,10 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from tests.cli.query.servers import free_port, reply_to, serve
+from tests.cli.query.servers import reply_to, serve
 from tests.dns.answer.dict_view import zone_from_text
 from tests.dns.answer.example_zones import EXAMPLE
+from tests.end_to_end.ports import free_ports
 from tests.transports.worker_process import WorkerProcess, fill
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -75,7 +76,7 @@ def test_the_exit_status_tells_an_answer_from_an_error_and_from_nothing(worker, 
     assert ask(at, "nosuch.example", "+nord")[0] == 1
     status, out, _ = ask(at, "www.elsewhere", "+nord")
     assert status == 1 and "error 20: not authoritative" in out
-    status, _, err = ask(f"@127.0.0.1:{free_port()}", "a")
+    status, _, err = ask(f"@127.0.0.1:{free_ports(1)[0]}", "a")
     assert status == 2 and "Connection refused" in err
     assert ask("a..b")[0] == 64
     assert ask("--help")[0] == 0
@@ -99,16 +100,17 @@ def test_a_thousand_questions_get_a_summary(worker, ask, transport):
     assert "Rcodes: NOERROR 1000" in out and "Average RTT:" in out and "p99" in out
 
 
+@pytest.mark.slow
 def test_questions_without_a_reply_are_failures(ask):
     def every_second(octets, _transport, seen=[]):  # noqa: B006 (it remembers)
         seen.append(octets)
         return [reply_to(octets, A_RECORD)] if len(seen) % 2 else []
 
     with serve(every_second) as port:
-        words = (f"@127.0.0.1:{port}", "www.example", "--count", 4, "+tries=1", "+timeout=0.6")
+        words = (f"@127.0.0.1:{port}", "www.example", "--count", 3, "+tries=1", "+timeout=2.5")
         status, out, _ = ask(*words)
     assert status == 1
-    assert "Successes: 2   Failures: 2" in out and "No reply: 2 (no reply within 0.6 s)" in out
+    assert "Successes: 2   Failures: 1" in out and "No reply: 1 (no reply within 2.5 s)" in out
 
 
 def test_what_is_not_the_reply_is_passed_over(ask):

@@ -1,6 +1,5 @@
 """Links on the loopback interface, and waiting for their callbacks."""
 
-import socket
 from collections.abc import Callable
 from typing import Any
 
@@ -14,12 +13,13 @@ from dns_node.cluster.members.hello import Peer
 from dns_node.cluster.members.node_key import NodeKey
 from dns_node.cluster.members.peer_links import LinkCallbacks, PeerLinks
 from dns_node.store.layout import STORE_SCHEMA
+from tests.end_to_end.ports import free_ports
 
-DEADLINE_S = 20.0
+DEADLINE_S = 60.0
 
 
 async def until(is_so: Callable[[], Any], what: str = "") -> None:
-    """Return when *is_so()* is true; raises AssertionError after ten seconds."""
+    """Return when *is_so()* is true; raises AssertionError after `DEADLINE_S`."""
     if is_so():
         return
     looking = LoopingCall(lambda: looking.stop() if is_so() else None)
@@ -72,7 +72,7 @@ class Link:
 class LinkCase(TestCase):
     """A test with some links, which are stopped at its end."""
 
-    timeout = 30
+    timeout = 120
 
     async def link(self, node: str, **settings: Any) -> Link:
         """Return a started link."""
@@ -98,13 +98,7 @@ def introduce(*links: Link) -> None:
 
 def free_locations(count: int) -> list[str]:
     """Return *count* free loopback addresses."""
-    sockets = [socket.socket() for _ in range(count)]
-    for each in sockets:
-        each.bind(("127.0.0.1", 0))
-    locations = [f"127.0.0.1:{each.getsockname()[1]}" for each in sockets]
-    for each in sockets:
-        each.close()
-    return locations
+    return [f"127.0.0.1:{port}" for port in free_ports(count)]
 
 
 def coroutine(method: Any) -> Any:

@@ -21,8 +21,6 @@ NOW_MS = 1_800_000_000_000
 class MemberCase(LinkCase):
     """A test with some members, which are stopped at its end."""
 
-    timeout = 60
-
     def setUp(self):
         """Create a directory for the data directories."""
         self.place = Path(tempfile.mkdtemp(prefix="dns-node-members-"))

@@ -83,8 +83,8 @@ def serving(reply, context=None):
 
 def test_a_tcp_check_needs_a_listener(reactor):
     with serving(b"") as (port, _):
-        assert result_of(reactor, PoolCheck(port=port)).state == "up"
-    assert result_of(reactor, PoolCheck(port=port)).state == "down"
+        assert result_of(reactor, PoolCheck(port=port, **PATIENT)).state == "up"
+    assert result_of(reactor, PoolCheck(port=port, **PATIENT)).state == "down"
 
 
 @pytest.mark.parametrize(

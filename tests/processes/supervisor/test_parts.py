@@ -15,6 +15,7 @@ from dns_node.processes.supervisor.supervisor import SupervisedNode, Supervisor
 from dns_node.system import data_directory, pipe, process
 from dns_node.system.restart_backoff import DELAY_S_MAX, RestartBackoff
 from dns_node.system.sockets import bind_worker, resolve_ports
+from tests.end_to_end.ports import free_ports
 
 
 def test_the_first_death_restarts_at_once_the_second_within_ten_seconds_waits() -> None:
@@ -80,7 +81,7 @@ def test_nodes_that_start_at_once_may_make_the_same_parent(
 
 
 def test_sockets_of_two_workers_share_the_port_and_tcp_does_not_listen_yet() -> None:
-    ((host, port),) = resolve_ports((("127.0.0.1", 0),))
+    host, port = "127.0.0.1", *free_ports(1)
     first, second = bind_worker(((host, port),)), bind_worker(((host, port),))
     with socket.socket() as client, pytest.raises(ConnectionRefusedError):
         client.connect((host, port))
@@ -99,7 +100,7 @@ def test_a_missing_interface_and_an_occupied_port_are_told_together() -> None:
 
 @pytest.mark.needs("ipv6")
 def test_ipv6_and_ipv4_wildcards_can_be_had_together() -> None:
-    ((_, port),) = resolve_ports((("0.0.0.0", 0),))
+    [port] = free_ports(1)
     addresses = resolve_ports((("0.0.0.0", port), ("::", port)))
     sockets = bind_worker(addresses)
     assert [bound.description()["wildcard"] for bound in sockets.udp] == [True, True]

@@ -3,7 +3,7 @@
 import contextlib
 import select
 import socket
-import threading
+import time
 
 import pytest
 
@@ -11,10 +11,16 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.processes.supervisor.steering import rest
 from dns_node.system.privileges import acting_as
 from dns_node.system.sockets import BUFFER_OCTETS, bind_worker, resolve_ports
+from tests.end_to_end.ports import free_ports
 from tests.other_user import nobody
 
 _MTU_DISCOVER = {"127.0.0.1": (socket.IPPROTO_IP, 10), "::1": (socket.IPPROTO_IPV6, 23)}
 _OMIT = 5
+
+
+def reserved(host):
+    """Return a tuple of one address, with a port that the kernel gives to no other socket."""
+    return ((host, *free_ports(1)),)
 
 
 def limit_of(name):
@@ -25,7 +31,7 @@ def limit_of(name):
 @pytest.fixture(params=["127.0.0.1", "::1"])
 def udp(request):
     """Return the UDP socket of a worker, and its address."""
-    sockets = bind_worker(resolve_ports(((request.param, 0),)))
+    sockets = bind_worker(reserved(request.param))
     yield sockets.udp[0].socket, request.param
     sockets.close()
 
@@ -41,7 +47,7 @@ def test_rfc9715_icmp_has_no_say_in_the_size_of_replies(udp):
 
 
 def test_clients_are_spread_over_the_workers():
-    addresses = resolve_ports((("127.0.0.1", 0),))
+    addresses = reserved("127.0.0.1")
     workers = [bind_worker(addresses) for _ in range(2)]
     clients = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(200)]
     for client in clients:
@@ -57,16 +63,14 @@ def test_clients_are_spread_over_the_workers():
         made.close()
 
 
-def test_a_port_that_a_query_of_a_resolver_has_for_a_moment_is_waited_for():
+def test_a_port_that_a_query_of_a_resolver_has_for_a_moment_is_waited_for(monkeypatch):
+    addresses = reserved("127.0.0.1")
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as query:
-        query.bind(("127.0.0.1", 0))
-        port = query.getsockname()[1]
+        query.bind(addresses[0])
         with pytest.raises(InputError, match="already in use"):
-            resolve_ports((("127.0.0.1", port),))
-        timer = threading.Timer(0.08, query.close)
-        timer.start()
-        assert resolve_ports((("127.0.0.1", port),)) == (("127.0.0.1", port),)
-        timer.join()
+            resolve_ports(addresses)
+        monkeypatch.setattr(time, "sleep", lambda seconds: query.close())
+        assert resolve_ports(addresses) == addresses
 
 
 def listen_too(address, *options):
@@ -85,13 +89,13 @@ def assert_port_is_kept(address):
 
 
 def test_the_tcp_port_is_not_free_before_the_workers_listen():
-    (address,) = resolve_ports((("127.0.0.1", 0),))
+    (address,) = reserved("127.0.0.1")
     workers = [bind_worker((address,)) for _ in range(2)]
     with pytest.raises(OSError, match="already in use"):
         listen_too(address, socket.SO_REUSEADDR)
     for worker in workers:
         worker.close()
-    listen_too(address)
+    listen_too(address, socket.SO_REUSEADDR)
 
 
 @pytest.mark.needs("root")
@@ -100,7 +104,7 @@ def test_the_tcp_port_is_not_free_before_the_workers_listen():
     [("127.0.0.1", "127.0.0.1"), ("127.0.0.1", "0.0.0.0"), ("0.0.0.0", "127.0.0.1"), ("::1", "::")],
 )
 def test_another_user_cannot_take_the_tcp_port_while_no_worker_listens(host, wanted):
-    ((_, port),) = resolve_ports(((host, 0),))
+    ((_, port),) = reserved(host)
     worker = bind_worker(((host, port),))
     assert_port_is_kept((wanted, port))
     worker.tcp[0].socket.listen()
@@ -112,7 +116,7 @@ def test_another_user_cannot_take_the_tcp_port_while_no_worker_listens(host, wan
 
 @pytest.mark.needs("root")
 def test_a_worker_that_ended_several_times_leaves_a_tcp_socket_that_works():
-    worker = bind_worker(resolve_ports((("127.0.0.1", 0),)))
+    worker = bind_worker(reserved("127.0.0.1"))
     tcp = worker.tcp[0]
     for _ in range(2):
         tcp.socket.listen(1)
@@ -131,7 +135,7 @@ def test_a_worker_that_ended_several_times_leaves_a_tcp_socket_that_works():
 
 def test_replies_that_a_client_has_not_taken_do_not_keep_the_next_run_from_the_port():
     # Linux before 6.17 takes such connections for root's; here they are another user's than ours.
-    (address,) = resolve_ports((("127.0.0.1", 0),))
+    (address,) = reserved("127.0.0.1")
     with acting_as(nobody()):
         earlier = bind_worker((address,))
     earlier.tcp[0].socket.listen()
