@@ -13,7 +13,7 @@ from redis.asyncio.retry import Retry
 from redis.asyncio.sentinel import Sentinel
 from redis.backoff import NoBackoff
 from redis.credentials import CredentialProvider
-from redis.exceptions import RedisError
+from redis.exceptions import RedisClusterException, RedisError
 
 from dns_node.config.secret_input import first_line
 from dns_node.config.shared_cache_section import SharedCacheSection
@@ -29,7 +29,7 @@ because other Redis clients could store up to 512 MiB under a key."""
 REST_S: Final = 1.0
 """Time for which a failed Redis Cluster node is skipped; its keys count as misses meanwhile."""
 
-FAILURES: Final = (RedisError, OSError)
+FAILURES: Final = (RedisError, RedisClusterException, OSError)
 """The errors that `RedisStore` raises."""
 
 

@@ -92,3 +92,10 @@ def test_the_other_nodes_of_a_cluster_are_used_when_one_is_lost(tmp_path):
         asyncio.run(read())
     finally:
         cluster.stop()
+
+
+def test_a_cluster_that_cannot_be_reached_is_an_expected_failure():
+    section = section_of(kind="cluster", servers=[f"127.0.0.1:{free_ports(1)[0]}"])
+    store = RedisStore(msgspec.convert(section, SharedCacheSection))
+    with pytest.raises(FAILURES):
+        asyncio.run(store.read([b"key"]))
