@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from tests.chaos.cleanup import Cleanup
+from tests.deploy.api_server import ApiServer, start_server
 from tests.deploy.operated import Operated
 from tests.end_to_end.cluster import environment
 from tests.end_to_end.processes import NodeProcess
@@ -40,3 +41,9 @@ def operated(start: Any, tmp_path_factory: pytest.TempPathFactory) -> Operated:
     """An API server and a node, for an operator."""
     pytest.importorskip("kopf")
     return Operated(start, tmp_path_factory.mktemp("operated"))
+
+
+@pytest.fixture(scope="module")
+def api_server(start: Any, tmp_path_factory: pytest.TempPathFactory) -> ApiServer:
+    """A real API server of Kubernetes."""
+    return start_server(start, tmp_path_factory.mktemp("kubernetes"))
