@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 RELEASE: Final = "1.0.0"
-"""The latest release.  It changes only in the commit that makes a release (docs/releasing.md)."""
+"""The latest release.  Only a release commit changes it (docs/development/releasing.md)."""
 
 COMMIT_FILE: Final = "commit"
 """Describes the commit where there is no repository.  ``git archive`` and setup.py fill it in."""

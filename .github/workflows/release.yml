@@ -1,4 +1,4 @@
-# Tests a tagged commit, builds its packages and publishes them.  See docs/releasing.md.
+# Tests a tagged commit, builds its packages and publishes them.  See docs/development/releasing.md.
 name: release
 
 on:

@@ -1,4 +1,4 @@
-"""A node behind nginx, Caddy and HAProxy, with the configurations in docs/proxies.md."""
+"""A node behind nginx, Caddy and HAProxy, with the configurations in docs/certificates.md."""
 
 import base64
 import http.client
@@ -28,7 +28,7 @@ from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
 from tests.transports.secure_client import make_certificate
 
-PAGE = read_examples((Path(__file__).parents[2] / "docs" / "proxies.md").read_text())
+PAGE = read_examples((Path(__file__).parents[2] / "docs" / "certificates.md").read_text())
 HOST = "dns.example.net"
 INSIDER, STRANGER = "127.0.0.20", "127.0.0.30"
 """The addresses from which the tests ask the proxies, which are at 127.0.0.1."""

@@ -1,4 +1,4 @@
-"""A real Keycloak on a loopback port, set up with the commands in ``docs/openid.md``."""
+"""A real Keycloak on a loopback port, set up with the commands in ``docs/accounts.md``."""
 
 import json
 import os
@@ -46,7 +46,7 @@ class Keycloak:
         groups = [{"name": name} for names in PEOPLE.values() for name in names]
         realm = {"realm": "staff", "enabled": True, "groups": groups, "users": users}
         (self._folder / "realm.json").write_text(json.dumps(realm))
-        manual = re.findall(r"```\n(.*?)```", (ROOT / "docs/openid.md").read_text(), re.DOTALL)[0]
+        manual = re.findall(r"```\n(.*?)```", (ROOT / "docs/accounts.md").read_text(), re.DOTALL)[0]
         script = (
             f"kcadm.sh config credentials --server {self._base} --realm master --user root "
             f"--password '{PASSWORD}'\nkcadm.sh create realms -f realm.json\n"

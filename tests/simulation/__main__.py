@@ -20,7 +20,7 @@ SUMMED = (
     "entries", "calls", "done", "refused", "unknown", "reads", "crashes", "power_losses",
     "snapshots", "rollbacks", "forks", "changes", "terms", "frames",
 )  # fmt: skip
-DOCUMENT = Path(__file__).resolve().parents[2] / "docs" / "simulation.md"
+DOCUMENT = Path(__file__).resolve().parents[2] / "docs" / "development/simulation.md"
 
 
 def run_quietly(seed: int) -> Report:

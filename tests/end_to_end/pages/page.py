@@ -1,7 +1,7 @@
 """The examples on a page of the manual: what to type, and what the reader then sees.  Pure."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from dataclasses import dataclass
 
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -45,6 +45,18 @@ class Step:
 def read_examples(page: str) -> list[Example]:
     """Return the blocks of code of *page* in their order."""
     return [Example(*found) for found in _FENCE.findall(page)]
+
+
+def split_page(name: str, page: str, parts: Container[str]) -> dict[str, str]:
+    """Return the text of *page*, cut before each heading whose "NAME#ANCHOR" is in *parts*."""
+    part, texts = name, {name: ""}
+    for line in page.splitlines(keepends=True):
+        if line.startswith("##"):
+            anchor = re.sub(r"[^\w -]", "", line.lower()).strip().replace(" ", "-")
+            if f"{name}#{anchor}" in parts:
+                part = f"{name}#{anchor}"
+        texts[part] = texts.get(part, "") + line
+    return texts
 
 
 def read_steps(example: Example, program: str = "") -> Iterator[Step]:

@@ -10,6 +10,12 @@ from tests.end_to_end.pages.reader import Reader
 
 SHOWN = "this is shown, not typed"
 FOR_ANOTHER_PROGRAM = "this is the configuration of another program"
+NO_ENGINE = "there is no container engine"
+INTERNET = "dnssec-keygen", "dnssec-signzone", "jq", "named"
+TOKEN = """
+TOKEN=$(ctl ACCOUNT reader administrator | head -1)
+alias api='curl -s -H "Authorization: Bearer $TOKEN"'
+"""
 
 
 @dataclass(frozen=True)

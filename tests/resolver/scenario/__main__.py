@@ -1,4 +1,4 @@
-"""Write docs/resolver-limits.md from what the scenarios measure."""
+"""Write docs/development/resolver-limits.md from what the scenarios measure."""
 
 import os
 

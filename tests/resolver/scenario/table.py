@@ -10,12 +10,12 @@ from dns_node.resolver.settings import Limits
 from tests.resolver.scenario.elsewhere import ELSEWHERE
 from tests.resolver.scenario.script import Limit, Script
 
-PLACE = Path(__file__).resolve().parents[3] / "docs" / "resolver-limits.md"
+PLACE = Path(__file__).resolve().parents[3] / "docs" / "development/resolver-limits.md"
 
 HEAD = """# Limits of the resolver
 
 The first table shows the highest cost of one question in each known attack, and in parentheses
-the bound that the attack's [scenario](../tests/scenarios/README.md) enforces.
+the bound that the attack's [scenario](../../tests/scenarios/README.md) enforces.
 The costs are measured in Python; the same bounds are enforced with the native core.
 `python -m tests.resolver.scenario` writes this page.
 
@@ -78,7 +78,9 @@ def compose(results: list[tuple[Script, dict[str, float]]]) -> str:
             f"{limit.measure} {_number(measured[limit.measure])} ({_number(limit.most)})"
             for limit in measures_of(script)
         )
-        lines.append(f"| [{script.attack}](../tests/scenarios/{script.name}.scenario) | {costs} |")
+        lines.append(
+            f"| [{script.attack}](../../tests/scenarios/{script.name}.scenario) | {costs} |"
+        )
     rows = [f"| {attack} | {limit} |" for attack, limit, _ in ELSEWHERE]
     head = HEAD.format(limits=Limits())
     return head + "\n".join(lines) + "\n" + MORE + "\n".join(rows) + "\n" + TAIL

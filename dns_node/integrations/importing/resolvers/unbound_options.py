@@ -101,7 +101,7 @@ SERVER: Final = compose_table(" ".join((_IMPORTED, *SWITCHES, *NUMBERS)), _IRREL
     ("dns64-ignore-aaaa dns64-synthall", Reported("existing AAAA records are answered.", "", _NO)),
     ("do-nat64 nat64-prefix", Reported("IPv4 servers are not asked through NAT64.", "", _NO)),
     ("ipsecmod-enabled", Reported("no IPsec hook is called.", "", _NO)),
-    ("proxy-protocol-port", Reported("no proxy is trusted.", "See docs/proxies.md.")),
+    ("proxy-protocol-port", Reported("no proxy is trusted.", "See docs/certificates.md.")),
     ("response-ip response-ip-data", Reported(
         "answers are not filtered by these addresses.", "See docs/blocking.md.")),
     ("client-subnet-always-forward client-subnet-zone edns-client-string max-client-subnet-ipv4 "
@@ -127,7 +127,7 @@ CLAUSES: Final = compose_table("server forward-zone stub-zone", "remote-control"
     ("view", Reported("its names are missing.", "See docs/views.md.")),
     ("python dynlib", Reported("modules are not run.")),
     ("dnscrypt", Reported("clients can't use DNSCrypt.")),
-    ("cachedb", Reported("the cache is not shared.", "See docs/shared-cache.md.")),
+    ("cachedb", Reported("the cache is not shared.", "See docs/resolving.md.")),
     ("dnstap", Reported("no dnstap messages are sent.", "See logging.dnstap.")),
     ("ipset", Reported("dns-node does not change the firewall.")),
 ))  # fmt: skip

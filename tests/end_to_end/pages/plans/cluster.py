@@ -1,0 +1,179 @@
+"""The plans for the manual's examples of running and developing dns-node."""
+
+from tests.chaos import network as chaos
+from tests.end_to_end.pages.plan import (
+    FOR_ANOTHER_PROGRAM,
+    INTERNET,
+    NO_ENGINE,
+    SHOWN,
+    TOKEN,
+    Check,
+    Plan,
+)
+
+PLANS = {
+    "install.md": Plan(
+        needs=(*INTERNET, "venv"),
+        before={
+            "docker build": "start_internet; go_to_a_checkout; uninstall; start_as_in_the_image",
+            "/usr/bin/python3 -m venv": "systemctl stop dns-node; uninstall",
+            "systemctl enable --now dns-node@0": "configure_three_nodes",
+            "./dns-node --query-loc": """
+                mkdir -p /etc/zones
+                zone_file example.org >/etc/zones/example.org.zone
+            """,
+        },
+        after={
+            "docker build": "answers 127.0.0.1 github.com; answers 127.0.0.1 www.example.com",
+            "export PATH=": "env -u DNS_NODE_ID -u DNS_NODE_CONFIG dns-node ctl ZONE list",
+            "systemctl enable --now dns-node@0": "soon has_member '^2 *voter'; back_to_one_node",
+        },
+        own_words={
+            "./dns-node --query-loc": "echo exit | env -u DNS_NODE_CONFIG ./dns-node --query-loc"
+        },
+        left_out={"apt install": "scripts/try-release installs the package, which takes minutes"},
+        checked={
+            "docker ": Check(NO_ENGINE, "check_docker"),
+            "/opt/dns-node/bin/pip": Check("the package index can't be reached", "check_program"),
+            "systemctl restart systemd-resolved": Check("there is no systemd"),
+        },
+    ),
+    "install.md#run-dns-node-in-containers": Plan(
+        needs=("docker-compose", "jq"),
+        before={"cd deploy/docker": "go_to_a_checkout"},
+        checked={
+            "docker-compose": Check(NO_ENGINE, "check_compose"),
+            "docker volume": Check(NO_ENGINE, "check_docker"),
+        },
+    ),
+    "upgrading.md": Plan(
+        before={"git pull": "go_to_a_checkout; expect_notice dns-node"},
+        after={"systemctl kill": "soon is_ready_dns-node dns-node"},
+        checked={
+            "/opt/dns-node/bin/pip": Check("the package index can't be reached"),
+            "git pull": Check("there is no other repository"),
+        },
+    ),
+    "cluster.md": Plan(
+        before={
+            "mkdir -p /etc/dns-node": "go_to_the_second_machine",
+            "$ ctl MOVE-LEADER": "add_the_node_again",
+            "sed -i 's/192": "go_to_the_second_machine",
+            "systemctl stop dns-node": "NEW=$(ctl JOIN-TOKEN | head -1); go_to_the_second_machine",
+        },
+        after={
+            "mkdir -p /etc/dns-node": "come_back",
+            "sed -i 's/192": "come_back; soon has_member 192.0.2.22:4321",
+            "systemctl stop dns-node": "come_back; soon has_member '^paris *voter'",
+        },
+        own_words={"the new token": "$NEW"},
+        left_out={
+            "ssh ns2": "there is no SSH server",
+            "scp": "there is no SSH server",
+        },
+    ),
+    "cluster.md#keep-one-address-up": Plan(
+        left_out={
+            '"nodes"': "test_failover.py has it",
+            "apt install keepalived": "test_failover.py has it",
+            "apt install bird2": "test_failover.py has it",
+        },
+    ),
+    "certificates.md": Plan(
+        left_out={"ctl ADD: dns.example.com": "test_acme.py has it", "state: valid": SHOWN},
+    ),
+    "certificates.md#run-behind-a-proxy": Plan(
+        left_out={
+            '"nodes"': "test_proxies.py has it",
+            "upstream": "test_proxies.py has it",
+            "dns.example.net {": "test_proxies.py has it",
+            "defaults": "test_proxies.py has it",
+        },
+    ),
+    "backup.md": Plan(
+        before={
+            "$ dns-node key export": "type_passphrases",
+            "$ api -X POST": TOKEN,
+            "$ ctl HISTORY": "make_a_mistake",
+            "$ ctl UNDO example.com": "make_more_mistakes",
+            "$ dns-node restore": "lose_the_node",
+            "ctl SETTINGS quiet": "systemctl start dns-node",
+            "dns-node restore monday.backup --key cluster-key.json --as-of": "lose_the_node",
+            "dns-node recover": "systemctl start dns-node; systemctl stop dns-node",
+            "dns-node key import": """
+                systemctl start dns-node
+                dns-node key export newer.json && mv newer.json cluster-key.json
+                systemctl stop dns-node
+                rm /var/lib/dns-node/node-0/cluster.keys
+            """,
+        },
+        after={
+            "$ dns-node backup": "BACKED_UP=$(date -u +%FT%TZ)",
+            "dns-node key import": "systemctl start dns-node; ctl DNSSEC example.com on",
+        },
+        files={'{"nodes"': "rehearsal.json"},
+        own_words={
+            "UNDO 27": "UNDO $MISTAKE",
+            "2026-12-22 18:00:00": "$(date -ud @$GOOD '+%F %T')",
+            "2026-12-22T18:00:00Z": "$(date -ud @$GOOD +%FT%TZ)",
+            "2026-12-20T18:00:00Z": "$BACKED_UP",
+            "# says what will be lost": "|| [ \\$? = 1 ]",
+            "dns-node -n 0 -c rehearsal.json": "echo exit | dns-node -n 0 -c rehearsal.json",
+        },
+    ),
+    "backup.md#rotate-the-cluster-key": Plan(
+        before={
+            "$ ctl ROTATE-KEY": """
+                ctl ADD: www.example.com A 192.0.2.1
+                ctl DNSSEC example.com on
+                ctl ACCOUNT ns2 tsig allow transfer
+                export DNS_NODE_PASSPHRASE='correct horse battery staple'
+            """,
+        },
+        checked={"ctl MEMBER remove": Check("the reader's cluster has one node")},
+    ),
+    "monitoring.md": Plan(
+        before={"$ curl -s http://192.0.2.1:9153": TOKEN},
+        left_out={
+            "2026-12-21T02:56:23.400Z warning": SHOWN,
+            '{"node": "0", "subject"': SHOWN,
+            "$ api http://127.0.0.1:8080/v1/stats": "its one line is shown as several",
+            "install -m644": "there is no Prometheus",
+            "rule_files:": FOR_ANOTHER_PROGRAM,
+            "2026-12-22T15:45:10.120Z warning": SHOWN,
+        },
+    ),
+    "monitoring.md#the-query-log": Plan(
+        before={"api -o": TOKEN}, left_out={"2027-01-30T20:41:07Z": SHOWN}
+    ),
+    "security.md": Plan(left_out={"rate limit:": SHOWN}),
+    "development/releasing.md": Plan(
+        before={"./scripts/set-release": "go_to_a_checkout"},
+        checked={
+            "./scripts/set-release": Check("tests/deploy runs it", "check_script"),
+            "git ": Check("it would publish a release"),
+            "apt install": Check("the package index can't be reached"),
+            "./scripts/": Check("they need the package index, and take minutes", "check_script"),
+        },
+    ),
+    "development/simulation.md": Plan(
+        before={"scripts/simulate": "go_to_a_checkout"},
+        own_words={"--seeds 10000": "--seeds 2", "--seeds 1000": "--seeds 1"},
+        checked={
+            "scripts/simulate --mutations": Check("it takes minutes", "check_options"),
+        },
+    ),
+    "development/chaos.md": Plan(
+        needs=chaos.NEEDS,
+        before={"scripts/chaos --minutes": "go_to_a_checkout; hide_other_chaos_runs"},
+        own_words={"--minutes 5": "--minutes 0.01 --seed 1"},
+        left_out={"not linearizable:": SHOWN},
+        checked={
+            "scripts/chaos --minutes 20": Check("tests/chaos makes these runs", "check_options"),
+            "scripts/chaos --minutes 2 ": Check("a short run may lose nothing", "check_options"),
+            "scripts/chaos --linearizability": Check(
+                "tests/chaos makes such a run", "check_options"
+            ),
+        },
+    ),
+}
