@@ -13,7 +13,7 @@ from dns_node.config.address import Address
 from dns_node.config.launch import Launch
 from dns_node.config.setting_origin import config_path, find_override
 from dns_node.config.shared_settings import find_setting
-from dns_node.features.setup.networks import Lan
+from dns_node.features.setup.networks import LINK_LOCAL, Lan
 from dns_node.service.node import NodeApi
 
 DNS_PORT: Final = 53
@@ -52,7 +52,7 @@ def listening_steps(api: NodeApi, lan: Lan) -> Iterator[Instruction]:
         "but they need port 53 at an address in their network."
     )
     hosts = [] if api.store.host.is_container else lan.addresses
-    wanted = [*now, str(Address(hosts[0], DNS_PORT))] if hosts else [f"0.0.0.0:{DNS_PORT}"]
+    wanted = list(map(str, _proposed_addresses(node.query_loc, hosts, lan)))
     if launch.arguments.environment.get(_VARIABLE) and not launch.arguments.query_loc:
         yield Instruction("Change this environment variable:", f"{_VARIABLE}={','.join(wanted)}")
     elif launch.arguments.config and not launch.arguments.query_loc:
@@ -66,6 +66,16 @@ def listening_steps(api: NodeApi, lan: Lan) -> Iterator[Instruction]:
         options = " ".join(f"--query-loc '{each}'" for each in wanted)
         yield Instruction("Give dns-node these options, and no other --query-loc:", options)
     yield _restart(api)
+
+
+def _proposed_addresses(now: Sequence[Address], hosts: Sequence[str], lan: Lan) -> list[Address]:
+    """Return a `query_loc` that adds the first of *hosts* to *now*, or else has the IPv4 wildcard.
+    With IPv6 it has that wildcard too, because prefixes and temporary addresses change."""
+    wanted = [*now, Address(hosts[0], DNS_PORT)] if hosts else [Address("0.0.0.0", DNS_PORT)]
+    if not any(":" in each.network and each.network != LINK_LOCAL for each in lan.connected):
+        return wanted
+    others = (each for each in wanted if not (each.is_ipv6 and each.port == DNS_PORT))
+    return [*others, Address("::", DNS_PORT)]
 
 
 def _restart(api: NodeApi) -> Instruction:
