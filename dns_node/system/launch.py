@@ -36,6 +36,14 @@ def module_command(module: str) -> tuple[str, ...]:
 WORKER_COMMAND = module_command("dns_node.processes.worker.worker_start")
 """The command line that starts a worker."""
 
+_UPGRADE_CHECK = """
+import importlib.util
+import dns_node.__main__
+if importlib.util.find_spec("dns_node.processes.self_check"):
+    importlib.import_module("dns_node.processes.self_check").check()
+"""
+"""Fails if the installed release can't be imported. Releases before 1.1.0 have no `self_check`."""
+
 
 @dataclass(frozen=True, slots=True)
 class SupervisedNode:
@@ -71,6 +79,8 @@ class SupervisedNode:
     environment: dict[str, str] = field(default_factory=os.environ.copy)
     node_command: tuple[str, ...] = module_command("dns_node.processes.node")
     worker_command: tuple[str, ...] = WORKER_COMMAND
+    upgrade_check_command: tuple[str, ...] = (sys.executable, "-P", "-c", _UPGRADE_CHECK)
+    upgrade_check_s: float = 80.0
     first_worker_s: float = 1.0
     stop_node_s: float = 10.0
     stop_workers_s: float = 16.0

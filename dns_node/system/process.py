@@ -82,6 +82,7 @@ def start_child(
     descriptors: Iterable[int],
     *,
     is_foreground: bool,
+    stderr: int | None = None,
 ) -> "subprocess.Popen[bytes]":
     """Start a child of the supervisor; raises OSError.
 
@@ -91,7 +92,7 @@ def start_child(
     """
     return _spawn(
         command, start, descriptors, is_foreground=is_foreground,
-        stdin=None if is_foreground else subprocess.DEVNULL,
+        stdin=None if is_foreground else subprocess.DEVNULL, stderr=stderr,
         preexec_fn=partial(die_with, os.getpid()),  # safe: the supervisor has no threads
     )  # fmt: skip
 

@@ -20,6 +20,7 @@ from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.processes.supervisor.log import SupervisorLog
 from dns_node.processes.supervisor.slots import NodeSlot, WorkerSlot, make_block
 from dns_node.processes.supervisor.terminal import Terminal
+from dns_node.processes.supervisor.upgrade_check import UpgradeCheck
 from dns_node.processes.supervisor.worker_pool import WorkerPool
 from dns_node.system import data_directory, pipe, privileges, process
 from dns_node.system.launch import EXIT_CONFIGURATION, SupervisedNode
@@ -73,6 +74,7 @@ class Supervisor:
         self._worker_settings: dict[str, Any] = dict(launch.worker_settings)
         self._arguments = launch.arguments
         self._is_serving = data_directory.has_store(launch.data_dir)
+        self._upgrade_check: UpgradeCheck | None = None
         self._has_successor = False
         self._stop_stage = ""
         self._stop_deadline_s = 0.0
@@ -130,6 +132,7 @@ class Supervisor:
                     self._on_node_messages(channel)
             now_s = time.monotonic()
             self._reap(now_s)
+            self._advance_upgrade(now_s)
             self._start_due(now_s)
             self._advance_stop(now_s)
 
@@ -141,6 +144,8 @@ class Supervisor:
         due = [slot.due_s for slot in self._slots if slot.child is None and self._may_start(slot)]
         if self._stop_stage:
             due.append(self._stop_deadline_s)
+        if self._upgrade_check is not None:
+            due.append(self._upgrade_check.deadline_s)
         return min(due, default=time.monotonic() + 60.0)
 
     # ---- starting
@@ -343,9 +348,44 @@ class Supervisor:
             elif number == signal.SIGHUP and self._node.child is not None:
                 self._node.child.send_signal(number)
             elif number == signal.SIGUSR2 and not self._stop_stage:
-                self._notes.say("info", "switching to the installed release")
-                self._has_successor = True
-                self._begin_stop(time.monotonic())
+                self._begin_upgrade(time.monotonic())
+
+    # ---- upgrading
+
+    def _begin_upgrade(self, now_s: float) -> None:
+        """Check the installed release while the node keeps running."""
+        self._cancel_upgrade()  # The installation may have changed since an earlier signal.
+        self._notes.notify("RELOADING=1")
+        try:
+            self._upgrade_check = UpgradeCheck(self._launch, now_s)
+        except OSError as error:
+            self._refuse_upgrade(str(error))
+
+    def _advance_upgrade(self, now_s: float) -> None:
+        check = self._upgrade_check
+        if check is None or not check.is_over(now_s):
+            return
+        self._upgrade_check = None
+        if problem := check.finish():
+            self._refuse_upgrade(problem)
+            return
+        self._notes.say("info", "switching to the installed release")
+        self._has_successor = True
+        self._begin_stop(now_s)
+
+    def _refuse_upgrade(self, problem: str) -> None:
+        text = (
+            f"the upgrade is refused, because the installed release can't be loaded ({problem}). "
+            "The node keeps running, but could not restart. Install the release with its "
+            "libraries, and send SIGUSR2 again"
+        )
+        self._notes.say("error", text)
+        self._notes.notify(f"READY=1\nSTATUS={text}")
+
+    def _cancel_upgrade(self) -> None:
+        if self._upgrade_check is not None:
+            self._upgrade_check.finish()
+            self._upgrade_check = None
 
     # ---- stopping
 
@@ -353,7 +393,9 @@ class Supervisor:
         """Stop the node first, while the workers still answer; then stop the workers."""
         if self._stop_stage:
             return
-        self._notes.notify("RELOADING=1" if self._has_successor else "STOPPING=1")
+        self._cancel_upgrade()
+        if not self._has_successor:
+            self._notes.notify("STOPPING=1")
         self._stop_stage = "node"
         self._stop_deadline_s = now_s + self._launch.stop_node_s
         if self._node.child is not None:

@@ -1,0 +1,33 @@
+"""Checks that this release can be imported, before a running node switches to it.
+
+Supervisors of other releases call `check`, so the names of the module and the function must stay.
+"""
+
+from importlib import import_module
+from importlib.util import find_spec
+from typing import Final
+
+LIBRARIES: Final = (
+    "acme", "aioquic", "cryptography", "dns", "h11", "h2", "hpack", "josepy", "joserfc", "lmdb",
+    "maxminddb", "msgspec", "OpenSSL", "prometheus_client", "prompt_toolkit", "publicsuffixlist",
+    "pymysql", "pyroute2", "pysyncobj", "re2", "redis", "requests", "ruamel.yaml", "siphash24",
+    "twisted", "typing_extensions", "tzdata",
+)  # fmt: skip
+"""The required libraries. Importing `_PROGRAMS` would miss those that are loaded on first use."""
+
+_PROGRAMS: Final = (
+    "dns_node.processes.node.__main__",  # First, because it installs the reactor.
+    "dns_node.processes.worker.worker_start",
+    "dns_node.processes.worker.worker",
+    "dns_node.resolver.pipeline.worker_resolver",
+    "dns_node.processes.supervisor.supervisor",
+    "dns_node.cli.node_commands",
+)
+
+
+def check() -> None:
+    """Raise an exception if a library is missing, or a process's code can't be imported."""
+    if missing := [name for name in LIBRARIES if find_spec(name) is None]:
+        raise ModuleNotFoundError(f"not installed: {', '.join(missing)}")
+    for name in _PROGRAMS:
+        import_module(name)
