@@ -12,6 +12,8 @@ import socket
 from dataclasses import dataclass
 from typing import Any
 
+from dns_node.system.memory_file import create_memory_file
+
 MESSAGE_SIZE_OCTETS_MAX = 64 * 1024
 """Maximum size of a message sent inline. A longer message is written to a memfd, whose descriptor
 is sent instead."""
@@ -66,7 +68,7 @@ def send(end: socket.socket, message: dict[str, Any]) -> bool:
     try:
         if len(octets) <= MESSAGE_SIZE_OCTETS_MAX:
             return end.send(octets) > 0
-        with open(os.memfd_create("message"), "wb") as file:
+        with open(create_memory_file("message"), "wb") as file:
             file.write(octets)
             file.flush()
             return socket.send_fds(end, [b"{}"], [file.fileno()]) > 0

@@ -21,6 +21,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError, items_of
 from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
+from dns_node.system.memory_file import create_memory_file
 from dns_node.system.process import exit_reason, start_helper
 
 reactor: Any = _reactor
@@ -76,8 +77,8 @@ class ImportActions:
         os.mkdir(self._upload_dir, mode=0o700)
         # Unlike pipes, files in memory never make the reactor wait for the helper.
         with (
-            open(os.memfd_create("request"), "w+b") as stdin,
-            open(os.memfd_create("outcome"), "w+b") as stdout,
+            open(create_memory_file("request"), "w+b") as stdin,
+            open(create_memory_file("outcome"), "w+b") as stdout,
         ):
             stdin.write(msgspec.msgpack.encode(request))
             stdin.flush()

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
 from dns_node.dns.answer.block_layout import HASH_KEY_SIZE_OCTETS, block_size_octets, compose_head
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
+from dns_node.system.memory_file import create_memory_file
 from dns_node.system.pipe import Pair, make_pair
 from dns_node.system.restart_backoff import RestartBackoff
 from dns_node.system.sockets import WorkerSockets
@@ -59,7 +60,7 @@ class WorkerSlot:
     @classmethod
     def make(cls, number: int, sockets: WorkerSockets) -> "WorkerSlot":
         """Allocate the counters and the control channel for worker *number*."""
-        counters = os.memfd_create(f"dns-node-counters-{number}", os.MFD_CLOEXEC)
+        counters = create_memory_file(f"dns-node-counters-{number}")
         os.ftruncate(counters, BLOCK_SIZE_OCTETS)
         return cls(number, sockets, make_pair(), counters)
 
@@ -79,7 +80,7 @@ class WorkerSlot:
 def make_block(workers: int) -> int:
     """Create the shared memory in which a node's processes keep limits and cookie secrets, sized
     for *workers* workers (see `block_layout`). Return its file descriptor."""
-    descriptor = os.memfd_create("dns-node-limits", os.MFD_CLOEXEC)
+    descriptor = create_memory_file("dns-node-limits")
     os.ftruncate(descriptor, block_size_octets(workers))
     os.pwrite(descriptor, compose_head(os.urandom(HASH_KEY_SIZE_OCTETS)), 0)
     return descriptor

@@ -3,7 +3,6 @@
 import contextlib
 import json
 import logging
-import os
 import subprocess
 from pathlib import Path
 from typing import Any, Final
@@ -15,6 +14,7 @@ from dns_node.resolver.feeds.policy_tables import (
     read_state,
     remove_unused_tables,
 )
+from dns_node.system.memory_file import create_memory_file
 from dns_node.system.process import exit_reason, start_helper
 from dns_node.transports.source_addresses import Sources
 from dns_node.wire.names import parse_name
@@ -122,7 +122,7 @@ class PolicyProcess:
     def _spawn(self) -> None:
         try:
             # The environment of a process is no place for passwords.
-            with open(os.memfd_create("passwords"), "w+") as file:
+            with open(create_memory_file("passwords"), "w+") as file:
                 json.dump(self._passwords, file)
                 file.seek(0)
                 start = self._start | {"passwords": file.fileno()}

@@ -10,6 +10,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.bind.named_syntax import Statement, parse_statements
 from dns_node.integrations.importing.model.configuration import ReadOctets, read_apex
 from dns_node.integrations.importing.model.lmdb_rows import read_rows
+from dns_node.system.memory_file import create_memory_file
 
 
 def with_added_zones(
@@ -69,7 +70,7 @@ def _zones(view: str, folders: Sequence[str], read: ReadOctets) -> list[Statemen
 def _database_text(path: str, octets: bytes) -> bytes:
     """Return the ``zone`` statements in the ``.nzd`` file at *path*; raises InputError."""
     try:
-        with open(os.memfd_create("nzd"), "wb") as file:
+        with open(create_memory_file("nzd"), "wb") as file:
             file.write(octets)
             file.flush()
             rows = read_rows(f"/proc/self/fd/{file.fileno()}")
