@@ -7,6 +7,7 @@ import ssl
 from typing import Final
 
 from dns_node.config.secondary_section import PIN
+from dns_node.transports.client_tls import client_context
 
 ALPN: Final = "dot"
 
@@ -18,13 +19,11 @@ def start_tls(connection: socket.socket, certificate: str) -> ssl.SSLSocket:
     pin, which accepts any certificate with that key.  Raises OSError, or ValueError if the pin does
     not match.
     """
-    context = ssl.create_default_context()
+    is_name = not certificate.startswith(PIN)
+    context = client_context([ALPN], is_authenticated=is_name)
     context.minimum_version = ssl.TLSVersion.TLSv1_3
-    context.set_alpn_protocols([ALPN])
-    if not certificate.startswith(PIN):
+    if is_name:
         return context.wrap_socket(connection, server_hostname=certificate)
-    context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE
     # Send no SNI: only a host name is allowed there (RFC 6066 section 3), and GnuTLS aborts the
     # handshake on anything else.
     wrapped = context.wrap_socket(connection)

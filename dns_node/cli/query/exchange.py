@@ -12,6 +12,7 @@ import dns.flags
 import dns.message
 
 from dns_node.cli.query.options import QueryOptions
+from dns_node.transports.client_tls import client_context
 from dns_node.transports.dns_client import Endpoint, Stream, ask_udp, is_truncated, resolve_address
 
 
@@ -111,14 +112,9 @@ class ServerExchange:
 
     def _start_tls(self, connection: socket.socket) -> socket.socket:
         options = self._options
-        if options.tls_host or options.tls_ca:
-            context = ssl.create_default_context(cafile=options.tls_ca or None)
-        else:
-            # No name to verify: encryption without authentication (RFC 7858 section 4.1).
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-            context.check_hostname = False
-            context.verify_mode = ssl.CERT_NONE
-        context.set_alpn_protocols(["dot"])
+        # No name to verify: encryption without authentication (RFC 7858 section 4.1).
+        is_authenticated = bool(options.tls_host or options.tls_ca)
+        context = client_context(["dot"], is_authenticated=is_authenticated, ca_file=options.tls_ca)
         # The ssl module sends no SNI for an IP address. RFC 6066 section 3 also forbids a final
         # dot.
         name = options.tls_host.removesuffix(".") or self._address[0].partition("%")[0]

@@ -2,7 +2,6 @@
 no names and uses no proxy."""
 
 import socket
-from functools import cache
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -18,6 +17,7 @@ from zope.interface import implementer
 from dns_node.config.address import Address
 from dns_node.dns.zone.pool import why_not_checkable
 from dns_node.dns.zone.pool_checks import REPLY_OCTETS_MAX, PoolCheck, Result
+from dns_node.transports.client_tls import health_check_context
 from dns_node.transports.source_addresses import Sources, bind_address
 
 REDIRECTS_MAX: Final = 5
@@ -76,20 +76,13 @@ def _check_route(local: tuple[str, int], address: str, port: int) -> None:
         probe.connect((address, port))
 
 
-@cache
-def _context() -> SSL.Context:
-    """Return the TLS context for health checks. It does not verify certificates, because a check
-    only asks whether the server works, and sends no secret."""
-    return SSL.Context(SSL.TLS_CLIENT_METHOD)
-
-
 @implementer(IOpenSSLClientConnectionCreator)
 class _WithServerName:
     def __init__(self, host: str):
         self._host = host
 
     def clientConnectionForTLS(self, tlsProtocol: Any) -> SSL.Connection:
-        connection = SSL.Connection(_context())
+        connection = SSL.Connection(health_check_context())
         if Address(self._host, 0).is_name:  # RFC 6066 section 3.
             connection.set_tlsext_host_name(self._host.removesuffix(".").encode())
         return connection

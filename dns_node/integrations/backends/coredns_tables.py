@@ -2,7 +2,6 @@
 
 import contextlib
 import socket
-import ssl
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, Final
@@ -30,6 +29,7 @@ from dns_node.integrations.backends.target import (
     TargetError,
 )
 from dns_node.integrations.backends.zone_copy import ZoneCopy, checksum_of
+from dns_node.transports.client_tls import client_context
 
 _WAIT_S: Final = 10
 _ANSWER_S: Final = 60
@@ -71,7 +71,7 @@ class CorednsTables(Target):
                 # Without this, some servers cut off data that are too long.
                 init_command="SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')",
                 # None: TLS if the server offers it, without a check of its certificate.
-                ssl=ssl.create_default_context() if backend.tls else None,
+                ssl=client_context() if backend.tls else None,
             )
         with self._errors(), self._connection.cursor() as cursor:
             cursor.execute("SHOW TABLES")

@@ -18,6 +18,7 @@ from redis.exceptions import RedisClusterException, RedisError
 from dns_node.config.secret_input import first_line
 from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.resolver.cache.shared_cache_messages import ENTRY_OCTETS_MAX
+from dns_node.transports.client_tls import redis_options
 
 TIMEOUT_S: Final = 2.0
 """Timeout for connecting and for each reply. Workers stop waiting much earlier; see `process`."""
@@ -123,7 +124,7 @@ def _connect(section: SharedCacheSection) -> "Redis | RedisCluster":
         "retry": Retry(NoBackoff(), 0),
     }  # fmt: skip
     if section.tls:
-        common |= {"ssl": True, "ssl_ca_certs": section.ca_file, "ssl_check_hostname": True}
+        common |= redis_options(section.ca_file)
     own = {**common, **_credentials(section.username, section.password_file)}
     if section.kind == "cluster":
         nodes = [ClusterNode(host, port) for host, port in places]

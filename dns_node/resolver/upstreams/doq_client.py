@@ -3,13 +3,11 @@
 import contextlib
 import logging
 import socket
-import ssl
 import time
 from collections.abc import Callable
 from typing import Any, Final
 
 from aioquic.quic import events
-from aioquic.quic.configuration import QuicConfiguration
 from aioquic.quic.connection import QuicConnection
 from aioquic.quic.packet import QuicErrorCode
 from aioquic.tls import AlertDescription
@@ -20,6 +18,7 @@ from dns_node.resolver.failure_causes import BAD_CERTIFICATE, NO_TLS
 from dns_node.resolver.question import Fault, Server
 from dns_node.resolver.upstreams.faults import QueryError
 from dns_node.system.local_addresses import socket_address
+from dns_node.transports.client_tls import quic_configuration
 from dns_node.transports.framing import frame, take_message
 from dns_node.wire.transport import QUIC
 
@@ -53,16 +52,7 @@ class DoqClient:
         self._streams: dict[int, tuple[bytes, bytearray]] = {}
         """The query of each unanswered stream, and as much of its reply as has arrived."""
         self._is_closed = False
-        trusted = ssl.get_default_verify_paths()
-        configuration = QuicConfiguration(
-            alpn_protocols=list(QUIC.alpn),
-            server_name=server.tls_name,
-            verify_mode=ssl.CERT_REQUIRED,
-            cafile=trusted.cafile,
-            capath=trusted.capath,
-            migrate_to_preferred_address=False,
-        )
-        self._quic = QuicConnection(configuration=configuration)
+        self._quic = QuicConnection(configuration=quic_configuration(QUIC.alpn, server.tls_name))
         self._peer = socket_address(server.address, server.port)
         family = socket.AF_INET6 if ":" in server.address else socket.AF_INET
         self._socket = socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)

@@ -9,6 +9,7 @@ from typing import Final
 from dns_node.resolver.failure_causes import BAD_CERTIFICATE, NO_TLS
 from dns_node.resolver.question import Fault
 from dns_node.resolver.upstreams.faults import QueryError
+from dns_node.transports.client_tls import client_context
 from dns_node.wire.transport import Transport
 
 _RECORD_OCTETS_MAX: Final = 16_384
@@ -26,18 +27,12 @@ def make_context(
     """Return the TLS settings for *transport*. Unless the server *is_authenticated*, any
     certificate is accepted (RFC 8310 section 5). Reading the trusted certificates is slow, so
     connections should share the result."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.minimum_version = ssl.TLSVersion.TLSv1_2
+    context = client_context(transport.alpn, is_authenticated=is_authenticated)
     context.options |= ssl.OP_NO_RENEGOTIATION  # A write then never has to wait for a read.
     context.set_ciphers("DEFAULT")  # Python's own list would shut out older servers.
-    context.set_alpn_protocols(transport.alpn)
-    if is_authenticated:
-        context.hostname_checks_common_name = False  # RFC 8310 section 8.1
-        context.load_default_certs()
-        if ignores_dates:
-            context.verify_flags |= _NO_CHECK_TIME
-    else:
-        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.hostname_checks_common_name = False  # RFC 8310 section 8.1
+    if ignores_dates:
+        context.verify_flags |= _NO_CHECK_TIME
     return context
 
 

@@ -8,7 +8,6 @@ import io
 import ipaddress
 import math
 import socket
-import ssl
 import threading
 import time
 from collections.abc import Callable, Mapping
@@ -28,6 +27,7 @@ from urllib.request import (
 )
 
 from dns_node import __version__
+from dns_node.transports.client_tls import client_context
 
 if TYPE_CHECKING:
     from twisted.internet.defer import Deferred
@@ -213,8 +213,8 @@ class _Connector(HTTPHandler, HTTPSHandler):
     def __init__(
         self, deadline: _Deadline, is_public: Callable[[str], bool], verifies_certificate: bool
     ):
-        self._tls = _tls_context(verifies_certificate)
-        super().__init__(context=self._tls)
+        HTTPHandler.__init__(self)  # HTTPSHandler would load certificates even for plain HTTP.
+        self._verifies_certificate = verifies_certificate
         self._deadline, self._is_public = deadline, is_public
         self._previous: str | None = None
         """The address of the previous server, or its name if a proxy connected to it."""
@@ -225,12 +225,11 @@ class _Connector(HTTPHandler, HTTPSHandler):
 
     def https_open(self, req: Request) -> HTTPResponse:
         """Send *req* over TLS."""
-        if self._tls.check_hostname:
-            self._tls.load_default_certs()
+        context = client_context(["http/1.1"], is_authenticated=self._verifies_certificate)
         # HTTPSConnection starts TLS on the socket that its next base class connects.
         bases = (HTTPSConnection, self._connection_class(req))
         secure: Any = type("SecureConnection", bases, {})
-        return self.do_open(secure, req, context=self._tls)
+        return self.do_open(secure, req, context=context)
 
     def _connection_class(self, request: Request) -> type[HTTPConnection]:
         is_proxied = request.host != Request(request.full_url).host  # noqa: S310
@@ -314,14 +313,3 @@ class _Redirects(HTTPRedirectHandler):
         if onward and login and urlsplit(newurl)[:2] == urlsplit(req.full_url)[:2]:
             onward.add_unredirected_header("Authorization", login)
         return onward
-
-
-def _tls_context(verifies_certificate: bool) -> ssl.SSLContext:
-    # From Python 3.13 on, `create_default_context` rejects the certificates of many private CAs.
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-    context.set_alpn_protocols(["http/1.1"])
-    if not verifies_certificate:
-        context.check_hostname = False
-        context.verify_mode = ssl.CERT_NONE
-    return context

@@ -1,0 +1,76 @@
+"""The TLS settings of outgoing connections, except the links between the nodes of a cluster.
+
+They are the same on every Python. `ssl.create_default_context` is not: from Python 3.13 on, it
+rejects the certificates of many private authorities, such as one made with `openssl req -x509`.
+"""
+
+import ssl
+from collections.abc import Iterable
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from aioquic.quic.configuration import QuicConfiguration
+    from OpenSSL import SSL
+
+_VERIFY_FLAGS: Final = ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
+"""A trusted certificate ends the chain, even if it is not a root."""
+
+
+def client_context(
+    alpn: Iterable[str] = (), *, is_authenticated: bool = True, ca_file: str | None = None
+) -> ssl.SSLContext:
+    """Return a new context for TLS 1.2 or later that offers the protocols *alpn*.
+
+    If the server *is_authenticated*, its certificate must have its name, and come from an authority
+    in *ca_file* or, without that, in the system's store. Otherwise any certificate is accepted.
+    Raises OSError if *ca_file* is unusable.
+    """
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.minimum_version = ssl.TLSVersion.TLSv1_2
+    context.verify_flags = _VERIFY_FLAGS
+    context.set_alpn_protocols(alpn)
+    if not is_authenticated:
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    elif ca_file:
+        context.load_verify_locations(ca_file)
+    else:
+        context.load_default_certs()
+    return context
+
+
+def redis_options(ca_file: str | None) -> dict[str, Any]:
+    """Return the arguments with which redis-py, which takes no context, verifies certificates like
+    `client_context`. It trusts *ca_file* in addition to the system's store."""
+    return {
+        "ssl": True,
+        "ssl_ca_certs": ca_file,
+        "ssl_check_hostname": True,
+        "ssl_include_verify_flags": [_VERIFY_FLAGS],
+        "ssl_exclude_verify_flags": [ssl.VERIFY_X509_STRICT],
+    }
+
+
+def quic_configuration(alpn: Iterable[str], server_name: str) -> "QuicConfiguration":
+    """Return the settings of a QUIC connection to *server_name*, whose certificate must come from
+    an authority in the system's store."""
+    from aioquic.quic.configuration import QuicConfiguration  # Late, because it is slow to load.
+
+    trusted = ssl.get_default_verify_paths()
+    return QuicConfiguration(
+        alpn_protocols=list(alpn),
+        server_name=server_name,
+        verify_mode=ssl.CERT_REQUIRED,
+        cafile=trusted.cafile,
+        capath=trusted.capath,
+        migrate_to_preferred_address=False,
+    )
+
+
+@cache
+def health_check_context() -> "SSL.Context":
+    """Return the context for health checks, which use Twisted's TLS. It does not verify
+    certificates, because a check only asks whether the server works, and sends no secret."""
+    from OpenSSL import SSL  # Late, because it is slow to load.
+
+    return SSL.Context(SSL.TLS_CLIENT_METHOD)
