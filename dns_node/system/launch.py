@@ -13,6 +13,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
+from dns_node.system.memory_file import create_memory_file
+
 START_VARIABLE = "DNS_NODE_START"
 """The environment variable that contains a child's start description (one JSON object)."""
 
@@ -94,7 +96,7 @@ def passed_start(description: Mapping[str, Any]) -> Iterator[tuple[str, tuple[in
     if len(text) <= START_SIZE_OCTETS_MAX and not _URL_WITH_LOGIN.search(text):
         yield text, ()
         return
-    with open(os.memfd_create("start"), "w+b") as file:
+    with open(create_memory_file("start"), "w+b") as file:
         file.write(text.encode())
         file.seek(0)
         yield str(file.fileno()), (file.fileno(),)
