@@ -203,7 +203,10 @@ CONDITIONS = {
         ("pdns_server",),
         package="pdns-backend-bind",
     ),
-    "kube-apiserver": _program("kube-apiserver", "build the API server of Kubernetes"),
+    "kube-apiserver": _program("kube-apiserver", "install kubernetes-server from conda-forge"),
+    "kube-controller-manager": _program(
+        "kube-controller-manager", "install kubernetes-server from conda-forge"
+    ),
     "loop": Condition("use a kernel with loop devices", Path("/dev/loop-control").exists),
     "mounts": Condition(
         "allow mounts (in a container: --privileged)",
