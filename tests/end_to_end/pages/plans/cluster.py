@@ -55,18 +55,25 @@ PLANS = {
         },
     ),
     "cluster.md": Plan(
+        needs=("jq",),
         before={
+            "ctl SETTINGS auto_zones": """
+                lose_the_node
+                cp $CHECKOUT/deploy/debian/dns-config.json $DNS_NODE_CONFIG
+                configure '.access.recursion = [] | .recursion.root_hints = "/etc/root.hints"'
+                systemctl start dns-node
+                configure '.nodes."0".raft_loc = "192.0.2.1:4321"'
+                configure '.nodes."0".query_loc += ["192.0.2.1:53"]'
+                systemctl restart dns-node
+            """,
             "mkdir -p /etc/dns-node": "go_to_the_second_machine",
             "$ ctl MOVE-LEADER": "add_the_node_again",
             "sed -i 's/192": "go_to_the_second_machine",
-            "systemctl stop dns-node": "NEW=$(ctl JOIN-TOKEN | head -1); go_to_the_second_machine",
         },
         after={
             "mkdir -p /etc/dns-node": "come_back",
             "sed -i 's/192": "come_back; soon has_member 192.0.2.22:4321",
-            "systemctl stop dns-node": "come_back; soon has_member '^paris *voter'",
         },
-        own_words={"the new token": "$NEW"},
         left_out={
             "ssh ns2": "there is no SSH server",
             "scp": "there is no SSH server",
@@ -80,7 +87,7 @@ PLANS = {
         },
     ),
     "certificates.md": Plan(
-        left_out={"ctl ADD: dns.example.com": "test_acme.py has it", "state: valid": SHOWN},
+        left_out={"ctl ADD: dns.example.com": "test_acme.py has it"},
     ),
     "certificates.md#run-behind-a-proxy": Plan(
         left_out={
@@ -135,18 +142,11 @@ PLANS = {
     "monitoring.md": Plan(
         before={"$ curl -s http://192.0.2.1:9153": TOKEN},
         left_out={
-            "2026-12-21T02:56:23.400Z warning": SHOWN,
             '{"node": "0", "subject"': SHOWN,
-            "$ api http://127.0.0.1:8080/v1/stats": "its one line is shown as several",
-            "install -m644": "there is no Prometheus",
             "rule_files:": FOR_ANOTHER_PROGRAM,
-            "2026-12-22T15:45:10.120Z warning": SHOWN,
         },
     ),
-    "monitoring.md#the-query-log": Plan(
-        before={"api -o": TOKEN}, left_out={"2027-01-30T20:41:07Z": SHOWN}
-    ),
-    "security.md": Plan(left_out={"rate limit:": SHOWN}),
+    "monitoring.md#the-query-log": Plan(before={"api -o": TOKEN}),
     "development/releasing.md": Plan(
         before={"./scripts/set-release": "go_to_a_checkout"},
         checked={

@@ -25,11 +25,12 @@ PLANS = {
     "resolving.md": Plan(
         needs=(*INTERNET, "kdig"),
         before={
-            '"access"': "start_internet",
+            "$ ctl SETTINGS access": "start_internet; configure 'del(.access)'; ctl RELOAD",
             "$ kdig +tls-ca": "get_certificates; systemctl restart dns-node",
         },
-        configured=('"access"', '"encrypted_dns"'),
-        left_out={"$ ctl WHY git.corp.internal": "tests/scenarios has servers that mind case"},
+        configured=('"encrypted_dns"',),
+        after={"ctl SETTINGS recursion.mode": "ctl SETTINGS recursion.mode recursive"},
+        own_words={"dns.quad9.net": "198.51.100.1"},
     ),
     "resolving.md#share-a-cache-between-nodes": Plan(
         needs=(*INTERNET, "redis-cli", "redis-server"),
