@@ -63,6 +63,7 @@ spec:
           image: dns-node-operator:latest
           imagePullPolicy: IfNotPresent
           args: [--liveness=http://0.0.0.0:8080/healthz]
+          env: [{name: POD_ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -7,8 +7,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from ruamel.yaml import YAML
-
 from tests.deploy.api_server import start_server
 from tests.deploy.pods import load_script
 from tests.end_to_end.cluster import ROOT
@@ -19,6 +17,8 @@ from tests.end_to_end.waiting import eventually
 CRDS = ROOT / "deploy" / "kubernetes" / "crd.yaml"
 PASSWORD = "a-long-password-1"
 OPERATOR = ROOT / "deploy" / "operator"
+ACCOUNT = "dns-node-operator"
+ENDPOINTS = Path(__file__).with_name("dnsendpoints.yaml")
 
 
 class Operated:
@@ -26,39 +26,19 @@ class Operated:
     *has_pods*, the pods run (see `kubelet`), and no node stands for them."""
 
     def __init__(self, start: Callable[..., NodeProcess], folder: Path, has_pods: bool = False):
-        from lightkube import Client, KubeConfig
-
         self._start, self._folder = start, folder
         self.server = start_server(start, folder)
-        self.client = Client(config=KubeConfig.from_file(self.server.config), field_manager="test")
-        self.kinds = self._define()
-        self.raft, self.dns, self.https = free_ports(3)
+        self.client = self.server.client
+        self.kinds = self.server.apply_file(CRDS)
+        self.server.apply_file(OPERATOR / "operator.yaml")
+        self.raft, self.dns, self.https, unused = free_ports(4)
+        self.upstream = f"127.0.0.1:{unused}"
+        """The only upstream of the nodes, so that no query leaves the machine."""
         self._certificate = load_script().make_certificate(["localhost"])
+        self._operator: NodeProcess | None = None
+        self._resync_s = 0
         if not has_pods:
             self._start_node()
-
-    def _define(self) -> dict[str, Any]:
-        from lightkube import codecs
-        from lightkube.generic_resource import create_global_resource, create_namespaced_resource
-
-        definitions = list(YAML(typ="safe").load_all(CRDS.read_text(encoding="utf-8")))
-        kinds = {}
-        for each in definitions:
-            spec = each["spec"]
-            is_global = spec["scope"] == "Cluster"
-            create = create_global_resource if is_global else create_namespaced_resource
-            names = spec["names"]
-            kinds[names["kind"]] = create(spec["group"], "v1alpha1", names["kind"], names["plural"])
-
-        def apply_all() -> bool:
-            for each in definitions:
-                self.client.apply(codecs.from_dict(each))
-            for kind in kinds.values():  # they are served a moment later
-                list(self.client.list(kind))
-            return True
-
-        eventually(apply_all, 60, "the API server", 0.5, ignore=(Exception,))
-        return kinds
 
     def _start_node(self) -> None:
         folder = self._folder / "node"
@@ -69,17 +49,42 @@ class Operated:
                "http_loc": f"127.0.0.1:{self.https}"}  # fmt: skip
         keys = {"certificate": str(folder / "tls.crt"), "key": str(folder / "tls.key")}
         settings = {"data_dir": str(folder / "data"), "nodes": {"0": own}, "http": keys}
+        settings["recursion"] = {"mode": "forwarding", "upstreams": [self.upstream],
+                                 "fallback": False, "validation": False}  # fmt: skip
         (folder / "config.json").write_text(json.dumps(settings))
-        self._start(sys.executable, "-P", "-m", "dns_node", "-n", "0",
-                    "-c", folder / "config.json", DNS_NODE_ADMIN_PASSWORD=PASSWORD)  # fmt: skip
-
-    def start_operator(self, *before: object, url: str = "") -> NodeProcess:
-        """Start the operator, with the words *before* its own; *url* leads to the nodes."""
-        return self._start(
-            *before, sys.executable, "-m", "kopf", "run", "-m", "dns_node_operator.handlers",
-            "--all-namespaces", KUBECONFIG=str(self.server.config), PYTHONPATH=str(OPERATOR),
-            DNS_NODE_URL=url or f"https://localhost:{self.https}",
+        self.node = self._start(
+            sys.executable, "-P", "-m", "dns_node", "-n", "0", "-c", folder / "config.json",
+            DNS_NODE_ADMIN_PASSWORD=PASSWORD, DNS_NODE_WORKERS="1",
         )  # fmt: skip
+        self.api = self.log_in()
+        self.token = self.make_account("automation")
+        self.api.headers = {"Authorization": f"Bearer {self.token}"}
+
+    def make_account(self, name: str) -> str:
+        """Create an account with all rights on the node, and return its token."""
+        return str(self.api.ask("PUT", f"/v1/accounts/{name}", {"rules": ["allow all"]})["token"])
+
+    def start_operator(self, *before: object, url: str = "", resync_s: int = 3600) -> NodeProcess:
+        """Have the operator run with the rights of `operator.yaml`, and the words *before* its own.
+        *url* leads to the nodes.  By default, no periodic check hides a missed event."""
+        if self._operator is None or self._resync_s != resync_s:
+            self.stop_operator()
+            config = self.server.write_config(ACCOUNT, self.server.make_token(ACCOUNT, ACCOUNT))
+            self._resync_s = resync_s
+            self._operator = self._start(
+                *before, sys.executable, "-m", "kopf", "run", "-m", "dns_node_operator.handlers",
+                "--all-namespaces", KUBECONFIG=str(config), PYTHONPATH=str(OPERATOR),
+                DNS_NODE_URL=url or f"https://localhost:{self.https}",
+                DNS_NODE_RESYNC_S=str(resync_s),
+            )  # fmt: skip
+        return self._operator
+
+    def stop_operator(self) -> None:
+        """Stop the operator if it runs, and print the end of its log."""
+        if self._operator is not None:
+            self._operator.end()
+            print(*self._operator.err.since()[-40:], sep="\n")
+            self._operator = None
 
     def start_edge(self, join: str, site: str) -> int:
         """Start a worker as in the cluster *site*; return its DNS port."""
@@ -88,6 +93,8 @@ class Operated:
             sys.executable, "-P", "-m", "dns_node", DNS_NODE_JOIN=join, DNS_NODE_SITE=site,
             DNS_NODE_QUERY_LOC=f"127.0.0.1:{port}", DNS_NODE_WORKERS="1",
             DNS_NODE_DATA_DIR=str(self._folder / f"edge-{port}"),
+            DNS_NODE_RECURSION_MODE="forwarding", DNS_NODE_RECURSION_UPSTREAMS=self.upstream,
+            DNS_NODE_RECURSION_FALLBACK="false",
         )  # fmt: skip
         return port
 
@@ -120,9 +127,25 @@ class Operated:
         """Create what the setup Job of the cluster *name* would create."""
         if namespace != "default":
             self.apply("Namespace", namespace, None)
-        self.make_secret(f"{name}-founding", namespace, {"password": PASSWORD})
+        self.make_secret(f"{name}-founding", namespace, {"password": PASSWORD, "token": self.token})
         self.make_secret(f"{name}-https", namespace, self._certificate)
         self.make_secret(f"{name}-join", namespace, {"worker": join})
+
+    def make_cluster(self, name: str, namespace: str) -> None:
+        """Create the Secrets and the Service by which the operator finds a cluster of the chart."""
+        self.make_cluster_secrets(name, namespace)
+        meta, spec = {"labels": {"app.kubernetes.io/component": "http"}}, {"ports": [{"port": 443}]}
+        self.apply("Service", f"{name}-http", namespace, metadata=meta, spec=spec)
+
+    def find_all(self, kind: str, namespace: str) -> dict[str, Any]:
+        """Return the resources of a kind by their names."""
+        found = self.client.list(self.kinds[kind], namespace=namespace)
+        return {each["metadata"]["name"]: each for each in found}
+
+    def delete(self, kind: str, name: str, namespace: str) -> None:
+        """Delete a resource, and wait until it is gone."""
+        self.client.delete(self.kinds[kind], name, namespace=namespace)
+        eventually(lambda: name not in self.find_all(kind, namespace), 90, f"no {name}", 0.2)
 
     def status(self, kind: str, name: str, namespace: str | None = "default") -> dict[str, Any]:
         """Return the status of a resource, {} without one."""
@@ -137,9 +160,13 @@ class Operated:
     def wait_for_reason(
         self, kind: str, name: str, namespace: str, reason: str, deadline_s: float = 90
     ) -> dict[str, Any]:
-        """Return the status of a resource once its condition has this reason."""
-        eventually(
-            lambda: self.condition(kind, name, namespace)["reason"] == reason, deadline_s,
-            f"{kind} {name} {reason}: {self.condition(kind, name, namespace)}", 0.5,
-        )  # fmt: skip
-        return self.status(kind, name, namespace)
+        """Return the status of a resource once it is up to date and has this reason."""
+
+        def read_status() -> dict[str, Any]:
+            found = self.client.get(self.kinds[kind], name, namespace=namespace)
+            status = found.status or {}
+            assert status.get("observedGeneration") == found.metadata.generation, status
+            assert status["conditions"][0]["reason"] == reason, status
+            return status
+
+        return eventually(read_status, deadline_s, f"{name}: {reason}", 0.2, (AssertionError,))

@@ -22,6 +22,7 @@ pytest.importorskip("kopf")
 
 from dns_node_operator import (  # noqa: E402
     cluster,
+    elsewhere,
     load,
     node,
     ownership,
@@ -31,6 +32,8 @@ from dns_node_operator import (  # noqa: E402
     several,
     voters,
 )
+from dns_node_operator.record_cache import FINALIZER, RecordCache  # noqa: E402
+from dns_node_operator.record_controller import BATCH, Queue  # noqa: E402
 from dns_node_operator.registrations import read_kubeconfig  # noqa: E402
 
 TEMPLATE = (OPERATOR / "dns_node_operator" / "template.yaml").read_text(encoding="utf-8")
@@ -223,20 +226,40 @@ def test_the_status_says_why_workers_have_no_place():
     assert found == "4 of 6 workers have a place; rome: not registered"
 
 
-def test_the_oldest_resource_has_the_name():
-    def record_set(name, since, address):
-        meta = {"namespace": "web", "name": name, "creationTimestamp": since}
-        spec = {"name": "www.Example.com", "type": "A", "records": [address]}
-        return records.read_record_set({"kind": "DNSRecordSet", "metadata": meta, "spec": spec})
+def record_set(name, day, host="www.Example.com", namespace="web", **spec):
+    """Return a DNSRecordSet that was created on this *day*."""
+    meta = {"namespace": namespace, "name": name, "uid": name, "generation": 1,
+            "resourceVersion": "1", "creationTimestamp": f"2026-12-0{day}T00:00:00Z",
+            "finalizers": [FINALIZER]}  # fmt: skip
+    spec |= {"name": host, "type": "A", "records": ["192.0.2.1"]}
+    return {"kind": "DNSRecordSet", "metadata": meta, "spec": spec}
 
-    new = record_set("a", "2026-12-02T00:00:00Z", "192.0.2.1")
-    old = record_set("b", "2026-12-01T00:00:00Z", "192.0.2.2")
-    settled = records.settle([*new, *old])
-    assert settled["www.example.com.", "A"].records == ("192.0.2.2",)
-    assert records.find_conflicts(old, settled) == []
-    assert records.find_conflicts(new, settled) == [
-        "www.example.com. A belongs to DNSRecordSet web/b"
-    ]
+
+def test_the_oldest_resource_of_a_cluster_has_the_name():
+    cache = RecordCache()
+    cache.update(record_set("a", 3))
+    cache.update(record_set("b", 2, "www.example.com.", cluster="dns"))
+    cache.update(record_set("c", 1, cluster="other"))
+    cache.update(record_set("d", 1, namespace="other"))
+    assert cache.find_owner("web", {"", "dns"}, ("www.example.com.", "A")).name == "b"
+
+
+def test_an_event_concerns_only_its_resource_and_younger_rivals():
+    cache = RecordCache()
+    for each in record_set("old", 1), record_set("young", 3), record_set("far", 3, "example.net"):
+        cache.update(each)
+    assert {each.name for each in cache.update(record_set("new", 2))} == {"new", "young"}
+    assert not cache.update({**record_set("new", 2), "status": {"observedGeneration": 1}})
+    assert {each.name for each in cache.forget("new")} == {"young"}
+
+
+def test_a_changed_resource_overtakes_the_periodic_check():
+    queue, last = Queue(), 2 * BATCH - 1
+    for number in range(last + 1):
+        queue.add(number, is_changed=False)
+    queue.add(last, is_changed=True)
+    assert [*queue.take(), *queue.take()] == [last, *range(last)]
+    assert not queue
 
 
 def test_others_take_over_only_after_the_threshold():
@@ -266,6 +289,14 @@ def test_nodes_elsewhere_find_the_voters_by_their_names(placed):
     has_voters = "paris" in placed
     assert made["Secret", "global-join"]["data"] == (both if has_voters else join)
     assert (("Secret", "global-founding") in made) == has_voters
+
+
+def test_a_load_balancer_may_have_only_a_name():
+    from lightkube.resources.core_v1 import Service
+
+    status = {"loadBalancer": {"ingress": [{"hostname": "localhost"}]}}
+    client = SimpleNamespace(get=lambda *_, **__: Service.from_dict({"status": status}))
+    assert elsewhere.read_address(client, "dns-voter-0", "dns") == "127.0.0.1"
 
 
 HA = {
@@ -369,12 +400,12 @@ def test_a_kubeconfig_runs_no_programs_and_reads_no_files(user):
 def test_only_one_thread_waits_for_a_cluster_that_does_not_answer(monkeypatch):
     is_asked, may_end = threading.Event(), threading.Event()
 
-    def log_in(_):
+    def connect(_):
         is_asked.set()
         assert may_end.wait(30)
         raise TimeoutError
 
-    monkeypatch.setattr(node.Node, "_log_in", log_in)
+    monkeypatch.setattr(node.Node, "_connect", connect)
     found = node.Node(None, "web", "dns")
     may_end.set()
     with pytest.raises(node.NotThere):

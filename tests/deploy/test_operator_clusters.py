@@ -1,4 +1,4 @@
-"""The operator runs clusters, in one Kubernetes cluster and in several."""
+"""The operator runs a cluster in several Kubernetes clusters."""
 
 import contextlib
 import itertools
@@ -20,90 +20,7 @@ SITES = ("paris", "rome", "oslo")
 @pytest.fixture(scope="module")
 def operator(operated):
     """A running operator."""
-    operator = operated.start_operator()
-    yield operator
-    operator.end()
-
-
-def test_a_configuration_reaches_a_cluster_that_is_made_after_it(operated, operator):
-    operated.make_cluster_secrets("first", "late")
-    operated.make_cluster_secrets("second", "late")
-    spec = {
-        "server": {"listenAddress": "0.0.0.0:53"},
-        "resolver": {"upstreams": ["192.0.2.53:53"]},
-    }
-    operated.apply("DNSConfig", "all", "late", spec=spec)
-    operated.wait_for_reason("DNSConfig", "all", "late", "Waiting")
-    operated.apply("DNSCluster", "first", "late", spec={})
-    operated.wait_for_reason("DNSConfig", "all", "late", "Applied")
-
-    # One node stands for both clusters, so the second one has another value than the first.
-    node = operated.log_in()
-    change = {"do": "set-setting", "name": "recursion.upstreams", "value": ["192.0.2.1:53"]}
-    node.ask("POST", "/v1/changes", {"changes": [change]})
-    operated.apply("DNSCluster", "second", "late", spec={})
-    eventually(
-        lambda: len(operated.status("DNSConfig", "all", "late")["clusters"]) == 2
-        and operated.condition("DNSConfig", "all", "late")["reason"] == "Applied",
-        120, "the second cluster", 0.5,
-    )  # fmt: skip
-    found = {each["name"]: each["value"] for each in node.ask("GET", "/v1/settings")["settings"]}
-    assert found["recursion.upstreams"] == ["192.0.2.53:53"]
-
-
-def test_a_zone_stays_while_another_resource_names_it(operated, operator):
-    operated.make_cluster_secrets("zones", "zones")
-    operated.apply("DNSCluster", "zones", "zones", spec={})
-    spec = {"name": "shared.example", "deletionPolicy": "Delete"}
-    for name in ("a", "b"):
-        operated.apply("DNSZone", name, "zones", spec=spec)
-    for name in ("a", "b"):
-        operated.wait_for_reason("DNSZone", name, "zones", "Served")
-    kind = operated.kinds["DNSZone"]
-
-    def find_names():
-        return {each.metadata.name for each in operated.client.list(kind, namespace="zones")}
-
-    def delete(name):
-        operated.client.delete(kind, name, namespace="zones")
-        eventually(lambda: name not in find_names(), 60, f"the end of {name}", 0.2)
-
-    def is_served():
-        return dns_client.is_authoritative(dns_client.ask(operated.dns, "shared.example", "SOA"))
-
-    delete("a")
-    assert is_served()
-    delete("b")
-    eventually(lambda: not is_served(), 30, "the end of the zone", ignore=dns_client.NOT_YET)
-
-
-def test_an_autoscaler_that_was_switched_off_goes(operated, operator):
-    from lightkube.resources.autoscaling_v2 import HorizontalPodAutoscaler
-
-    def find_scalers():
-        found = operated.client.list(HorizontalPodAutoscaler, namespace="scaled")
-        return [each.metadata.name for each in found]
-
-    operated.make_cluster_secrets("scaled", "scaled")
-    operated.apply("DNSCluster", "scaled", "scaled", spec={"workers": {"maxReplicas": 5}})
-    eventually(lambda: find_scalers() == ["scaled-workers"], 60, "the autoscaler", 0.5)
-    spec = {"workers": {"maxReplicas": 5, "autoscaling": {"enabled": False}}}
-    operated.apply("DNSCluster", "scaled", "scaled", spec=spec)
-    eventually(lambda: not find_scalers(), 60, "the end of the autoscaler", 0.5)
-
-
-def test_objects_of_others_stay_as_they_are(operated, operator):
-    from lightkube.resources.apps_v1 import StatefulSet
-    from lightkube.resources.core_v1 import Service
-
-    operated.make_cluster_secrets("taken", "taken")
-    spec = {"ports": [{"port": 80}], "selector": {"app": "shop"}}
-    operated.apply("Service", "taken", "taken", spec=spec)
-    operated.apply("DNSCluster", "taken", "taken", spec={})
-    status = operated.wait_for_reason("DNSCluster", "taken", "taken", "Conflict")
-    assert "the Service taken/taken is there already" in status["conditions"][0]["message"]
-    assert operated.client.get(Service, "taken", namespace="taken").spec.selector == {"app": "shop"}
-    assert not list(operated.client.list(StatefulSet, namespace="taken"))
+    return operated.start_operator(resync_s=10)
 
 
 @pytest.fixture(scope="module")
@@ -119,11 +36,12 @@ def others(operated, start, tmp_path_factory):
 
 
 def give_addresses(operated, name):
-    """Do what a load balancer does that has only a name, for the voter of the cluster *name*."""
+    """Do what a load balancer does, for the voter of the cluster *name*."""
     from lightkube import ApiError
     from lightkube.resources.core_v1 import Service
 
-    status = {"status": {"loadBalancer": {"ingress": [{"hostname": "localhost"}]}}}
+    # An EndpointSlice can't have the address of localhost.  Nothing connects to this one.
+    status = {"status": {"loadBalancer": {"ingress": [{"ip": "203.0.113.1"}]}}}
     eventually(
         lambda: operated.client.patch(Service.Status, f"{name}-voter-0", status, namespace=name),
         60, "the Service of the voter", 0.5, ignore=(ApiError,),
@@ -193,7 +111,7 @@ def test_others_take_over_the_workers_of_a_lost_cluster(operated, operator, othe
 
 
 def test_workers_follow_the_load(operated, operator, others):
-    made = operated.log_in().ask("POST", "/v1/join-tokens", {"reusable": True, "role": "edge"})
+    made = operated.api.ask("POST", "/v1/join-tokens", {"reusable": True, "role": "edge"})
     operated.make_cluster_secrets("follow", "follow")
     operated.apply("DNSCluster", "follow", "follow", spec={
         "workers": {"replicas": 10},
@@ -207,6 +125,7 @@ def test_workers_follow_the_load(operated, operator, others):
     remarks = operated.status("DNSCluster", "follow", "follow")["remarks"]
     assert any("no cluster have figures yet" in each for each in remarks)
 
+    operated.api.ask("POST", "/v1/zones", {"name": "example.com"})
     join = f"127.0.0.1:{operated.raft}/{made['token']}"
     ports = {site: operated.start_edge(join, site) for site in SITES}
     has_ended = threading.Event()

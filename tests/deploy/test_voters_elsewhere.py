@@ -44,8 +44,6 @@ class Site:
 
 def test_the_loss_of_a_cluster_leaves_a_majority(start, tmp_path_factory):
     pytest.importorskip("kopf")
-    from lightkube import Client, KubeConfig
-    from lightkube.resources.core_v1 import Namespace
 
     home = tmp_path_factory.mktemp("home")
     operated = Operated(start, home, has_pods=True)
@@ -53,22 +51,17 @@ def test_the_loss_of_a_cluster_leaves_a_majority(start, tmp_path_factory):
     for number, (site, port) in enumerate(zip(("", *OTHERS), free_ports(3), strict=True)):
         folder = tmp_path_factory.mktemp(site) if site else home
         server = start_server(start, folder) if site else operated.server
-        client = Client(config=KubeConfig.from_file(server.config))
-        eventually(
-            lambda client=client: list(client.list(Namespace)), 60, "the API server", 0.5,
-            ignore=(Exception,),
-        )  # fmt: skip
         network = f"127.{port >> 8}.{port & 255}"  # no other test has this port
-        sites[f"ha-{number}"] = Site(server, Kubelet(start, client, folder, network, "ha"))
+        sites[f"ha-{number}"] = Site(server, Kubelet(start, server.client, folder, network, "ha"))
         if site:
             operated.make_secret(site, "default", {"kubeconfig": server.config.read_text()})
             spec = {"kubeconfigSecret": {"name": site, "namespace": "default"}}
             operated.apply("ClusterRegistration", site, None, spec=spec)
     hosts = sites["ha-0"].kubelet.hosts
     enter = ("unshare", "--mount", "sh", "-ec", f'mount --bind {hosts} /etc/hosts; exec "$@"', "-")
-    operated.start_operator(*enter, url=URL)
+    operated.start_operator(*enter, url=URL, resync_s=20)
     operated.apply("Namespace", "ha", None)
-    operated.apply("DNSCluster", "ha", "ha", spec=CLUSTER)
+    operated.apply("DNSCluster", "ha", "ha", spec={**CLUSTER, "upstreams": [operated.upstream]})
 
     def serve(name, pods):
         spec = {"name": f"{name}.example.com", "type": "A", "records": ["192.0.2.1"]}

@@ -8,6 +8,7 @@ import hashlib
 import json
 import re
 from collections.abc import Iterator, Mapping
+from functools import cache
 from typing import Any
 
 import yaml
@@ -102,8 +103,7 @@ def compose(
     # In one pass, as a namespace may be called like what stands for the name; and as JSON, in which
     # a name such as 53 or null remains a text.
     names = {NAMESPACE: meta["namespace"], NAME: name}
-    text = json.dumps([each for each in yaml.safe_load_all(template) if each])
-    text = re.sub(f"{NAMESPACE}|{NAME}", lambda match: names[match[0]], text)
+    text = re.sub(f"{NAMESPACE}|{NAME}", lambda match: names[match[0]], _as_json(template))
     objects = {
         (each["kind"], each["metadata"]["name"]): each
         for each in json.loads(text)
@@ -123,6 +123,11 @@ def compose(
             pod["containers"][0]["image"] = spec.get("image") or pod["containers"][0]["image"]
     _rename_job(objects, name)
     return objects
+
+
+@cache
+def _as_json(template: str) -> str:
+    return json.dumps([each for each in yaml.safe_load_all(template) if each])
 
 
 def _set_voters(

@@ -1,5 +1,6 @@
 """What the operator does for a DNSCluster."""
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -37,16 +38,11 @@ def run_cluster(body: kopf.Body, patch: kopf.Patch, **_: Any) -> None:
     is_placed = cluster.is_placed(spec)
     try:
         _apply(body, patch)
-        wanted = settings.read_settings({"resolver": {"upstreams": spec.get("upstreams")}})
-        if secondaries := cluster.read_secondaries(spec):
-            wanted["transfers.secondaries"] = secondaries
-        before = body.get("status", {}).get("settings", {})
-        change_settings(node(namespace, name), wanted, before)
-        patch.status["settings"] = {**dict.fromkeys(before), **wanted}  # None: without this key
+        members = node(namespace, name).ask("GET", "/v1/members")
+        _configure(body, patch, members.get("cluster", ""))
         zones = [zone for zone in spec.get("zones", ()) if zone.get("type") != "secondary"]
         for zone in zones:
             put_zone(node(namespace, name), zone)
-        found = node(namespace, name).ask("GET", "/v1/members")["members"]
     except Foreign as error:
         patch.status["phase"] = "Failed"
         tell(patch, body, False, "Conflict", str(error))
@@ -55,6 +51,7 @@ def run_cluster(body: kopf.Body, patch: kopf.Patch, **_: Any) -> None:
         if body.get("status", {}).get("phase") != "Running":
             patch.status["phase"] = "Creating"
         raise later(patch, body, error) from None
+    found = members["members"]
     workers = [each for each in found if each["role"] == "edge"]
     patch.status["phase"] = "Running"
     patch.status["voters"] = len(found) - len(workers)
@@ -63,7 +60,36 @@ def run_cluster(body: kopf.Body, patch: kopf.Patch, **_: Any) -> None:
     patch.status["zonesLoaded"] = len(zones)
     missing = several.find_missing(patch.status["clusterStatuses"], desired) if is_placed else ""
     why = "Incomplete" if missing else "Running"
-    tell(patch, body, not missing, why, missing or f"nodes: {len(found)}")
+    message = "; ".join([missing or f"nodes: {len(found)}", *patch.status["differences"]])
+    tell(patch, body, not missing, why, message)
+
+
+def _configure(body: kopf.Body, patch: kopf.Patch, cluster_id: str) -> None:
+    """Apply the upstreams and the secondary zones of a DNSCluster."""
+    spec, status = body["spec"], body.get("status", {})
+    wanted = settings.read_settings({"resolver": {"upstreams": spec.get("upstreams")}})
+    if secondaries := cluster.read_secondaries(spec):
+        wanted["transfers.secondaries"] = secondaries
+    to = node(body["metadata"]["namespace"], body["metadata"]["name"])
+    patch.status.update(apply_settings(to, cluster_id, wanted, status))
+    # In a patch, None removes a key.
+    patch.status["settings"] = {**dict.fromkeys(status.get("settings", ())), **wanted}
+
+
+def apply_settings(
+    to: Node, cluster_id: str, wanted: dict[str, Any], state: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Set the *wanted* settings that have changed since the last *state*, or all of them in a
+    cluster that was founded again.  Return the new state, with the settings that are not in force.
+    Raises NotThere, Refused."""
+    known_id = state.get("clusterId", "")
+    is_new = cluster_id and known_id and cluster_id != known_id  # Release 1.0.0 has no ids.
+    change_settings(to, wanted, {} if is_new else state.get("settings", {}))
+    found = to.ask("GET", "/v1/settings")["settings"]
+    there = {each["name"]: each["value"] for each in found}
+    fixed = {each["name"]: each["overridden"] for each in found}
+    differences = settings.find_differences(wanted, there, fixed)
+    return {"clusterId": cluster_id or known_id, "settings": wanted, "differences": differences}
 
 
 def _apply(body: kopf.Body, patch: kopf.Patch) -> None:

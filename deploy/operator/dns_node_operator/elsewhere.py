@@ -243,12 +243,13 @@ def _expose(
         made = [several.compose_balancer(objects, name, number) for number in numbers]
         _apply_there(there, body, made)
     return {
-        f"{name}-{number}": _read_address(there, f"{name}-voter-{number}", namespace)
+        f"{name}-{number}": read_address(there, f"{name}-voter-{number}", namespace)
         for number in numbers
     }
 
 
-def _read_address(there: Client, name: str, namespace: str) -> str:
+def read_address(there: Client, name: str, namespace: str) -> str:
+    """Return the external address of a Service.  Raises NotThere until it has one."""
     service = there.get(Service, name, namespace=namespace)
     balancer = service.status and service.status.loadBalancer
     ingress = (balancer and balancer.ingress) or ()

@@ -2,13 +2,14 @@
 
 import os
 import threading
+from collections.abc import Collection
 from http.client import HTTPException
 from typing import Any
 
 from lightkube import Client
 from lightkube.resources.core_v1 import Secret, Service
 
-from dns_node_operator.cluster_secrets import Refused, Server, log_in, value_of
+from dns_node_operator.cluster_secrets import Refused, Server, value_of
 
 URL = os.environ.get("DNS_NODE_URL", "https://{name}-http.{namespace}.svc")
 
@@ -32,71 +33,79 @@ def find_clusters(client: Client, namespace: str, name: str = "") -> dict[str, s
     }
     if not found:
         raise NoCluster(f"there is no cluster of dns-node in the namespace {namespace}")
+    return {choose_cluster(found, namespace, name): found[name]} if name else found
+
+
+def choose_cluster(found: Collection[str], namespace: str, name: str) -> str:
+    """Return *name* if it is among the clusters *found*, or without a name the only cluster.
+    Raises NotThere."""
     if name and name not in found:
         raise NoCluster(f"there is no cluster {name} in the namespace {namespace}")
-    return {name: found[name]} if name else found
+    if not name and len(found) > 1:
+        raise NotThere(f"spec.cluster has to say which one it is for: {', '.join(found)}")
+    return name or next(iter(found))
 
 
 def find_cluster(client: Client, namespace: str, name: str = "") -> str:
     """Return *name*, or that of the only cluster in the namespace.  Raises NotThere."""
-    found = find_clusters(client, namespace, name)
-    if len(found) > 1:
-        raise NotThere(f"spec.cluster has to say which one it is for: {', '.join(found)}")
-    return next(iter(found))
+    return choose_cluster(find_clusters(client, namespace), namespace, name)
 
 
 class Node:
-    """Logs in at the cluster *name*, and again when the session has ended."""
+    """Sends requests to the cluster *name* with the token for automation, which it reads again
+    after a failure."""
 
     def __init__(self, client: Client, namespace: str, name: str):
         self._client, self._namespace, self._name = client, namespace, name
         self._server: Server | None = None
-        self._is_silent, self._turn = False, threading.Lock()
+        self._lock = threading.Lock()
+        self._outage = ""
+        """Why the last request got no answer; empty if it got one."""
 
     def ask(self, method: str, path: str, body: Any = None) -> Any:
         """Return the reply (JSON).  Raises NotThere, or Refused with what the node says.
 
         While the cluster does not answer, one thread at a time waits for it: the others are for
         other clusters."""
-        if not self._is_silent:
+        if not (outage := self._outage):
             return self._ask(method, path, body)
-        if not self._turn.acquire(blocking=False):
-            raise NotThere(f"the cluster {self._name} does not answer")
+        if not self._lock.acquire(blocking=False):
+            raise NotThere(outage)
         try:
             return self._ask(method, path, body)
         finally:
-            self._turn.release()
+            self._lock.release()
 
     def _ask(self, method: str, path: str, body: Any) -> Any:
-        for is_last in (False, True):
+        for _ in range(2):
             try:
-                if self._server is None:
-                    self._server = self._log_in()
-                reply = self._server.ask(method, path, body)
-                self._is_silent = False
+                server = self._server = self._server or self._connect()
+                reply = server.ask(method, path, body)
+                self._outage = ""
                 return reply
             except Refused as error:
-                if error.status != 401 or is_last:
+                self._outage = ""
+                if error.status != 401:
                     raise
                 self._server = None
             except (OSError, HTTPException, ValueError) as error:
-                self._server, self._is_silent = None, True
-                raise NotThere(f"the cluster {self._name} does not answer: {error}") from None
-        raise AssertionError
+                outage = f"the cluster {self._name} does not answer: {error}"
+                self._server, self._outage = None, outage
+                raise NotThere(outage) from None
+        raise NotThere(f"the cluster does not accept the token in the Secret {self._name}-founding")
 
-    def _log_in(self) -> Server:
-        found = {}
-        for part, key in (("founding", "password"), ("https", "tls.crt")):
-            name = f"{self._name}-{part}"
-            try:
-                secret = self._client.get(Secret, name, namespace=self._namespace)
-                found[part] = value_of({"data": secret.data}, key)
-            except Exception as error:
-                raise NotThere(f"the Secret {name} has no {key} yet: {error}") from None
+    def _connect(self) -> Server:
+        headers = {"Authorization": f"Bearer {self._read_secret('founding', 'token').strip()}"}
         url = URL.format(name=self._name, namespace=self._namespace)
-        server = Server(url, found["https"], {})
+        return Server(url, self._read_secret("https", "tls.crt"), headers)
+
+    def _read_secret(self, part: str, key: str) -> str:
+        name = f"{self._name}-{part}"
         try:
-            log_in(server, found["founding"])
-        except Refused as error:
-            raise NotThere(f"the cluster {self._name} takes no changes: {error}") from None
-        return server
+            data = self._client.get(Secret, name, namespace=self._namespace).data or {}
+        except Exception as error:
+            raise NotThere(f"the Secret {name} can't be read: {error}") from None
+        if key not in data:
+            hint = "the setup Job of release 1.1 or later adds it"
+            raise NotThere(f"the Secret {name} has no {key} yet; {hint}")
+        return value_of({"data": data}, key)

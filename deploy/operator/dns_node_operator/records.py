@@ -1,24 +1,24 @@
-"""Who owns which records, and the changes that bring a cluster to them.  Pure."""
+"""The records that resources claim, and the changes that publish them.  Pure."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
+
+Key = tuple[str, str]
+"""The name and the type of an RRset."""
 
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """One RRset that a resource wants: *owner* is its kind, namespace and name, *since* when it was
-    created."""
+    """One RRset that a resource wants."""
 
     name: str
     rrtype: str
     ttl_s: int | None
     records: tuple[str, ...]
-    owner: str = ""
-    since: str = ""
 
     @property
-    def key(self) -> tuple[str, str]:
+    def key(self) -> Key:
         """What only one resource can have."""
         return self.name, self.rrtype
 
@@ -32,7 +32,7 @@ def read_record_set(resource: Mapping[str, Any]) -> list[Claim]:
     """Return the claim of a DNSRecordSet."""
     spec = resource["spec"]
     records = tuple(map(str, spec["records"]))
-    return [_claim(resource, spec["name"], spec["type"], spec.get("ttl"), records)]
+    return [Claim(absolute(spec["name"]), spec["type"].upper(), spec.get("ttl"), records)]
 
 
 def read_endpoint(resource: Mapping[str, Any]) -> list[Claim]:
@@ -48,34 +48,8 @@ def read_endpoint(resource: Mapping[str, Any]) -> list[Claim]:
         elif rrtype in ("CNAME", "NS"):
             targets = tuple(map(absolute, targets))
         ttl_s = each.get("recordTTL") or None
-        found.append(_claim(resource, each["dnsName"], rrtype, ttl_s, targets))
+        found.append(Claim(absolute(each["dnsName"]), rrtype, ttl_s, targets))
     return found
-
-
-def _claim(
-    resource: Mapping[str, Any], name: str, rrtype: str, ttl_s: int | None, records: tuple[str, ...]
-) -> Claim:
-    meta = resource["metadata"]
-    owner = f"{resource['kind']} {meta['namespace']}/{meta['name']}"
-    since = meta.get("creationTimestamp", "")
-    return Claim(absolute(name), rrtype.upper(), ttl_s, records, owner, since)
-
-
-def settle(claims: Iterable[Claim]) -> dict[tuple[str, str], Claim]:
-    """Return the claim that counts for each name and type: the oldest one."""
-    found: dict[tuple[str, str], Claim] = {}
-    for claim in sorted(claims, key=lambda each: (each.since, each.owner)):
-        found.setdefault(claim.key, claim)
-    return found
-
-
-def find_conflicts(own: Iterable[Claim], settled: Mapping[tuple[str, str], Claim]) -> list[str]:
-    """Return a sentence for each of a resource's *own* claims that another resource has."""
-    return [
-        f"{claim.name} {claim.rrtype} belongs to {settled[claim.key].owner}"
-        for claim in own
-        if settled[claim.key].owner != claim.owner
-    ]
 
 
 def put(claim: Claim) -> dict[str, Any]:
@@ -86,7 +60,6 @@ def put(claim: Claim) -> dict[str, Any]:
     return change if claim.ttl_s is None else {**change, "ttl": claim.ttl_s}
 
 
-def take_away(keys: Iterable[tuple[str, str]]) -> Iterator[dict[str, Any]]:
-    """Yield the changes that remove RRsets."""
-    for name, rrtype in sorted(keys):
-        yield {"do": "remove", "name": name, "type": rrtype}
+def remove(key: Key) -> dict[str, Any]:
+    """Return the change that removes an RRset."""
+    return {"do": "remove", "name": key[0], "type": key[1]}

@@ -12,10 +12,10 @@ from lightkube.generic_resource import create_global_resource
 from lightkube.resources.core_v1 import Namespace, Secret
 
 from dns_node_operator.cluster import find
-from dns_node_operator.handling import GROUP, MANAGER, VERSION, client, tell
+from dns_node_operator.handling import AGAIN_S, GROUP, MANAGER, VERSION, client, tell
 from dns_node_operator.node import NotThere
 
-LOOK_S = 30
+LOOK_S = AGAIN_S / 2
 
 IDENTITY = "kube-system"
 """A namespace whose UID tells a cluster from all others."""

@@ -63,6 +63,19 @@ def find_replaced(spec: Mapping[str, Any]) -> Iterator[str]:
             yield f"spec.{path}: {instead}"
 
 
+def find_unknown(section: Mapping[str, Any], prefix: str = "") -> Iterator[str]:
+    """Yield a sentence for each unknown field of a DNSConfig; its schema accepts all fields."""
+    known = {*SETTINGS, *REPLACED, "cluster", "server.listenAddress"}
+    for key, value in section.items():
+        path = prefix + key
+        if path in known:
+            continue
+        if isinstance(value, Mapping):
+            yield from find_unknown(value, f"{path}.")
+        else:
+            yield f"spec.{path}: this field is unknown and has no effect"
+
+
 def read_port(spec: Mapping[str, Any]) -> int | None:
     """Return the port in ``server.listenAddress``, None when there is none."""
     address = _find(spec, "server.listenAddress")
