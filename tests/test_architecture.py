@@ -38,7 +38,7 @@ SHELLS = {
     "write_buffer writer",
     "cluster/replication": "applier cluster_log executor journal journal_disk leader_calls "
     "peer_faults proposer raft read_index recovery_journal replica sequencer staging write_ahead",
-    "cluster/members": "any_address founding_secret identity join join_options "
+    "cluster/members": "any_address found_or_join founding_secret identity join join_options "
     "leader_exchange link_sockets local_member member_changes membership_driver new_cluster_keys "
     "node_key peer_connection peer_dialers peer_links side_channel side_connections snapshot",
 }

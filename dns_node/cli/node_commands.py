@@ -57,6 +57,12 @@ def run_command(words: list[str]) -> int:
              f"a member, - for standard input; else {TOKEN.variable} or a prompt",
     )  # fmt: skip
     parser.add_argument(
+        "--found-or-join", nargs=2, metavar=("SECRET", "JOIN"), default=(),
+        help="without data and without --join: if all voters are there and empty, found a cluster "
+             "with the founding secret in the file SECRET; if they have one, join it with "
+             "HOST:PORT/TOKEN in the file JOIN",
+    )  # fmt: skip
+    parser.add_argument(
         "--raft-loc", metavar="HOST:PORT",
         help=f"where other nodes reach this one (default with --join: {JOINER_RAFT_LOC})",
     )  # fmt: skip
@@ -84,6 +90,7 @@ def run_command(words: list[str]) -> int:
             is_silent=options.silent,
             workers=options.workers,
             join=options.join,
+            found_or_join=tuple(os.path.abspath(path) for path in options.found_or_join),
             raft_loc=options.raft_loc,
             query_loc=tuple(options.query_loc),
         )

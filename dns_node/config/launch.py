@@ -43,6 +43,8 @@ class Arguments:
     data_dir: str | None = None
     workers: int | None = None
     join: str | None = None
+    found_or_join: tuple[str, ...] = ()
+    """The file with the founding secret, and the file with an address and a join token."""
     raft_loc: str | None = None
     query_loc: tuple[str, ...] = ()
     environment: Mapping[str, str] = field(default_factory=dict)

@@ -76,7 +76,6 @@ def _read(path: Path) -> bytes:
         with open(os.open(path, os.O_RDONLY | os.O_NOFOLLOW)) as file:
             status = os.fstat(file.fileno())
             text = file.read(2 * SECRET_OCTETS + 2).strip()
-        secret = bytes.fromhex(text)
     except FileNotFoundError:
         raise
     except OSError as error:
@@ -85,12 +84,18 @@ def _read(path: Path) -> bytes:
             hint = f"Make {this_user()} its owner: chown {this_user()}: {path}"
         raise InputError([Problem(str(path), what, hint)]) from error
     except ValueError:
-        secret = b""
+        text = ""
     if status.st_uid not in (0, os.geteuid()) or status.st_mode & 0o077:
         # Anybody who could read or write it could pose as a founder.
         what = "can be read by others, or belongs to another user."
         raise InputError([Problem(str(path), what, "Delete it, and start the founders again.")])
-    if len(secret) != SECRET_OCTETS:
-        what = "is not a founding secret: expected 64 hexadecimal digits."
-        raise InputError([Problem(str(path), what, "Copy it from another founder, or delete it.")])
-    return secret
+    return parse_founding_secret(text, str(path))
+
+
+def parse_founding_secret(text: str, file: str) -> bytes:
+    """Return the secret in *text*, which is from *file*. Raises InputError if it is malformed."""
+    with suppress(ValueError):
+        if len(secret := bytes.fromhex(text)) == SECRET_OCTETS:
+            return secret
+    what = "is not a founding secret: expected 64 hexadecimal digits."
+    raise InputError([Problem(file, what, "Copy it from another founder, or delete it.")])

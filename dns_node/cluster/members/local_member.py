@@ -8,15 +8,16 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from twisted.internet.defer import Deferred, succeed
+from twisted.internet.defer import Deferred, ensureDeferred, succeed
 from twisted.logger import Logger
 
+from dns_node.cluster.members.found_or_join import FoundOrJoin
 from dns_node.cluster.members.founding_secret import (
     forget_founding_secret,
     founding_path,
     open_founding_secret,
 )
-from dns_node.cluster.members.hello import Peer
+from dns_node.cluster.members.hello import Peer, PeerRefusal
 from dns_node.cluster.members.identity import open_identity, record_cluster
 from dns_node.cluster.members.join import join
 from dns_node.cluster.members.key_exchange import KeyExchange
@@ -72,8 +73,8 @@ class LocalMember:
     snapshots (0: none).
 
     The node's key is in *data_directory*. Until the cluster exists, the founding secret is next to
-    that directory. The constructor raises InputError or StoreError with a hint, before any port is
-    opened.
+    that directory, unless *found_or_join* provides it. The constructor raises InputError or
+    StoreError with a hint, before any port is opened.
     """
 
     def __init__(
@@ -91,6 +92,7 @@ class LocalMember:
         *,
         has_local_cluster: Callable[[], bool],
         snapshot_rate_octets_s: Callable[[], int],
+        found_or_join: FoundOrJoin | None = None,
     ):
         self._reactor, self._directory = reactor, data_directory
         self._node, self._raft_loc, self._on_generation = node, raft_loc, on_generation
@@ -109,8 +111,9 @@ class LocalMember:
         self.replica = self._build_replica(settings, new_executor)
         self.links = self._build_links(raft_listen)
         self._founding = founding_path(data_directory)
+        self._found_or_join = None if self.identity.cluster_uuid else found_or_join
         if len(configured) > 1 and not self.identity.cluster_uuid:
-            self.links.hello_exchange.founding_secret = open_founding_secret(self._founding)
+            self.links.hello_exchange.founding_secret = self._read_founding()
         self.log = ClusterLog(self.replica, self._snapshot, lambda: os.urandom(OPERATION_ID_OCTETS))
         self.log.tell(self.identity.members)
         self.keys = self._key_exchange()
@@ -128,7 +131,7 @@ class LocalMember:
             voters_keys=self.keys.voters_keys,
             on_cluster=self._record_cluster,
             on_founded=self._forget_founding,
-            has_local_cluster=has_local_cluster,
+            may_cluster_exist=lambda: has_local_cluster() or bool(self.founding_obstacle()),
         )
         self.replica.followers.append(self.members.ticker)
         self._sender, self._receiver = self._transfers(snapshot_rate_octets_s)
@@ -185,6 +188,9 @@ class LocalMember:
         If the address is in use, the Deferred fails with InputError. A node that already belongs to
         a cluster starts anyway and keeps retrying the port.
         """
+        if (choice := self._found_or_join) is not None:
+            self.members.is_joining = True  # Even a single voter has to listen for its edges.
+            self.members.turned_away.add_listener(lambda: ensureDeferred(choice.join(self.join)))
         listening = self.links.start() if self.members.needs_port() else succeed(None)
         if self.identity.cluster_uuid:
             listening.addErrback(self.members.port_refused)
@@ -222,7 +228,14 @@ class LocalMember:
     def founding_file(self) -> Path | None:
         """The path of the founding secret, which must be copied to founders on other machines; None
         unless this node is founding a cluster."""
-        return self._founding if self.links.hello_exchange.founding_secret else None
+        is_used = self.links.hello_exchange.founding_secret and self._found_or_join is None
+        return self._founding if is_used else None
+
+    def founding_obstacle(self) -> str:
+        """Return why a node that may either found or join a cluster founds none now, or ''."""
+        if self._found_or_join is None or self.log.is_formed():
+            return ""
+        return self._found_or_join.obstacle(self.missing_voters())
 
     def missing_voters(self) -> dict[str, str]:
         """Return the voters that are not connected, and their raft addresses."""
@@ -303,12 +316,17 @@ class LocalMember:
             on_frame=self.replica.frame_received,
             on_request=self._requested,
             on_refused=lambda fingerprint, refusal: self.members.refused(fingerprint, refusal),
-            admit=lambda peer, kind: self.members.join_service.admit(peer, kind),
+            admit=self._admit,
             is_needed=lambda peer: self._role_of(peer) in VOTING,  # Edges can be numerous.
         )
         return PeerLinks(
             self._reactor, self._raft_loc, self._hello, self.key, callbacks, listen_at=listen_at
         )
+
+    def _admit(self, peer: Peer, kind: str) -> PeerRefusal | None:
+        if self._found_or_join is not None:
+            self._found_or_join.note_peer(peer)
+        return self.members.join_service.admit(peer, kind)
 
     def _transfers(
         self, rate_octets_s: Callable[[], int]
@@ -412,6 +430,11 @@ class LocalMember:
 
     def _record_cluster(self, cluster_uuid: str, members: tuple[Member, ...]) -> None:
         self.identity = record_cluster(self._directory, self.identity, cluster_uuid, members)
+
+    def _read_founding(self) -> bytes:
+        if self._found_or_join is not None:
+            return self._found_or_join.read_secret()
+        return open_founding_secret(self._founding)
 
     def _forget_founding(self) -> None:
         if self.links.hello_exchange.founding_secret:

@@ -73,8 +73,8 @@ class MembershipDriver:
     *fingerprint* identifies this node's key. *welcomed* is the member list from a welcome received
     before a restart. *on_cluster(uuid, members)* is called when the cluster is first known, and
     must record it durably before it returns. *on_founded()* is called once all founders have
-    joined. *has_local_cluster()* returns whether another node on this machine, running or not,
-    belongs to a cluster.
+    joined. *may_cluster_exist()* returns whether the cluster may exist although no peer says so;
+    this node then founds none.
     """
 
     def __init__(
@@ -93,13 +93,13 @@ class MembershipDriver:
         voters_keys: Callable[[], Iterable[bytes]],
         on_cluster: Callable[[str, tuple[Member, ...]], None],
         on_founded: Callable[[], None],
-        has_local_cluster: Callable[[], bool],
+        may_cluster_exist: Callable[[], bool],
     ) -> None:
         self.cluster_uuid = cluster_uuid
         self.is_removed = False
         self.is_joining = False
         self._on_cluster, self._on_founded = on_cluster, on_founded
-        self._has_local_cluster = has_local_cluster
+        self._may_cluster_exist = may_cluster_exist
         self.removed: Event[[str]] = Event()
         """Emitted, with the text of the refusal, when the cluster reports that this node is no
         longer a member."""
@@ -293,7 +293,7 @@ class MembershipDriver:
         is_one_missing = len(peers.keys() | {self._node}) < len(self._founders)
         if is_one_missing and now_s - self._began_s < DISCOVERY_S:
             return
-        if may_form(self._node, self._founders, peers) and not self._has_local_cluster():
+        if may_form(self._node, self._founders, peers) and not self._may_cluster_exist():
             self._log.form(frozenset(self._founders))
             self._links.send_hello()
 

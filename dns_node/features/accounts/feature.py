@@ -2,6 +2,7 @@
 
 from dns_node.features.accounts import actions, sessions, verbs
 from dns_node.features.accounts.actions import AccountActions
+from dns_node.features.accounts.automation_token import AutomationToken
 from dns_node.features.accounts.first_administrator import FirstAdministrator
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.openid import actions as openid_actions
@@ -19,6 +20,7 @@ FEATURE = Feature(
         sessions,
         verbs,
         FirstAdministrator,
+        AutomationToken,
         Logins,
         ProviderLogins,
         AccountActions,

@@ -37,9 +37,10 @@ class Member(Struct):
 
 
 class Members(Struct):
-    """The nodes of the cluster."""
+    """The nodes of the cluster. *cluster* is the id that the cluster got when it was founded."""
 
     members: list[Member]
+    cluster: str = ""
 
 
 class NewJoinToken(Struct, forbid_unknown_fields=True):
@@ -70,6 +71,7 @@ class MemberList(Result):
     """The members of the cluster, with all that is known of their state."""
 
     members: list[MemberSummary]
+    cluster_uuid: str
 
     def document(self) -> Members:
         """Return the list of members."""
@@ -83,7 +85,7 @@ class MemberList(Result):
                 None if each.status is None else each.status.version,
             )
             for each in self.members
-        ])  # fmt: skip
+        ], self.cluster_uuid)  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,15 +131,15 @@ async def show_members(call: Call) -> MemberList:
     """List the nodes of the cluster."""
     known = call.api.status().members
     with call.api.store.snapshot() as snapshot:
-        return MemberList(list_members(snapshot, known))
+        return MemberList(list_members(snapshot, known), snapshot.cluster_uuid())
 
 
 @action(right=Need("read"))
 async def show_member(call: Call) -> MemberList:
     """List one node of the cluster."""
-    node = call.path["id"]
-    if found := [each for each in (await show_members(call)).members if each.node == node]:
-        return MemberList(found)
+    node, listed = call.path["id"], await show_members(call)
+    if found := [each for each in listed.members if each.node == node]:
+        return MemberList(found, listed.cluster_uuid)
     raise ActionError.of(Code.NOT_FOUND, f"There is no member {node}.")
 
 

@@ -12,7 +12,9 @@ from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.content_negotiation import prefers_openmetrics
 from dns_node.service.actions.endpoint import Call, Text, WithHeaders
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.missing_addresses import is_unreachable
+from dns_node.service.node import NodeApi
 from dns_node.service.single_flight import SingleFlight
 
 OK = Text(b"ok\n")
@@ -70,14 +72,34 @@ async def live(call: Call) -> Text:
     return OK
 
 
-@action("GET /health/ready", Text, right=Access.ANYBODY)
-async def ready(call: Call) -> Text:
-    """Readiness check: succeeds if this node answers DNS queries, regardless of other nodes."""
-    if not call.api.is_answering():
-        raise ActionError.of(Code.UNAVAILABLE, "No worker answers DNS.")
-    if is_unreachable(call.api.launch.node):
-        raise ActionError.of(Code.UNAVAILABLE, "The machine lacks the addresses for DNS.")
-    return OK
+class Readiness:
+    """Tells load balancers whether to send queries to this node."""
+
+    def __init__(self, api: NodeApi):
+        self._api = api
+        self._lacks_data = False
+
+    @on(NodeEvent.STORE_OPENED)
+    def check_store(self) -> None:
+        """Note whether the store is empty. After a restart, workers answer even from that."""
+        self._lacks_data = not self._api.store.is_formed()
+
+    @on(NodeEvent.CAUGHT_UP)
+    def note_caught_up(self) -> None:
+        """Note that the node has the data of its cluster."""
+        self._lacks_data = False
+
+    @action("GET /health/ready", Text, right=Access.ANYBODY)
+    async def ready(self, call: Call) -> Text:
+        """Readiness check: succeeds if this node has the data of a cluster and answers DNS queries,
+        regardless of other nodes."""
+        if not call.api.is_answering():
+            raise ActionError.of(Code.UNAVAILABLE, "No worker answers DNS.")
+        if self._lacks_data:
+            raise ActionError.of(Code.UNAVAILABLE, "This node has no data from a cluster yet.")
+        if is_unreachable(call.api.launch.node):
+            raise ActionError.of(Code.UNAVAILABLE, "The machine lacks the addresses for DNS.")
+        return OK
 
 
 @action("GET /health/write", Text, right=Access.ANYBODY)

@@ -30,6 +30,7 @@ from dns_node.transports.monotonic_reactor import reactor
 
 from dns_node import __version__
 from dns_node.cluster.members.any_address import ShufflingResolver
+from dns_node.cluster.members.found_or_join import FoundOrJoin
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.replication.executor import ThreadExecutor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
@@ -97,6 +98,7 @@ class NodeProcess:
         configured = {name: str(entry.raft_loc) for name, entry in settings.nodes.items()}
         others = (settings.node(name) for name in settings.nodes if name != node.id)
         places = {other.id: (other.data_dir, str(other.raft_loc)) for other in others}
+        secret_files = () if launch.join else launch.arguments.found_or_join
         self._member = LocalMember(
             reactor,
             node.id,
@@ -115,6 +117,7 @@ class NodeProcess:
                 data_dir for data_dir, _ in places.values()
             ),
             snapshot_rate_octets_s=self._snapshot_rate_octets_s,
+            found_or_join=FoundOrJoin(reactor, *secret_files) if secret_files else None,
         )
         self._member.members.turned_away.add_listener(Siblings(self._member, places).ask)
         self._api = NodeApi(
@@ -238,6 +241,8 @@ class NodeProcess:
         node, member, join = self._launch.node, self._member, self._launch.join
         if join is not None and not member.identity.cluster_uuid:
             return f"Waiting for the cluster at {join.member}."
+        if obstacle := member.founding_obstacle():
+            return obstacle
         status = member.replica.status()
         if status.leader is not None:
             is_late = status.revision and status.lag

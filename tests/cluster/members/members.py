@@ -29,7 +29,7 @@ class MemberCase(LinkCase):
         self.told = []
         self.running = []
 
-    async def start(self, node, configured, raft_loc=None, roles=None):
+    async def start(self, node, configured, raft_loc=None, roles=None, found_or_join=None):
         """Start a member."""
         member = LocalMember(
             reactor,
@@ -42,6 +42,7 @@ class MemberCase(LinkCase):
             roles=roles,
             has_local_cluster=lambda: False,
             snapshot_rate_octets_s=lambda: 0,
+            found_or_join=found_or_join,
         )
         member.members.removed.add_listener(self.told.append)
         member.open()
