@@ -148,12 +148,15 @@ metadata:
     app.kubernetes.io/instance: dns-node
 data:
   cluster_secrets.py: |
-    """Make the secrets of a new cluster in Kubernetes.
+    """Make the secrets of a cluster in Kubernetes, and apply its settings.
     
     This runs as a Job in the image of dns-node.  First it makes two Secrets, for which the voters wait:
-    NAME-founding with the founding secret and the administrator's password, and NAME-https with a
-    certificate.  When the voters have formed the cluster, it sets the SETTINGS and makes NAME-join with
-    the join tokens, for which the workers wait.  Secrets that exist stay as they are.
+    NAME-founding with the founding secret, the administrator's first password and the token for
+    automation, and NAME-https with a certificate.  When the voters have formed the cluster, it sets the
+    SETTINGS and makes NAME-join with the join tokens, for which the workers wait.
+    
+    Secrets and volumes can outlive each other, so NAME-founding notes which cluster was set up.  Every
+    step can be repeated, also by two Jobs at the same time.
     """
     
     import base64
@@ -167,6 +170,7 @@ data:
     import time
     import urllib.error
     import urllib.request
+    from http.client import HTTPException
     from typing import Any
     
     from cryptography import x509
@@ -176,7 +180,11 @@ data:
     ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
     TIMEOUT_S = 600
     YEARS = 30
-    LABEL = "dns-node/settings"
+    SETTINGS_NOTE, CLUSTER_NOTE = "dns-node/settings", "dns-node/cluster"
+    AUTOMATION = "dns-node-automation"
+    EXIT_REFUSED = 78
+    SCHEMA_S = 15
+    """How long after the upgrade of its last node a cluster may still refuse new settings."""
     REPLY_MAX = 16 << 20
     
     
@@ -227,6 +235,7 @@ data:
         """The Secrets of this namespace."""
     
         def __init__(self, server: Server, namespace: str):
+            self.namespace = namespace
             self._server, self._path = server, f"/api/v1/namespaces/{namespace}/secrets"
     
         def find(self, name: str) -> dict[str, Any] | None:
@@ -240,20 +249,21 @@ data:
                 raise
     
         def make(self, name: str, values: dict[str, str], kind: str = "Opaque") -> dict[str, Any]:
-            """Make a Secret; one that exists stays, and is returned."""
+            """Return the Secret *name*, after giving it those *values* whose keys it lacks."""
             found = self.find(name)
             if found is None:
                 metadata = {"name": name, "labels": {"app.kubernetes.io/name": "dns-node"}}
                 body = {"metadata": metadata, "type": kind, "stringData": values}
                 found = self._server.ask("POST", self._path, body)
                 print(f"made the Secret {name}")
+            elif missing := values.keys() - found.get("data", {}).keys():
+                found = self.patch(name, stringData={key: values[key] for key in missing})
             return found
     
-        def note(self, name: str, text: str) -> None:
-            """Remember *text* with the Secret called *name*."""
-            change = {"metadata": {"annotations": {LABEL: text}}}
+        def patch(self, name: str, **fields: Any) -> Any:
+            """Merge *fields* into the Secret *name*, and return it."""
             path = f"{self._path}/{name}"
-            self._server.ask("PATCH", path, change, "application/merge-patch+json")
+            return self._server.ask("PATCH", path, fields, "application/merge-patch+json")
     
     
     def make_certificate(names: list[str]) -> dict[str, str]:
@@ -290,18 +300,6 @@ data:
         node.headers["X-Session-Key"] = me["key"]
     
     
-    def wait_and_log_in(node: Server, password: str) -> None:
-        """Begin a session at *node* once it takes changes; exits when that takes too long."""
-        end = time.monotonic() + TIMEOUT_S
-        while True:
-            try:
-                return log_in(node, password)
-            except (OSError, Refused) as error:
-                if time.monotonic() > end:
-                    sys.exit(f"the cluster does not answer: {error}")
-                time.sleep(1)
-    
-    
     def change_settings(node: Server, wanted: dict[str, Any], before: dict[str, Any]) -> None:
         """Set what is *wanted* and was not so *before*; what is no longer wanted gets its default."""
         gone = dict.fromkeys(before.keys() - wanted.keys())
@@ -323,8 +321,111 @@ data:
         return found
     
     
+    def read_applied(node: Server, notes: dict[str, str], cluster: str) -> dict[str, Any]:
+        """Return the settings that an earlier Job, which left *notes*, has applied to *cluster*."""
+        applied: dict[str, Any] = json.loads(notes.get(SETTINGS_NOTE, "{}"))
+        if notes.get(CLUSTER_NOTE, "") == cluster:
+            return applied
+        if notes.get(CLUSTER_NOTE):
+            return {}
+        # Release 1.0 noted no cluster.  A new cluster is one that has none of these settings.
+        found = node.ask("GET", "/v1/settings")["settings"]
+        is_same = any(each["name"] in applied and each["value"] != each["default"] for each in found)
+        return applied if is_same else {}
+    
+    
+    def is_upgrading(members: list[dict[str, Any]]) -> bool:
+        """Return whether a member reports another release than the one in this image."""
+        from dns_node import __version__  # The operator imports this file, and has no dns_node.
+    
+        present = (each for each in members if each["connected"] or each["role"] != "edge")
+        return any(each.get("version") not in (None, __version__) for each in present)
+    
+    
+    class Setup:
+        """Sets up the cluster *name*, which answers at *url*, with the *wanted* settings."""
+    
+        def __init__(self, kept: Secrets, name: str, url: str, wanted: dict[str, Any]):
+            self._kept, self._name, self._url, self._wanted = kept, name, url, wanted
+            self._rejections = 0
+            self._upgrading_until_s = 0.0
+    
+        def run(self) -> None:
+            """Try until all is done; exits when that takes too long, or a setting is refused."""
+            end_s, said = time.monotonic() + TIMEOUT_S, ""
+            while time.monotonic() < end_s:
+                try:
+                    return self._attempt()
+                except (OSError, HTTPException, Refused) as error:
+                    if str(error) != said:
+                        said = str(error)
+                        print(f"trying again: {said}")
+                    time.sleep(1)
+            sys.exit(f"the cluster was not set up: {said}")
+    
+        def _attempt(self) -> None:
+            founding, authority = self._make_secrets()
+            token = value_of(founding, "token")
+            node = Server(self._url, authority, {"Authorization": f"Bearer {token}"})
+            try:
+                found = node.ask("GET", "/v1/members")
+            except Refused as error:
+                if error.status == 401:
+                    self._request_token(authority, value_of(founding, "password"))
+                raise
+            notes = founding["metadata"].get("annotations", {})
+            known = notes.get(CLUSTER_NOTE, "")
+            cluster = found.get("cluster", known)  # Nodes of release 1.0 don't say.
+            self._apply_settings(node, read_applied(node, notes, cluster), found["members"])
+            join = f"{self._name}-join"
+            if self._kept.find(join) is None:
+                self._kept.make(join, make_join_tokens(node, self._name))
+            elif cluster != known:
+                self._kept.patch(join, stringData=make_join_tokens(node, self._name))
+            notes = {SETTINGS_NOTE: json.dumps(self._wanted), CLUSTER_NOTE: cluster}
+            self._kept.patch(f"{self._name}-founding", metadata={"annotations": notes})
+    
+        def _make_secrets(self) -> tuple[dict[str, Any], str]:
+            """Make what the voters need; return NAME-founding and their certificate."""
+            service, namespace = f"{self._name}-http", self._kept.namespace
+            names = [service, f"{service}.{namespace}", f"{service}.{namespace}.svc", "localhost"]
+            values = {
+                "secret": secrets.token_hex(32),
+                "password": secrets.token_urlsafe(24),
+                "token": f"{AUTOMATION}_{secrets.token_hex(24)}",
+            }
+            founding = self._kept.make(f"{self._name}-founding", values)
+            https = self._kept.make(f"{self._name}-https", make_certificate(names), "kubernetes.io/tls")
+            return founding, value_of(https, "tls.crt")
+    
+        def _request_token(self, authority: str, password: str) -> None:
+            """Get a token from voters that don't read it from the Secret, as those of release 1.0.
+            The *password* may have been changed, so it is tried only a few times."""
+            self._rejections += 1
+            if self._rejections not in (4, 12, 60, 300):
+                return
+            node = Server(self._url, authority, {})
+            log_in(node, password)
+            account = {"rules": ["allow all"], "token": True}
+            made = node.ask("PUT", f"/v1/accounts/{AUTOMATION}", account)
+            self._kept.patch(f"{self._name}-founding", stringData={"token": made["token"]})
+    
+        def _apply_settings(self, node: Server, before: dict[str, Any], members: list[Any]) -> None:
+            try:
+                change_settings(node, self._wanted, before)
+            except Refused as error:
+                if error.status in (401, 429) or error.status >= 500:
+                    raise
+                if is_upgrading(members):
+                    self._upgrading_until_s = time.monotonic() + SCHEMA_S
+                if time.monotonic() < self._upgrading_until_s:
+                    raise  # The new release may accept what the old one refuses.
+                print(f"the settings were not applied: {error}", file=sys.stderr)
+                sys.exit(EXIT_REFUSED)
+    
+    
     def main() -> None:
-        """Make what is missing."""
+        """Set up the cluster that the environment describes."""
         with open(f"{ACCOUNT}/namespace") as file:
             namespace = file.read().strip()
         with open(f"{ACCOUNT}/token") as file:
@@ -336,20 +437,8 @@ data:
         kept = Secrets(Server(url, authority, {"Authorization": f"Bearer {token}"}), namespace)
     
         name = os.environ["NAME"]
-        service = f"{name}-http"
-        names = [service, f"{service}.{namespace}", f"{service}.{namespace}.svc", "localhost"]
-        password, secret = secrets.token_urlsafe(24), secrets.token_hex(32)
-        founding = kept.make(f"{name}-founding", {"secret": secret, "password": password})
-        https = kept.make(f"{name}-https", make_certificate(names), "kubernetes.io/tls")
-    
-        node = Server(os.environ.get("URL") or f"https://{service}", value_of(https, "tls.crt"), {})
-        wait_and_log_in(node, value_of(founding, "password"))
-        wanted = json.loads(os.environ["SETTINGS"])
-        notes = founding["metadata"].get("annotations", {})
-        change_settings(node, wanted, json.loads(notes.get(LABEL, "{}")))
-        kept.note(f"{name}-founding", json.dumps(wanted))
-        if kept.find(f"{name}-join") is None:
-            kept.make(f"{name}-join", make_join_tokens(node, name))
+        url = os.environ.get("URL") or f"https://{name}-http"
+        Setup(kept, name, url, json.loads(os.environ["SETTINGS"])).run()
     
     
     if __name__ == "__main__":
@@ -468,6 +557,7 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
@@ -560,7 +650,7 @@ spec:
         app.kubernetes.io/instance: dns-node
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: 0a3322c596805b9a
+        checksum/configuration: "0a3322c596805b9a"
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -569,6 +659,7 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
@@ -589,13 +680,19 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          # A new cluster is founded with a secret that all voters have.  A voter with an empty volume
-          # joins the cluster that there is.
           command:
             - sh
             - -euc
             - |
               export DNS_NODE_ID=${HOSTNAME##*-}
+              # Some storage drivers apply fsGroup to all files at every mount.
+              chmod -R go= "node-$DNS_NODE_ID" 2>/dev/null || true
+              options=$(dns-node --help)
+              case $options in *--found-or-join*)
+                export DNS_NODE_AUTOMATION_TOKEN_FILE=/run/dns-node/founding/token
+                exec dns-node --found-or-join /run/dns-node/founding/secret /run/dns-node/join/voter
+              esac
+              # The image is still that of release 1.0, which can't decide this itself.
               if [ ! -e "node-$DNS_NODE_ID" ] && [ -s /run/dns-node/join/voter ]; then
                 export DNS_NODE_JOIN_FILE=/run/dns-node/join/voter
               elif [ ! -e "node-$DNS_NODE_ID" ]; then
@@ -652,12 +749,12 @@ spec:
         accessModes: [ReadWriteOnce]
         resources: {requests: {storage: 1Gi}}
 ---
-# Makes the secrets of a new cluster, once: no manifest contains any.  A change of the settings makes
-# another Job.
+# Makes the secrets of the cluster, which no manifest contains, and applies the settings.  A Job
+# can't be changed, so each change makes one with another name.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-a5e08d3b
+  name: dns-node-setup-4990e08f
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
@@ -665,6 +762,9 @@ metadata:
 spec:
   backoffLimit: 20
   ttlSecondsAfterFinished: 600
+  # A setting that was refused would be refused again.
+  podFailurePolicy:
+    rules: [{action: FailJob, onExitCodes: {operator: In, values: [78]}}]
   template:
     metadata:
       labels: {app.kubernetes.io/name: dns-node-setup}
@@ -676,8 +776,9 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      restartPolicy: OnFailure
+      restartPolicy: Never
       serviceAccountName: dns-node-setup
       containers:
         - name: setup
@@ -687,7 +788,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          command: [/opt/dns-node/bin/python, /setup/cluster_secrets.py]
+          command: [/opt/dns-node/bin/python, -u, /setup/cluster_secrets.py]
           env:
             - {name: NAME, value: dns-node}
             - {name: SETTINGS, value: '{"access.recursion":["127.0.0.0/8","::1","10.0.0.0/8","100.64.0.0/10","172.16.0.0/12","192.168.0.0/16","fc00::/7"]}'}

@@ -1,4 +1,5 @@
 # The image, which you build first (docs/kubernetes.md).  Without a tag: the chart's appVersion.
+# The tag may end with a digest: build-1@sha256:...
 image:
   repository: dns-node
   tag: ""
@@ -52,7 +53,7 @@ service:
   annotations: {}
 
 # Settings of the whole cluster; docs/configuration.md lists them.  A value is set when it is new or
-# has changed here, so what is changed on the web page stays.
+# has changed here, so what is changed on the web page stays.  A refused value fails the upgrade.
 settings:
   access.recursion:
     [127.0.0.0/8, "::1", 10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7"]

@@ -19,14 +19,15 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{- define "dns-node.labels" -}}
 {{ include "dns-node.selector" . }}
-app.kubernetes.io/version: {{ .Values.image.tag | default .Chart.AppVersion | quote }}
+app.kubernetes.io/version: {{ .Values.image.tag | default "" | splitList "@" | first | default .Chart.AppVersion | trunc 63 | trimAll "-_." | quote }}
 {{- with .Values.commonLabels }}
 {{ toYaml . }}
 {{- end }}
 {{- end }}
 
 {{- define "dns-node.image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- $tag := .Values.image.tag | default .Chart.AppVersion -}}
+{{ .Values.image.repository }}{{ if not (hasPrefix "@" $tag) }}:{{ end }}{{ $tag }}
 {{- end }}
 
 {{/* What all pods have in common: the image's user, and no rights at all. */}}
@@ -44,6 +45,7 @@ securityContext:
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- end }}
 
@@ -71,6 +73,35 @@ readinessProbe:
   periodSeconds: 2
 # It still answers until load balancers have noticed that it is leaving.
 lifecycle: {preStop: {exec: {command: [sleep, {{ .Values.service.drainSeconds | quote }}]}}}
+{{- end }}
+
+{{/* The spec of a Job that runs files/cluster_secrets.py. */}}
+{{- define "dns-node.setup" -}}
+{{- $name := include "dns-node.fullname" . -}}
+backoffLimit: 20
+ttlSecondsAfterFinished: 600
+# A setting that was refused would be refused again.
+podFailurePolicy:
+  rules: [{action: FailJob, onExitCodes: {operator: In, values: [78]}}]
+template:
+  metadata:
+    labels: {app.kubernetes.io/name: {{ include "dns-node.name" . }}-setup}
+  spec:
+    {{- include "dns-node.pod" . | nindent 4 }}
+    restartPolicy: Never
+    serviceAccountName: {{ $name }}-setup
+    containers:
+      - name: setup
+        {{- include "dns-node.container" . | nindent 8 }}
+        command: [/opt/dns-node/bin/python, -u, /setup/cluster_secrets.py]
+        env:
+          - {name: NAME, value: {{ $name }}}
+          {{- /* Kubernetes would expand $(NAME) and $$. */}}
+          - {name: SETTINGS, value: {{ .Values.settings | default dict | toJson | replace "$" "\\u0024" | replace "'" "''" | squote }}}
+        volumeMounts:
+          - {name: setup, mountPath: /setup}
+    volumes:
+      - {name: setup, configMap: {name: {{ $name }}-setup}}
 {{- end }}
 
 {{- define "dns-node.spread" -}}

@@ -14,6 +14,8 @@ spec:
     - ports: [{port: http}]
       {{- with .Values.networkPolicy.httpFrom }}
       from: {{- toYaml . | nindent 8 }}
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: {{ include "dns-node.name" $ }}-setup}
       {{- end }}
     - ports: [{port: raft}]
       from:

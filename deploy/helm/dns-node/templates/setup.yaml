@@ -1,36 +1,30 @@
 {{- $name := include "dns-node.fullname" . }}
 {{- $script := .Files.Get "files/cluster_secrets.py" }}
-{{- $image := include "dns-node.image" . }}
-{{- $settings := .Values.settings | toJson }}
-# Makes the secrets of a new cluster, once: no manifest contains any.  A change of the settings makes
-# another Job.
+{{- $spec := include "dns-node.setup" . }}
+# Makes the secrets of the cluster, which no manifest contains, and applies the settings.  A Job
+# can't be changed, so each change makes one with another name.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-setup-{{ printf "%s %s %s" $script $image $settings | sha256sum | trunc 8 }}
+  name: {{ $name }}-setup-{{ print $script $spec | sha256sum | trunc 8 }}
   namespace: {{ .Release.Namespace }}
   labels: {{- include "dns-node.labels" . | nindent 4 }}
-spec:
-  backoffLimit: 20
-  ttlSecondsAfterFinished: 600
-  template:
-    metadata:
-      labels: {app.kubernetes.io/name: {{ include "dns-node.name" . }}-setup}
-    spec:
-      {{- include "dns-node.pod" . | nindent 6 }}
-      restartPolicy: OnFailure
-      serviceAccountName: {{ $name }}-setup
-      containers:
-        - name: setup
-          {{- include "dns-node.container" . | nindent 10 }}
-          command: [/opt/dns-node/bin/python, /setup/cluster_secrets.py]
-          env:
-            - {name: NAME, value: {{ $name }}}
-            - {name: SETTINGS, value: {{ $settings | squote }}}
-          volumeMounts:
-            - {name: setup, mountPath: /setup}
-      volumes:
-        - {name: setup, configMap: {name: {{ $name }}-setup}}
+spec: {{- $spec | nindent 2 }}
+---
+# The same as a hook, so that an upgrade fails if the settings are not applied.  It can't replace
+# the other Job: with --wait, Helm runs it only when the pods are ready, which need the secrets.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-upgrade
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "dns-node.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: post-upgrade,post-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec: {{- $spec | nindent 2 }}
+  activeDeadlineSeconds: 900
 ---
 apiVersion: v1
 kind: ConfigMap

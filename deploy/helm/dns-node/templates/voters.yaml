@@ -20,7 +20,7 @@ spec:
         {{- include "dns-node.labels" . | nindent 8 }}
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: {{ include (print $.Template.BasePath "/configuration.yaml") . | sha256sum | trunc 16 }}
+        checksum/configuration: {{ include (print $.Template.BasePath "/configuration.yaml") . | sha256sum | trunc 16 | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "dns-node.pod" . | nindent 6 }}
@@ -30,13 +30,19 @@ spec:
       containers:
         - name: dns-node
           {{- include "dns-node.container" . | nindent 10 }}
-          # A new cluster is founded with a secret that all voters have.  A voter with an empty volume
-          # joins the cluster that there is.
           command:
             - sh
             - -euc
             - |
               export DNS_NODE_ID=${HOSTNAME##*-}
+              # Some storage drivers apply fsGroup to all files at every mount.
+              chmod -R go= "node-$DNS_NODE_ID" 2>/dev/null || true
+              options=$(dns-node --help)
+              case $options in *--found-or-join*)
+                export DNS_NODE_AUTOMATION_TOKEN_FILE=/run/dns-node/founding/token
+                exec dns-node --found-or-join /run/dns-node/founding/secret /run/dns-node/join/voter
+              esac
+              # The image is still that of release 1.0, which can't decide this itself.
               if [ ! -e "node-$DNS_NODE_ID" ] && [ -s /run/dns-node/join/voter ]; then
                 export DNS_NODE_JOIN_FILE=/run/dns-node/join/voter
               elif [ ! -e "node-$DNS_NODE_ID" ]; then
