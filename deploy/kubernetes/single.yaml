@@ -134,6 +134,8 @@ data:
     YEARS = 30
     SETTINGS_NOTE, CLUSTER_NOTE = "dns-node/settings", "dns-node/cluster"
     AUTOMATION = "dns-node-automation"
+    LOGIN_AT = (6, 14, 60, 300)
+    """After so many rejections of the token, a second apart, the password is tried."""
     EXIT_REFUSED = 78
     SCHEMA_S = 15
     """How long after the upgrade of its last node a cluster may still refuse new settings."""
@@ -354,7 +356,7 @@ data:
             """Get a token from voters that don't read it from the Secret, as those of release 1.0.
             The *password* may have been changed, so it is tried only a few times."""
             self._rejections += 1
-            if self._rejections not in (4, 12, 60, 300):
+            if self._rejections not in LOGIN_AT:
                 return
             node = Server(self._url, authority, {})
             log_in(node, password)
@@ -607,7 +609,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-4990e08f
+  name: dns-node-setup-0c7c0d5c
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node

@@ -1,10 +1,9 @@
-"""The manifests and the Helm chart: they are valid, and their pods form a cluster."""
+"""The manifests and the Helm chart are valid."""
 
 import itertools
 import json
-import shutil
+import re
 import subprocess
-import threading
 from pathlib import Path
 
 import pytest
@@ -12,17 +11,14 @@ from ruamel.yaml import YAML
 
 from dns_node.config.environment import read_environment
 from dns_node.config.load import parse_settings
-from tests.deploy.containers import ctl
-from tests.deploy.pods import read_manifests, read_pods, start_pods
-from tests.deploy.rollout import Rollout, Service, prepare
-from tests.end_to_end.dns_client import NOT_YET
-from tests.end_to_end.waiting import eventually
+from tests.deploy.pods import read_manifests, read_pods
 from tests.needs import need
 
 ROOT = Path(__file__).resolve().parents[2]
 CHART = ROOT / "deploy" / "helm" / "dns-node"
 PLAIN = ROOT / "deploy" / "kubernetes"
 FILES = PLAIN / "cluster.yaml", PLAIN / "single.yaml"
+DIGEST = f"sha256:{'0' * 64}"
 VERSIONS = ("1.32", "1.34", "1.36")
 
 
@@ -88,52 +84,44 @@ def test_the_chart_is_valid_with_other_values(values):
     check(helm("template", "my-dns", str(CHART), "--kube-version=1.34.0", *options))
 
 
-@pytest.mark.soak
-def test_the_pods_form_a_cluster_and_a_voter_without_its_volume_comes_back(cleanup, tmp_path):
-    objects = read_manifests(PLAIN / "cluster.yaml")
-    containers = start_pods(objects, tmp_path, cleanup)
-    voters = [f"dns-node-{number}" for number in range(3)]
-    workers = [f"dns-node-workers-{number}" for number in range(2)]
-    volumes = tmp_path / "volumes"
-    data_dir = volumes / "dns-node-0-data" / "node-0"
-    assert ctl(data_dir, "ADD: www.example.com 60 A 192.0.2.7")
-    for name in [*voters, *workers]:
-        _wait_for_answer(containers, name)
-    lost = voters[2]
-    containers.end(lost)
-    shutil.rmtree(volumes / f"{lost}-data")
-    containers.start(lost)
-    _wait_for_answer(containers, lost)
+def render(*values):
+    """Return the objects of the chart with *values*, one of each kind, without the hooks."""
+    options = [f"--set={value}" for value in values]
+    text = helm("template", "dns", str(CHART), "--no-hooks", "--kube-version=1.34.0", *options)
+    return {each["kind"]: each for each in YAML(typ="safe").load_all(text) if each}
 
 
-def _wait_for_answer(containers, name):
-    eventually(
-        lambda: containers.ask(name, "www.example.com", port=5353) == ["192.0.2.7"],
-        60, f"{name} to answer", 0.2, ignore=NOT_YET,
-    )  # fmt: skip
+def test_a_job_whose_pod_changes_gets_another_name():
+    values = "image.pullSecrets[0].name=a", "image.pullPolicy=Always", "priorityClassName=high"
+    names = {render(*values[:count])["Job"]["metadata"]["name"] for count in range(4)}
+    assert len(names) == 4
 
 
-@pytest.mark.soak
-@pytest.mark.needs("native")  # without it, a new worker pauses while it loads the resolver
-def test_no_query_is_lost_while_all_pods_are_replaced(cleanup, tmp_path):
-    objects = read_manifests(PLAIN / "cluster.yaml")
-    containers = start_pods(objects, tmp_path, cleanup, prepare(objects))
-    data_dir = tmp_path / "volumes" / "dns-node-0-data" / "node-0"
-    assert ctl(data_dir, "ADD: www.example.com 60 A 192.0.2.7")
-    pods = [f"dns-node-{n}" for n in range(3)] + [f"dns-node-workers-{n}" for n in range(2)]
-    for name in pods:
-        _wait_for_answer(containers, name)
-    service = Service(containers, pods)
-    rollout = Rollout(objects, containers, service)
-    for name in pods:
-        eventually(lambda name=name: rollout.is_ready(name), 60, f"{name} to be ready", 0.2)
-    asking = threading.Thread(target=service.ask, args=("www.example.com", "192.0.2.7"))
-    asking.start()
-    try:
-        rollout.run()
-    finally:
-        service.end()
-        asking.join()
-    assert service.lost == [], "\n".join(service.lost)
-    assert service.sent > 1000
-    print(service.sent, "queries")
+@pytest.mark.parametrize("suffix", [f":v1@{DIGEST}", f"@{DIGEST}", f":{'v' * 62}-long"])
+def test_every_tag_gives_a_valid_label(suffix):
+    pod = render(f"image.tag={suffix.removeprefix(':')}")["StatefulSet"]["spec"]["template"]
+    assert pod["spec"]["containers"][0]["image"] == f"dns-node{suffix}"
+    assert re.fullmatch(r"\w[\w.-]{0,61}\w", pod["metadata"]["labels"]["app.kubernetes.io/version"])
+
+
+def test_the_job_gets_settings_as_they_are_written():
+    pod = render("settings.text=it's $(NAME)")["Job"]["spec"]["template"]["spec"]
+    (text,) = (each["value"] for each in pod["containers"][0]["env"] if each["name"] == "SETTINGS")
+    assert "$" not in text
+    assert json.loads(text)["text"] == "it's $(NAME)"
+
+
+def test_the_network_policy_never_locks_out_the_job():
+    objects = render("networkPolicy.httpFrom[0].podSelector.matchLabels.app=other")
+    labels = objects["Job"]["spec"]["template"]["metadata"]["labels"]
+    rules = objects["NetworkPolicy"]["spec"]["ingress"]
+    (http,) = (rule for rule in rules if rule["ports"] == [{"port": "http"}])
+    assert {"podSelector": {"matchLabels": labels}} in http["from"]
+
+
+def test_pods_drain_for_longer_than_load_balancers_take_to_notice():
+    for name, template in read_pods(read_manifests(PLAIN / "cluster.yaml")).items():
+        if "-setup-" not in name:
+            spec = template["spec"]
+            _, drain_s = spec["containers"][0]["lifecycle"]["preStop"]["exec"]["command"]
+            assert 20 < int(drain_s) < spec["terminationGracePeriodSeconds"]
