@@ -154,11 +154,12 @@ case "$*" in
 *"-m venv "*)
     for last; do :; done
     mkdir -p "$last/bin" "$last/lib/python3/site-packages"
-    [ "$3" = --without-pip ] || mkdir "$last/lib/python3/site-packages/pip"
     cp "$0" "$last/bin/python" ;;
-*"-m pip "*" install "*)
-    for last; do :; done
-    echo "install" $(cat "$last") >>"$LOG"
+*"-m ensurepip"*)
+    [ -z "${NO_ENSUREPIP:-}" ] && mkdir "${0%/*}/../lib/python3/site-packages/pip" ;;
+*"-m uv "*) exit 1 ;;
+*" pip "*"install "*)
+    echo "$*" >>"$LOG"
     [ -z "${NO_NETWORK:-}" ] || exit 1 ;;
 *"import pip"*) [ -z "${NO_PIP:-}" ] || exit 1 ;;
 *dns_node*) echo "node $*" ;;
@@ -185,7 +186,8 @@ class Checkout:
         for name in "scripts", "native", "dns_node", "bin":
             (folder / name).mkdir()
         scripts = "scripts/beside", "scripts/build-native", "scripts/build-page"
-        for name in "dns-node", "setup.cfg", *scripts:
+        shutil.copytree(ROOT / "deploy/requirements", folder / "deploy/requirements")
+        for name in "dns-node", *scripts:
             shutil.copy(ROOT / name, folder / name)
         for name, text in ("fake-python", FAKE_PYTHON), ("bin/cargo", FAKE_CARGO):
             (folder / name).write_text(text)
@@ -208,8 +210,7 @@ class Checkout:
 
     @property
     def installs(self) -> int:
-        # Each time twice: beside Twisted with what it requires, the others.
-        return self.log.read_text().count("twisted") if self.log.exists() else 0
+        return self.log.read_text().count("run_uv.py") if self.log.exists() else 0
 
     @property
     def builds(self) -> int:
@@ -239,7 +240,7 @@ def test_the_launcher_prepares_once_says_so_and_hands_all_words_over(checkout):
 
 def test_the_launcher_prepares_again_when_the_requirements_changed(checkout):
     checkout.run()
-    with (checkout.folder / "setup.cfg").open("a") as file:
+    with (checkout.folder / "deploy/requirements/run.txt").open("a") as file:
         file.write("# newer\n")
     assert "preparing" in checkout.run()[2]
     assert checkout.installs == 2
@@ -252,6 +253,17 @@ def test_an_environment_has_pip_only_where_the_machine_has_none(checkout):
     assert checkout.run(NO_PIP="1")[0] == 0 and pip.exists()
 
 
+def test_a_python_without_pip_and_ensurepip_needs_uv_on_the_path(checkout):
+    programs = checkout.folder / "bin"
+    for name in "cat", "cksum", "cp", "mkdir", "readlink", "rm":
+        (programs / name).symlink_to(shutil.which(name))
+    bare = {"NO_PIP": "1", "NO_ENSUREPIP": "1", "PATH": str(programs)}
+    status, _, err = checkout.run("--version", **bare)
+    assert (status, "python3-venv" in err, checkout.installs) == (69, True, 0)
+    (programs / "uv").touch(0o755)
+    assert (checkout.run("--version", **bare)[0], checkout.installs) == (0, 1)
+
+
 def test_two_launchers_at_once_prepare_once(checkout):
     both = [checkout.start(str(number)) for number in range(2)]
     for number, process in enumerate(both):
@@ -262,7 +274,7 @@ def test_two_launchers_at_once_prepare_once(checkout):
 
 def test_the_test_environment_serves_the_node_too(checkout):
     assert checkout.run(DNS_NODE_PREPARE="test")[1] == ""
-    assert "pytest" in checkout.log.read_text()
+    assert "requirements/test.txt" in checkout.log.read_text()
     assert checkout.run()[2] == ""
 
 
