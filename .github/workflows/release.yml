@@ -30,11 +30,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
-      - uses: actions/setup-node@v5
-        with: {node-version: 22, package-manager-cache: false}
-      - run: git config --system --add safe.directory "$PWD"
-      - run: rustup component add clippy rustfmt
-      - run: .ci/run
+      - uses: ./.github/actions/test
       # A run of its own, because measuring slows down the tests that wait for real timers.
       - name: Measure the coverage of the quick tests
         run: |

@@ -1,0 +1,16 @@
+name: test
+description: Runs .ci/run, as root in a privileged container with Debian 12 and Rust.
+
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@v5
+      with: {node-version: 22, package-manager-cache: false}
+    # For Kubernetes and the other versions of Python.
+    - uses: mamba-org/setup-micromamba@v2
+      with: {init-shell: none, generate-run-shell: false, post-cleanup: none}
+    - shell: bash
+      run: |
+        git config --system --add safe.directory "$PWD"
+        rustup component add clippy rustfmt
+        .ci/run
