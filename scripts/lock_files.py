@@ -42,7 +42,7 @@ def declared_groups() -> dict[str, list[str]]:
     texts = {"run": setup["options"]["install_requires"], **setup["options.extras_require"]}
     groups = {name: text.strip().splitlines() for name, text in texts.items()}
     groups |= project["dependency-groups"]
-    groups["build"] += project["build-system"]["requires"]
+    groups["build"] = project["build-system"]["requires"]
     return groups
 
 

@@ -30,8 +30,8 @@ charts = cherry
 kerberos = kiwi
 """
 PROJECT = """
-build-system.requires = []
-dependency-groups = {build = ["kiwi"], installer = ["uv"]}
+build-system.requires = ["kiwi"]
+dependency-groups = {installer = ["uv"]}
 """
 
 
