@@ -20,6 +20,7 @@ from dns_node.integrations.powerdns import support
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.processes.node.features import FEATURES
 from dns_node.service.access.rules import VERBS as RIGHTS
+from dns_node.service.actions.grammar import Form
 from dns_node.service.actions.verb import Topic
 
 Field = dataclasses.Field[Any]
@@ -51,6 +52,13 @@ ABBREVIATIONS = {
     r'a server like "192.0.2.1", "tls.*/path"': "an IP address or a URL",
     r"^true or false": "boolean",
     r'a web address like "[^"]+"|a URL such as "https://www.example.com/path"': "a URL",
+    r'a name like "ads.example" or "[^"]+"': "`NAME [until TIME]`",
+    r'a time like "2027[^"]+"': "`TIME`",
+    r'a URL, or a zone like "blocked.rpz"': "a URL or policy zone",
+    r'a domain name, or a network like "[^"]+"': "a domain or network",
+    r", or a list of them": " or list",
+    r"an object like \{.*\}": "an object",
+    r"(^|(?<=list: ))(an?|the|one of) ": "",
 }
 """Shorter forms of what error messages say is expected. The text above the tables explains them."""
 
@@ -65,8 +73,12 @@ def _section(title: str, text: str, path: str, section: type) -> Iterator[str]:
     """Yield the table of *section*, then the tables of the objects in it."""
     fields = _fields(section)
     rows = [_key(path + name, field) for name, field in fields.items() if not _is_section(field)]
+    head: tuple[str, ...] = ("key", "meaning", "value", "default", "change")
+    if len({row[-1] for row in rows}) == 1:
+        text = f"{text} Change: *{rows[0][-1]}*.".lstrip()
+        head, rows = head[:-1], [row[:-1] for row in rows]
     yield from (f"### {title}", "", *((text, "") if text else ()))
-    yield from table(("key", "meaning", "value", "default", "change"), rows)
+    yield from table(head, rows)
     yield ""
     for name, field in fields.items():
         inner, is_list = _object_in(field.type)
@@ -108,7 +120,10 @@ def _key(name: str, field: Field) -> tuple[str, ...]:
     default = "required" if about["default"] is REQUIRED else f"`{json.dumps(about['default'])}`"
     is_shared = any(f"{name}.".startswith(f"{each}.") for each in ALL)
     change = "live" if is_shared else "reload" if about["is_live"] else "restart"
-    return f"`{name}`", about["document"], _abbreviated(about["shape"].expected), default, change
+    value = _abbreviated(about["shape"].expected)
+    if about["default"] is None:
+        value = value.removesuffix(", or null")
+    return f"`{name}`", about["document"], value, default, change
 
 
 def _abbreviated(expected: str) -> str:
@@ -137,11 +152,20 @@ def verbs() -> Iterator[str]:
     """Yield the lines of the table of the console's verbs."""
     declared = verb_table(FEATURES)
     for number, topic in enumerate(Topic):
-        names = (name for name, verb in declared.verbs.items() if verb.topic is topic)
-        forms = (form for name in names for form in declared.forms[name] if form.summary)
+        rows = (
+            (f"`{verb.spelling}`", verb.summary, _keywords(declared.forms[name]))
+            for name, verb in declared.verbs.items()
+            if verb.topic is topic
+        )
         yield from [""] * bool(number)
         yield from (f"### {topic.value}", "")
-        yield from table(("form", "effect"), ((f"`{form.usage}`", form.summary) for form in forms))
+        yield from table(("verb", "purpose", "subcommands"), rows)
+
+
+def _keywords(forms: Iterable[Form]) -> str:
+    """Return the first keyword of each documented form, without repetitions."""
+    found = (re.search(r" ([a-z][\w-]*)(?= |$)", form.usage) for form in forms if form.summary)
+    return ", ".join(dict.fromkeys(f"`{match[1]}`" for match in found if match))
 
 
 def rights() -> Iterator[str]:
@@ -173,7 +197,7 @@ def table(head: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> Iterator[st
 TABLES = {
     "configuration.md": {"keys": keys, "settings": settings},
     "console.md": {"verbs": verbs},
-    "http.md": {"rights": rights},
+    "accounts.md": {"rights": rights},
     "powerdns-api.md": {"support": powerdns_api},
 }
 

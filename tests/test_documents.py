@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 
 from dns_node.config.load import parse_settings
+from dns_node.config.shared_settings import ALL
+from dns_node.features.settings.list_edits import VIEW_KEYS
 from scripts import reference
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -16,6 +18,13 @@ FOLDERS = "docs|scripts|metrics|zone-files|tests|deploy|native"
 ROOMS = "|".join(path.name for path in (ROOT / "dns_node").iterdir() if path.is_dir())
 PATH = re.compile(rf"`((?:{FOLDERS}|dns_node|{ROOMS})/[\w./-]+)`")
 NODES = {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}
+LISTS = {name for name, setting in ALL.items() if setting.shape.is_list} | {
+    name for name, key in VIEW_KEYS.items() if key["shape"].is_list
+}
+SET_AS_A_WHOLE = {
+    "auto_zones.name_servers": "adding would keep the default, localhost",
+}
+"""The lists that examples may replace, and why."""
 
 each_document = pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: path.name)
 
@@ -62,7 +71,7 @@ def ours_in(document):
     """Return the text of *document* without the cells that name other programs' keys."""
     text = document.read_text()
     if document.name == "moving.md":
-        return re.sub(r"^\|[^|]*\|", "", text, flags=re.MULTILINE)
+        return re.sub(r"^\|.* \| ", "", text, flags=re.MULTILINE)
     return text
 
 
@@ -71,6 +80,19 @@ def test_every_example_of_a_configuration_is_good(document):
     for example in re.findall(r"```json\n(.*?)```", document.read_text(), re.DOTALL):
         whole = example if example.startswith("{") else f"{{{example}}}"
         parse_settings({"nodes": NODES, **json.loads(whole)}, base_dir="/base")
+
+
+@each_document
+def test_no_example_replaces_a_list_that_the_reader_may_have_filled(document):
+    command = r"(?:SETTINGS|VIEW\s+set\s+\S+)\s+([a-z0-9_.]+)[ =](?!add\b|remove\b|default\b)"
+    replaced = LISTS.intersection(re.findall(command, document.read_text())) - set(SET_AS_A_WHOLE)
+    assert not replaced, f'write "add" after {replaced} in {document.name}'
+
+
+def test_the_index_links_to_every_page():
+    docs = ROOT / "docs"
+    linked = set(re.findall(r"\]\(([^)#]+)", (docs / "README.md").read_text()))
+    assert {str(page.relative_to(docs)) for page in docs.rglob("*.md")} - linked == {"README.md"}
 
 
 def test_the_readme_is_one_screen_before_its_links():

@@ -46,7 +46,8 @@ class Keycloak:
         groups = [{"name": name} for names in PEOPLE.values() for name in names]
         realm = {"realm": "staff", "enabled": True, "groups": groups, "users": users}
         (self._folder / "realm.json").write_text(json.dumps(realm))
-        manual = re.findall(r"```\n(.*?)```", (ROOT / "docs/accounts.md").read_text(), re.DOTALL)[0]
+        page = (ROOT / "docs/accounts.md").read_text()
+        (manual,) = re.findall(r"```\n(id=.*?)```", page, re.DOTALL)
         script = (
             f"kcadm.sh config credentials --server {self._base} --realm master --user root "
             f"--password '{PASSWORD}'\nkcadm.sh create realms -f realm.json\n"

@@ -13,7 +13,7 @@ FOR_ANOTHER_PROGRAM = "this is the configuration of another program"
 NO_ENGINE = "there is no container engine"
 INTERNET = "dnssec-keygen", "dnssec-signzone", "jq", "named"
 TOKEN = """
-TOKEN=$(ctl ACCOUNT reader administrator | head -1)
+TOKEN=$(ctl ACCOUNT add reader$((++readers)) administrator | head -1)
 alias api='curl -s -H "Authorization: Bearer $TOKEN"'
 """
 
@@ -76,13 +76,18 @@ def find_unexplained(plan: Plan, examples: list[Example]) -> list[str]:
     return found
 
 
-def execute(plan: Plan, reader: Reader) -> None:
-    """Do what the page says; AssertionError if something fails, or the plan doesn't fit it."""
+def find_lost(plan: Plan, examples: list[Example]) -> list[str]:
+    """Return the lines that *plan* names, but that none of the *examples* has."""
+    lines = (*plan.before, *plan.after, *plan.files, *plan.configured, *plan.typed_into,
+             *plan.left_out, *plan.checked)  # fmt: skip
+    return [line for line in lines if not any(each.has_line(line) for each in examples)]
+
+
+def execute(plan: Plan, examples: list[Example], reader: Reader) -> None:
+    """Do what the page says; AssertionError if something fails."""
     configured = dict.fromkeys(plan.configured, "yes")
     tables = plan.before, plan.after, plan.files, configured, plan.typed_into, plan.left_out
-    lost = [line for table in (*tables, plan.checked) for line in table if not reader.has(line)]
-    assert not lost, f"the page has changed: no example has {lost}"
-    for example in reader.examples:
+    for example in examples:
         before, after, path, is_configured, program, why_not = (
             next((found for line, found in table.items() if example.has_line(line)), "")
             for table in tables

@@ -42,10 +42,6 @@ class Reader:
     ) -> None:
         self._machine.__exit__(kind, error, trace)
 
-    def has(self, line: str) -> bool:
-        """Return whether an example has a line that begins with *line*."""
-        return any(each.has_line(line) for each in self.examples)
-
     def find(self, line: str) -> Example:
         """Return the example with a line that begins with *line*."""
         return next(each for each in self.examples if each.has_line(line))

@@ -19,6 +19,7 @@ PLANS = {
     "zones.md": Plan(
         needs=("dnssec-keygen", "dnssec-signzone", "jq", "named", "rndc"),
         before={
+            "ctl ZONE add": "ctl DROP example.com; ctl SETTINGS auto_zones.name_servers default",
             "$ ctl LOAD /etc/bind/db": "zone_file example.org >/etc/bind/db.example.org",
             "dig @192.0.2.53": "start_old_bind; mkdir /etc/zones",
             "$ ctl RELOAD": "edit_a_listed_file",
@@ -26,9 +27,7 @@ PLANS = {
             "$ ctl LOAD /etc/zones/example.net": "make_a_wrong_digest",
         },
         configured=('"zone_files"',),
-    ),
-    "zones.md#check-a-zone": Plan(
-        left_out={"$ ctl CHECK": "test_zone_checks.py has an Internet for it"}
+        left_out={"$ ctl CHECK": "test_zone_checks.py has an Internet for it"},
     ),
     "console.md": Plan(
         needs=("ipv6", "jq", "nc"),
@@ -41,33 +40,24 @@ PLANS = {
         after={
             "ctl SETTINGS >settings.txt": "ctl -c other-cluster.json SETTINGS | cmp settings.txt"
         },
-        typed_into={"ADD: www": "ctl -", "REPLACE: zone=": "ctl -", "> SETTINGS": "ctl -"},
+        typed_into={"ADD: www": "ctl -", "REPLACE: zone=": "ctl -"},
     ),
     "web-page.md": Plan(),
     "delegations.md": Plan(
         before={
-            "$ ctl DELEGATE lab.example.com dry-run": """
-                ctl SETTINGS auto_zones.name_servers ns1.example.com
-                ctl ADD: ns1.example.com A 192.0.2.1
-                ctl ADD: db.lab.example.com 300 A 192.0.2.7
-            """,
+            "$ ctl DELEGATE lab.example.com": "ctl ADD: db.lab.example.com 300 A 192.0.2.7",
             "api -X": TOKEN,
         },
     ),
-    "delegations.md#reverse-records": Plan(),
     "views.md": Plan(
-        before={"ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo"},
-    ),
-    "views.md#answer-with-the-servers-that-are-up": Plan(
         before={
+            "ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo",
             "ctl POOL add": """
-                ctl ADD: example.com TXT here
                 ip address add 192.0.2.102/24 dev lo
                 tests_python -m http.server -b 192.0.2.102 80 >/dev/null 2>&1 </dev/null &
             """,
             "api -X PUT": TOKEN,
         },
-        left_out={"$ ctl POOL show": "the reader's cluster has one node"},
     ),
     "dnssec.md": Plan(
         before={"$ cat anchors": ANCHORS},
@@ -75,20 +65,15 @@ PLANS = {
             "ctl DNSSEC example.com on RSASHA256": "the zone is signed already",
             "$ dns-node import @127.0.0.1": "there is no old server",
             "$ dns-node import-keys": "there is no old server",
-            "$ ctl ZONE list": "there is no primary server",
-            "YOUR TURN:": "it takes an hour",
-            "$ ctl DNSSEC example.com step": "it takes an hour",
-            "example.com. is not signed; it is being signed": "there is no large zone",
         },
     ),
     "transfers.md": Plan(
         left_out={
             "zone:": FOR_ANOTHER_PROGRAM,
             "zone ": FOR_ANOTHER_PROGRAM,
-            "$ ctl STATUS": "the other server doesn't run",
         },
     ),
-    "transfers.md#serve-your-zones-from-bind-nsd-or-coredns-too": Plan(
+    "transfers.md#backends": Plan(
         needs=("jq", "mariadb", "mariadb-install-db", "mariadbd", "named", "rndc"),
         before={
             "install -d -o dns-node /var/lib/bind": """
@@ -96,15 +81,12 @@ PLANS = {
                 start_bind 'listen-on port 5300 { 127.0.0.1; }; recursion no;'
             """,
             "CREATE DATABASE": "start_mariadb",
-            "$ ctl STATUS": f"{TOKEN}\nset_both_backends",
         },
         after={'"backends"': "systemctl restart dns-node"},
         configured=('"backends"',),
         typed_into={"CREATE DATABASE": "mariadb"},
         left_out={
             ".:5301": "tests/integrations/backends has it",
-            """ctl SETTINGS backends.servers '[{"name": "ns3\"""": "there is no CoreDNS",
-            "$ docker compose": NO_ENGINE,
         },
     ),
     "directadmin.md": Plan(
@@ -116,7 +98,7 @@ PLANS = {
         },
         files={"SETTINGS directadmin.servers": "servers.txt"},
         configured=('"nodes"',),
-        left_out={'echo "action=rewrite': "there is no DirectAdmin"},
+        left_out={'echo "action=rewrite': "there is no DirectAdmin", "$ docker compose": NO_ENGINE},
     ),
     "moving.md": Plan(
         needs=("knotd", "named", "nsd", "pdns_server", "pdnsutil", "rndc", "rsync"),
@@ -131,14 +113,12 @@ PLANS = {
     ),
     "accounts.md": Plan(left_out={"id=$(kcadm.sh": "test_keycloak.py has it"}),
     "http.md": Plan(
+        before={'  {"do": "hide"': "ctl VIEW add office 10.0.0.0/8"},
         left_out={
             "openssl x509": "the node of the test has no HTTPS for other machines",
             "curl --cacert": "the node of the test has no HTTPS for other machines",
-            '{"rrsets"': SHOWN,
             '"preconditions"': SHOWN,
             '{"title"': SHOWN,
-            '$ api -H "Prefer: respond-async"': "there is no large zone",
-            "$ api http://127.0.0.1:8080/v1/jobs": "there is no large zone",
         },
     ),
     "updates.md": Plan(
@@ -148,15 +128,10 @@ PLANS = {
         },
         files={"dns_rfc2136_server": "/etc/letsencrypt/rfc2136.ini"},
         left_out={
-            "update for example.com. from": SHOWN,
             '  "DhcpDdns"': "test_dhcp.py has it",
             '"dhcp-ddns"': "test_dhcp.py has it",
             "ddns-update-style": "test_dhcp.py has it",
             "certbot certonly": "test_certificates.py has it",
-        },
-    ),
-    "updates.md#accept-updates-with-kerberos": Plan(
-        left_out={
             "apt install": "the package index can't be reached",
             "/opt/dns-node/bin/pip": "the package index can't be reached",
             "ln -s": "the Debian package is not installed",

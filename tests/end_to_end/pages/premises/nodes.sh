@@ -24,12 +24,13 @@ add_the_node_again() {
     soon has_member '^1 *voter'
 }
 
-# The three nodes of the checkout's configuration, without HTTP, whose port is taken.
+# Node 0 of the checkout's configuration, without HTTP, whose port is taken.
 start_another_cluster() {
-    jq 'del(.nodes[].http_loc) | .recursion.root_hints = "/etc/root.hints"' \
+    jq '.nodes |= {"0": ."0"} | del(.nodes[].http_loc) | .recursion.root_hints = "/etc/root.hints"' \
         $CHECKOUT/dns-config.json >other-cluster.json
-    for id in 0 1 2; do dns-node -s -n $id -c other-cluster.json </dev/null >other-$id.log 2>&1 & done
-    for id in 0 1 2; do soon dns-node ctl -n $id -c other-cluster.json KV SET node $id; done
+    expect_notice other
+    NOTIFY_SOCKET=/run/notify-other dns-node -s -c other-cluster.json --workers 1 </dev/null >other.log 2>&1 &
+    soon is_ready_dns-node other
 }
 
 lose_the_node() {

@@ -131,11 +131,5 @@ start_mariadb() {
     soon mariadb -e 'SELECT 1'
 }
 
-set_both_backends() {
-    local bind='{"name": "ns1", "type": "bind", "node": "0", "port": 5300}'
-    local database='{"name": "db1", "type": "coredns_mysql", "host": "db1.example.com"}'
-    ctl SETTINGS backends.servers "[$bind, $database]"
-}
-
 # The packages of dns-node make this user.
 add_the_user() { id dns-node || useradd --system --home /var/lib/dns-node dns-node; }

@@ -1,0 +1,11 @@
+"""The manual's examples of running a cluster work, and print what it shows."""
+
+from tests.end_to_end.pages.manual import MARKS, each_session, run_session
+from tests.end_to_end.pages.plans import cluster, kubernetes
+
+pytestmark = MARKS
+
+
+@each_session(cluster.PLANS | kubernetes.PLANS)
+def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:
+    run_session(session)
