@@ -56,9 +56,10 @@ ABBREVIATIONS = {
     r'a time like "2027[^"]+"': "`TIME`",
     r'a URL, or a zone like "blocked.rpz"': "a URL or policy zone",
     r'a domain name, or a network like "[^"]+"': "a domain or network",
+    r'(?<=IP address) like "[^"]+"( or "[^"]+")?': "",
     r", or a list of them": " or list",
     r"an object like \{.*\}": "an object",
-    r"(^|(?<=list: ))(an?|the|one of) ": "",
+    r"(^|[:,] | or )(?:an?|the|one of) ": r"\1",
 }
 """Shorter forms of what error messages say is expected. The text above the tables explains them."""
 

@@ -6,6 +6,10 @@ from tests.end_to_end.pages.plans import home
 pytestmark = MARKS
 
 
-@each_session(home.PLANS)
+@each_session(
+    home.PLANS,
+    ("resolving.md", "resolving.md#share-a-cache-between-nodes"),
+    ("blocking.md", "home.md", "devices.md"),
+)
 def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:
     run_session(session)

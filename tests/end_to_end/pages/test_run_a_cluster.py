@@ -6,6 +6,16 @@ from tests.end_to_end.pages.plans import cluster, kubernetes
 pytestmark = MARKS
 
 
-@each_session(cluster.PLANS | kubernetes.PLANS)
+@each_session(
+    cluster.PLANS | kubernetes.PLANS,
+    (
+        "monitoring.md",
+        "monitoring.md#the-query-log",
+        "backup.md#rotate-the-cluster-key",
+        "upgrading.md",
+        "development/releasing.md",
+        "development/simulation.md",
+    ),
+)
 def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:
     run_session(session)

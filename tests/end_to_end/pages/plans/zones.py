@@ -103,7 +103,7 @@ PLANS = {
     "moving.md": Plan(
         needs=("knotd", "named", "nsd", "pdns_server", "pdnsutil", "rndc", "rsync"),
         before={
-            "dns-node import /etc/bind/named.conf --dry": "ctl DROP example.com; start_old_bind",
+            "$ dns-node import /etc/bind": "ctl DROP example.com; start_old_bind",
             "dns-node import /etc/nsd": "start_old_nsd",
             "dns-node import /etc/knot": "start_old_knot",
             "dns-node import http": "start_old_powerdns",

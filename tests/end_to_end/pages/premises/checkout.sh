@@ -5,7 +5,7 @@ go_to_a_checkout() {
     mkdir -p /root/checkout/.venv/bin
     cd /root/checkout
     cp -a $CHECKOUT/{Dockerfile,deploy,dns-config.json,scripts,tests,zone-files} .
-    ln -s $CHECKOUT/dns_node .
+    ln -sf $CHECKOUT/dns_node .
     printf '#!/bin/sh\nexec %s "$@"\n' $PYTHON >.venv/bin/python
     printf '#!/bin/sh\n[ -n "$DNS_NODE_PREPARE" ] || exec /opt/dns-node/bin/dns-node "$@"\n' >dns-node
     chmod +x .venv/bin/python dns-node

@@ -1,5 +1,6 @@
 # An Internet of one signed zone, the root, in which one signature is wrong.
 start_internet() {
+    [ ! -e internet ] || return 0 # An earlier page of this session has started it.
     ip address add 198.51.100.1/24 dev lo
     mkdir internet
     cat /etc/root.hints - >internet/root <<'END'
