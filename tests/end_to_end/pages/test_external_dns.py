@@ -9,37 +9,27 @@ import pytest
 from tests.end_to_end.pages.machine import NEEDS
 from tests.end_to_end.pages.reader import Reader
 
-pytestmark = [pytest.mark.long, pytest.mark.needs(*NEEDS, "curl", "dig", "external-dns", "jq")]
+PROGRAMS = "curl", "dig", "etcd", "external-dns", "jq", "kube-apiserver", "kubectl"
+pytestmark = [pytest.mark.long, pytest.mark.needs(*NEEDS, *PROGRAMS)]
 
-KUBERNETES = "http://127.0.0.1:6443"
-SERVICES = f"{KUBERNETES}/api/v1/namespaces/default/services"
-BEGIN = f"""
+BEGIN = """
 echo 192.0.2.1 dns-node.example.net >>/etc/hosts
 openssl req -x509 -newkey rsa:2048 -nodes -keyout node.key -out node.crt -days 9 -subj /CN=test \
     -addext subjectAltName=DNS:dns-node.example.net
 export SSL_CERT_FILE=$PWD/node.crt
 configure '.nodes."0".http_loc = "192.0.2.1:8443"'
-configure '.http = {{certificate: "/root/reader/node.crt", key: "/root/reader/node.key"}}'
+configure '.http = {certificate: "/root/reader/node.crt", key: "/root/reader/node.key"}'
 systemctl restart dns-node
-tests_python -m tests.deploy.fake_kubernetes 6443 >kubernetes.log 2>&1 &
-cat >kubeconfig <<END
-clusters: [{{name: here, cluster: {{server: "{KUBERNETES}"}}}}]
-contexts: [{{name: here, context: {{cluster: here}}}}]
-current-context: here
-END
-soon curl -s {KUBERNETES}/version
+start_kubernetes
 """
 
 
 def add_service(reader: Reader, name: str, host: str, balancer: dict[str, str]) -> None:
     """Add a service that wants the name *host* for its *balancer*."""
-    wish = {"external-dns.alpha.kubernetes.io/hostname": host}
-    service = {
-        "apiVersion": "v1", "kind": "Service",
-        "metadata": {"name": name, "namespace": "default", "annotations": wish},
-        "spec": {"type": "LoadBalancer"}, "status": {"loadBalancer": {"ingress": [balancer]}},
-    }  # fmt: skip
-    reader.do(f"curl -sf {SERVICES} -d {shlex.quote(json.dumps(service))}")
+    status = shlex.quote(json.dumps({"status": {"loadBalancer": {"ingress": [balancer]}}}))
+    reader.do(f"soon kubectl create service loadbalancer {name} --tcp=80")
+    reader.do(f"kubectl annotate service {name} external-dns.alpha.kubernetes.io/hostname={host}")
+    reader.do(f"kubectl patch service {name} --subresource=status --patch {status}")
 
 
 def test_externaldns_publishes_services_and_removes_only_its_own_records() -> None:
@@ -50,7 +40,7 @@ def test_externaldns_publishes_services_and_removes_only_its_own_records() -> No
         container = reader.find("args:").text
         (variable,) = re.findall(r"- name: (\w+)", container)
         arguments = shlex.join(re.findall(r"- (--\S+)", container))
-        once = f"{variable}={url} external-dns {arguments} --kubeconfig=kubeconfig --once"
+        once = f"{variable}={url} external-dns {arguments} --kubeconfig=$KUBECONFIG --once"
 
         def published(name: str) -> str:
             return reader.do(f"dig {name} +short").strip()
@@ -64,7 +54,7 @@ def test_externaldns_publishes_services_and_removes_only_its_own_records() -> No
         before = published("example.com SOA")
         reader.do(once)
         assert published("example.com SOA") == before
-        reader.do(f"curl -sf -X DELETE {SERVICES}/shop {SERVICES}/taken")
+        reader.do("kubectl delete service shop taken")
         reader.do(once)
         assert published("shop.example.com") == ""
         assert published("www.example.com") == "192.0.2.7"
