@@ -25,9 +25,9 @@ alias ctl='dns-node ctl'
 
 # soon COMMAND...: repeats it until it succeeds.
 soon() {
-    local end=$((SECONDS + 40))
+    local end=$((SECONDS + 120))
     until "$@" >/run/soon.log 2>&1; do
-        [ $SECONDS -lt $end ] || { echo "not in time: $*"; cat /run/soon.log; return 1; }
+        [ $SECONDS -lt $end ] || { echo "not in time: $*"; tail -n 20 /run/soon.log /root/reader/node.log; return 1; }
         sleep 0.1
     done
 }

@@ -13,8 +13,8 @@ FOR_ANOTHER_PROGRAM = "this is the configuration of another program"
 NO_ENGINE = "there is no container engine"
 INTERNET = "dnssec-keygen", "dnssec-signzone", "jq", "named"
 TOKEN = """
-TOKEN=$(ctl ACCOUNT add reader$((++readers)) administrator | head -1)
-alias api='curl -s -H "Authorization: Bearer $TOKEN"'
+TOKEN=$(ctl ACCOUNT add reader$BASHPID administrator | head -1)
+alias api='curl -sS --fail-with-body -H "Authorization: Bearer $TOKEN"'
 """
 
 

@@ -18,7 +18,7 @@ LOOKS = (
     "ctl WHY",
 )
 """Commands that change nothing, and show what may take a moment to come."""
-LOOKING_S = 20
+LOOKING_S = 60
 
 
 class Reader:

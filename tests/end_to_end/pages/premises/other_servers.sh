@@ -106,6 +106,7 @@ is_ready_redis-server() { redis-cli -h 192.0.2.10 ping; }
 fill_the_shared_cache() {
     configure '.recursion.shared_cache.wait_ms = 100' # This machine does other things too.
     resolve_for_the_office
+    ctl FLUSH all # An earlier page may have resolved the name.
     soon is_sharing $(entries)
     soon answers 192.0.2.1 www.iana.org
     soon is_shared '\198\51\100\80' # Its address, as a string of Lua.
