@@ -164,6 +164,7 @@ def test_a_single_voter_without_its_volume_founds_no_cluster_beside_its_worker(s
 
 
 @pytest.mark.soak
+@pytest.mark.needs("git")
 def test_release_1_0_with_a_changed_password_is_upgraded(site, old_chart):
     assert site.helm("install", "image.tag=old", clients(FIRST), chart=old_chart) == ""
     fill(site, 4)
@@ -177,6 +178,7 @@ def test_release_1_0_with_a_changed_password_is_upgraded(site, old_chart):
 
 
 @pytest.mark.soak
+@pytest.mark.needs("git")
 @pytest.mark.usefixtures("old_chart")
 def test_the_chart_runs_the_image_of_release_1_0(site):
     """An operator is upgraded before the images of its clusters are."""
