@@ -9,7 +9,9 @@ its closed sockets.
 Hypothesis judges no times: they are those of a machine that does other things too.  In CI
 it tries the same examples in every run, so that a change fails there only for its own faults."""
 
+import functools
 import gc
+import importlib.metadata
 import os
 import shutil
 import threading
@@ -22,12 +24,16 @@ from hypothesis import HealthCheck, settings
 import dns_node.version  # noqa: F401  # It may run git, which must not count for a test.
 from dns_node.system import gc_pauses
 from tests.examples import QUICK
+from tests.fork_server import SIGNING_HELPER, fork_helper
 from tests.needs import how_to_get, missing, named, note_programs, programs_of
 
 pytest_plugins = ["tests.long_modules", "tests.retries", "tests.time_limits"]
 
 # Not every user has the folders of the system's programs on the PATH.
 os.environ["PATH"] += ":/usr/local/sbin:/usr/sbin:/sbin"
+
+# pytest reads Twisted's version from the disk for each test, which takes longer than most tests.
+importlib.metadata.version = functools.cache(importlib.metadata.version)
 
 settings.register_profile(
     "dns-node",
@@ -127,3 +133,11 @@ def no_thread_stays() -> Iterator[None]:
     for thread in left:
         thread.join(5)
     assert not [thread.name for thread in left if thread.is_alive()]
+
+
+@pytest.fixture(scope="module")
+def forked_signers() -> Iterator[None]:
+    """Take the processes that sign large zones from the fork server."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(".".join(SIGNING_HELPER), fork_helper)
+        yield

@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from dns_node.system.gc_pauses import without_collection
+
 ROOT = Path(__file__).resolve().parents[1]
 PACKAGE = ROOT / "dns_node"
 MODULES = sorted(PACKAGE.rglob("*.py"))
@@ -49,6 +51,7 @@ UNSAFE = {"pickle", "_pickle", "cPickle", "marshal", "shelve", "dill", "cloudpic
 """What makes code of octets, or stands on what does."""
 
 
+@functools.cache
 def name_of(path: Path) -> str:
     """``store/writer`` for dns_node/store/writer.py."""
     return str(path.relative_to(PACKAGE).with_suffix("")).removesuffix("/__init__")
@@ -62,10 +65,24 @@ def place_of(name: str) -> int:
 
 
 @functools.cache
+def nodes_of(source: str) -> list[ast.AST]:
+    """Return the syntax nodes of *source* that the rules look at."""
+    kinds = {ast.Import, ast.ImportFrom, ast.Attribute, ast.Call, ast.AnnAssign}
+    with without_collection():
+        return [node for node in ast.walk(ast.parse(source)) if type(node) in kinds]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def syntax_trees_are_freed():
+    yield
+    nodes_of.cache_clear()
+
+
+@functools.cache
 def imports_of(path: Path) -> tuple[tuple[int, str], ...]:
     """Return (line, dotted name) of every import, wherever it stands, those for types too."""
     found: list[tuple[int, str]] = []
-    for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+    for node in nodes_of(path.read_text(encoding="utf-8")):
         if isinstance(node, ast.Import):
             found += [(node.lineno, alias.name) for alias in node.names]
         elif isinstance(node, ast.ImportFrom):
@@ -195,7 +212,7 @@ def is_reactor(node: ast.expr) -> bool:
 def reactor_intrusions(source: str) -> list[int]:
     """Return the lines of *source* that change an attribute of the reactor or use a private one."""
     lines = []
-    for node in ast.walk(ast.parse(source)):
+    for node in nodes_of(source):
         match node:
             case ast.Attribute(owner, name, context) if is_reactor(owner):
                 if name.startswith("_") or not isinstance(context, ast.Load):
@@ -257,7 +274,7 @@ def overwritten_callbacks(sources: dict[str, str]) -> list[str]:
     assignments = []
     for name, source in sources.items():
         stored, called = set(), set()
-        for node in ast.walk(ast.parse(source)):
+        for node in nodes_of(source):
             match node:
                 case ast.Attribute(ast.Name("self"), attribute, ast.Store()):
                     stored.add(attribute)

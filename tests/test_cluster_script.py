@@ -1,15 +1,14 @@
 """scripts/cluster: all nodes in one terminal, with stand-ins for the nodes."""
 
-import contextlib
 import json
 import signal
-import socket
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from tests.end_to_end.ports import free_ports
 from tests.pty_terminal import PtyTerminal
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -268,11 +267,7 @@ def test_a_number_that_is_no_node_is_not_sent_to_one(terminal):
 
 
 def test_tab_completes_from_the_node_that_the_line_is_for(tmp_path):
-    with contextlib.ExitStack() as stack:
-        ports = [stack.enter_context(socket.socket()) for _ in range(2)]
-        for one in ports:
-            one.bind(("127.0.0.1", 0))
-        raft, query = (f"127.0.0.1:{one.getsockname()[1]}" for one in ports)
+    raft, query = (f"127.0.0.1:{port}" for port in free_ports(2))
     node = {"raft_loc": raft, "query_loc": query}
     (tmp_path / "conf.json").write_text(json.dumps({"nodes": {"one": node}, "workers": 1}))
     script = ROOT / "scripts" / "run_cluster.py"

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[1]
+from tests.fork_server import ROOT, run
 
 
 @pytest.fixture
@@ -21,13 +21,6 @@ def folder(tmp_path: Path) -> Path:
     program.write_text(f'#!/bin/sh\nexec {sys.executable} -m dns_node "$@"\n')
     program.chmod(0o755)
     return tmp_path
-
-
-def run(folder: Path, *command: str | Path) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        command, cwd=folder, env={**os.environ, "PYTHONPATH": str(ROOT)},
-        capture_output=True, text=True, timeout=60,
-    )  # fmt: skip
 
 
 @pytest.mark.parametrize(
@@ -51,18 +44,22 @@ def run(folder: Path, *command: str | Path) -> subprocess.CompletedProcess[str]:
 def test_words_are_offered_by_their_place(
     folder: Path, typed: list[str], offered: list[str]
 ) -> None:
-    done = run(folder, "./dns-node", "completion", "words", *typed)
+    done = run("completion", "words", *typed, cwd=folder)
     assert (done.stdout.split(), done.stderr) == (offered, "")
 
 
 @pytest.mark.needs("bash")
 def test_the_script_for_bash_completes(folder: Path) -> None:
     line = "COMP_WORDS=(./dns-node ctl STAT) COMP_CWORD=2; _dns_node; echo ${COMPREPLY[@]}"
-    done = run(folder, "bash", "--norc", "-c", f"source <(./dns-node completion bash); {line}")
+    done = subprocess.run(
+        ["bash", "--norc", "-c", f"source <(./dns-node completion bash); {line}"],
+        cwd=folder, env={**os.environ, "PYTHONPATH": str(ROOT)},
+        capture_output=True, text=True, timeout=60,
+    )  # fmt: skip
     assert (done.stdout, done.stderr) == ("STATUS\n", "")
 
 
 @pytest.mark.parametrize("shell", ["zsh", "fish"])
 def test_other_shells_have_their_scripts(folder: Path, shell: str) -> None:
-    assert "completion words" in run(folder, "./dns-node", "completion", shell).stdout
-    assert run(folder, "./dns-node", "completion", "tcsh").returncode == 64
+    assert "completion words" in run("completion", shell, cwd=folder).stdout
+    assert run("completion", "tcsh", cwd=folder).returncode == 64

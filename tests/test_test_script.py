@@ -62,6 +62,7 @@ def run_script(
     )
 
 
+@pytest.mark.long
 def test_tests_with_processes_get_a_second_try_and_are_listed_last(tmp_path):
     tests = """
 def test_own(): subprocess.run("true"); fail_once("own")
@@ -82,6 +83,7 @@ def test_shared(server): fail_once("shared")
     ],
     ids=["without a process", "twice", "too many"],
 )
+@pytest.mark.long
 def test_other_failures_fail_the_run(tmp_path, tests):
     assert run_script(tmp_path, tests).returncode == pytest.ExitCode.TESTS_FAILED
 
@@ -103,6 +105,7 @@ def test_next(): pathlib.Path("went on").touch()
     assert (tmp_path / "torn down").exists() and (tmp_path / "went on").exists()
 
 
+@pytest.mark.long
 def test_a_reactor_that_never_stops_fails_its_test_in_a_parallel_run(tmp_path):
     tests = """
 from twisted.internet import reactor

@@ -75,6 +75,7 @@ def test_every_action_takes_part_or_is_left_out_for_a_reason(monkeypatch) -> Non
 
 
 @pytest.mark.parametrize("name", RARE_SEQUENCES)
+@pytest.mark.long
 def test_invariants_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
     lines = RARE_SEQUENCES[name].split(";")
     assert assert_invariants(lines).total() == len(lines)

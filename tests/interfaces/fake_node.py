@@ -2,9 +2,12 @@
 
 import asyncio
 import re
+import shutil
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 from typing import Any
 
@@ -46,8 +49,11 @@ from dns_node.service.features import Features
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
 from dns_node.service.status import NodeStatus, ReportedFields, WorkerStatus
+from dns_node.store.generation import store_directory
 from dns_node.store.layout import STORE_SCHEMA
+from dns_node.store.private_files import make_directory
 from dns_node.store.rows import Member
+from dns_node.store.writer import StoreWriter
 from dns_node.transports.worker_requests import CheckExistence, WorkerRequest
 from tests.cluster.operations.keyrings import first_keyring, first_keys
 
@@ -255,12 +261,28 @@ class CurrentFiles:
         return getattr(self._node.files, name)
 
 
+@cache
+def _empty_data_directory() -> TemporaryDirectory[str]:
+    made = TemporaryDirectory(prefix="dns-node-empty-")
+    StoreWriter(made.name).close()
+    return made
+
+
+def _provide_store(folder: Path) -> None:
+    """Copy an empty store into *folder* unless it has one. Creating one waits for the disk."""
+    if not store_directory(folder).exists():
+        make_directory(folder)
+        empty = store_directory(Path(_empty_data_directory().name))
+        shutil.copytree(empty, store_directory(folder))
+
+
 class FakeNode(NodeApi):
     """A node whose cluster, members and workers are faked; the tests may change its *settings*."""
 
     def __init__(self, folder: Path, schema: int = STORE_SCHEMA, **settings: Any):
         node = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}
         found = parse_settings({"nodes": {"0": node}, **settings}, base_dir=str(folder))
+        _provide_store(Path(folder))
         self.machine = StoreMachine(folder)
         self.replica, self.workers = FakeReplica(self.machine, schema), FakeWorkers()
         member = FakeMember(self)

@@ -42,6 +42,13 @@ def used(tmp_path_factory):
     node.close()
 
 
+@pytest.fixture(scope="module")
+def runner():
+    """One event loop for thousands of lines."""
+    with asyncio.Runner() as made:
+        yield made
+
+
 def remainder_of(form):
     """Return the position of the argument that takes the rest of the line, and its kind."""
     for at, each in enumerate(leaves(form.patterns[0]), 1):
@@ -64,7 +71,7 @@ def test_every_write_has_a_dry_run():
 
 
 @pytest.mark.parametrize("example", WRITES)
-def test_help_or_a_dry_run_in_any_position_and_spelling_changes_nothing(used, example):
+def test_help_or_a_dry_run_in_any_position_and_spelling_changes_nothing(used, runner, example):
     def state():
         with used.store.snapshot() as snapshot:
             return snapshot.revision(), len(used.replica.commands)
@@ -79,7 +86,7 @@ def test_help_or_a_dry_run_in_any_position_and_spelling_changes_nothing(used, ex
                 continue  # A comment may speak of a dry-run.
             first, *others = [*words[:at], option, *words[at:]]
             for line, arguments in ((" ".join([first, *others]), ()), (first, others)):
-                reply = asyncio.run(session_at(used).handle(line, "", arguments))
+                reply = runner.run(session_at(used).handle(line, "", arguments))
                 assert state() == before and not reply.is_quit, (line, arguments)
                 assert not reply.lines[-1].startswith("ERROR"), (line, arguments)
     assert VERBS.parse(f"{example} --dry-run").options.is_dry_run

@@ -126,6 +126,7 @@ def test_a_wrong_chart_file_is_refused_before_measuring(tmp_path: Path, name: st
 QUICK = ("--json", "--seconds", "0.02", "--rounds", "1")
 
 
+@pytest.mark.long
 def test_the_variables_of_ctl_select_the_node(tmp_path: Path) -> None:
     with two_nodes(tmp_path) as (config, _):
         moved = (tmp_path / "data" / "node-0").rename(tmp_path / "elsewhere")
@@ -138,6 +139,7 @@ def test_the_variables_of_ctl_select_the_node(tmp_path: Path) -> None:
     assert json.loads(overridden.stdout)["node"] == "0"
 
 
+@pytest.mark.long
 def test_a_member_that_the_file_lacks_is_reported_until_it_is_given(tmp_path: Path) -> None:
     with two_nodes(tmp_path) as (config, lines):
         nodes = json.loads(config.read_text())["nodes"]
@@ -156,6 +158,7 @@ def test_a_member_that_the_file_lacks_is_reported_until_it_is_given(tmp_path: Pa
 @pytest.mark.parametrize(
     "option", ["--member=1", "--member=7=skip", "--member=0=skip", "--zone=missing.test"]
 )
+@pytest.mark.long
 def test_a_wrong_member_or_zone_changes_nothing(tmp_path: Path, option: str) -> None:
     with two_nodes(tmp_path) as (config, lines):
         done = collect(config, *QUICK, option)
@@ -168,6 +171,7 @@ def test_a_wrong_member_or_zone_changes_nothing(tmp_path: Path, option: str) -> 
     [((), {"z.test."}), (("--zone", "8.IP6.arpa"), {"8.ip6.arpa."}),
      (("--zone", "a.test"), set()), (("--rounds", "0"), set())],
 )  # fmt: skip
+@pytest.mark.long
 def test_it_names_the_zone_that_it_changes_and_prefers_an_ordinary_one(
     tmp_path: Path, words: tuple[str, ...], changed: set[str]
 ) -> None:
@@ -182,6 +186,7 @@ def test_it_names_the_zone_that_it_changes_and_prefers_an_ordinary_one(
     assert bool(json.loads(done.stdout)["left_out"]) == (not changed)
 
 
+@pytest.mark.long
 def test_json_keeps_the_released_names_of_the_tests(tmp_path: Path) -> None:
     with two_nodes(tmp_path) as (config, _):
         tests = json.loads(collect(config, *QUICK).stdout)["tests"]
@@ -189,6 +194,7 @@ def test_json_keeps_the_released_names_of_the_tests(tmp_path: Path) -> None:
     assert [test["label"] for test in tests[:2]] == ["first zone", "second zone"]
 
 
+@pytest.mark.long
 def test_a_rate_limit_is_reported(tmp_path: Path) -> None:
     def truncated(query: bytes) -> bytes:
         return query[:2] + b"\x82\x00" + query[4:]

@@ -64,7 +64,7 @@ class Node(Player):
         for _ in range(int(seconds)):
             root_probe = probe_root_servers(resolver, self.now_s)
             for probe in filter(None, [root_probe, *probe_lost_servers(resolver, self.now_s)]):
-                self.exchanges.append(exchange := Exchange(probe, self.now_s, ""))
+                self.add_exchange(exchange := Exchange(probe, self.now_s, ""))
                 self._drive(exchange, lambda probe=probe: probe.begin(self.now_s))
                 self.finish(exchange)
             self.settle(1)

@@ -247,6 +247,7 @@ def test_names_with_many_labels_are_signed_beside_the_node(node):
         assert not is_quick(snapshot, Edits(tuple(deep)), Options())
 
 
+@pytest.mark.long
 def test_more_labels_than_all_nodes_can_store_are_refused_and_change_nothing(node):
     names = [parse_name(f"{'x.' * 110}{n}.example.com") for n in range(100)]
     edits = [Add(name, A, 300, (bytes(4),)) for name in names]
@@ -259,6 +260,7 @@ def test_more_labels_than_all_nodes_can_store_are_refused_and_change_nothing(nod
     done(node, *edits[20:40])
 
 
+@pytest.mark.long
 def test_an_order_for_few_names_with_many_labels_is_carried_out_as_for_a_large_zone(
     node, monkeypatch
 ):

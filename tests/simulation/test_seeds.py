@@ -36,6 +36,7 @@ def test_without_any_one_rule_or_sync_some_seed_or_script_fails():
     assert ended.returncode == 0, ended.stdout + ended.stderr
 
 
+@pytest.mark.long
 def test_a_seed_is_the_same_each_time_and_can_be_read():
     # A refusal may name the folder of the store.
     runs = [re.sub(r"simulation-\w+", "", simulate("--trace", "7").stdout) for _ in range(2)]

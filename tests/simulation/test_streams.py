@@ -73,6 +73,7 @@ def test_a_stream_does_not_hold_up_a_wait_for_all_nodes(new_cluster):
 
 
 @pytest.mark.parametrize("which", [0, 1])
+@pytest.mark.long
 def test_any_voter_can_take_over_in_the_midst_of_a_stream(new_cluster, which):
     cluster, leader, _ = streaming(new_cluster, 60)
     heir = sorted(set(cluster.replicas) - {leader})[which]
@@ -104,6 +105,7 @@ def test_the_old_leader_does_not_stand_against_a_slow_heir(new_cluster, monkeypa
     assert held and cluster.leader() == heir
 
 
+@pytest.mark.long
 def test_changes_go_on_when_the_heir_hangs(new_cluster):
     cluster, leader, heir = streaming(new_cluster, 60)
     cluster.pause(heir, 60)

@@ -134,6 +134,7 @@ def test_a_reader_follows_a_store_that_has_outgrown_its_map(tmp_path):
 
 
 @pytest.mark.parametrize("was_reading", [False, True])
+@pytest.mark.long
 def test_a_shared_reader_grows_early_so_that_a_long_snapshot_is_not_in_the_way(
     tmp_path, was_reading
 ):
@@ -151,6 +152,7 @@ def test_a_shared_reader_grows_early_so_that_a_long_snapshot_is_not_in_the_way(
 
 
 @pytest.mark.needs("native")
+@pytest.mark.long
 def test_the_native_reader_follows_a_store_that_has_outgrown_its_maps(tmp_path):
     with closing(StoreWriter(tmp_path)) as writer:
         path = writer.path

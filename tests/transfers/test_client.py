@@ -124,7 +124,7 @@ def test_a_silent_primary_is_given_up():
     is_over = threading.Event()
 
     def answer(_octets, _transport):
-        is_over.wait(5)
+        is_over.wait(60)
         return []
 
     try:

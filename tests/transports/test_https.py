@@ -133,6 +133,7 @@ def test_a_request_that_has_no_answer_is_told_why(secure_worker, certificate, wr
         assert response.status == REFUSED[wrong] and response.read()
 
 
+@pytest.mark.slow
 def test_an_idle_connection_is_closed_even_if_a_request_trickles(data_directory, certificate):
     context = trusting(certificate, protocols=("http/1.1",))
     with WorkerProcess(data_directory, encrypted=True, tcp_idle_s=1) as worker:

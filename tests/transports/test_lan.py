@@ -72,7 +72,7 @@ class Home:
     def start(self, host="0.0.0.0", **keys):
         # Not in another thread: a worker dies with the thread that has started it.
         with entered(self.node):
-            worker = WorkerProcess(self._data_directory, host, **SETTINGS | keys)
+            worker = WorkerProcess(self._data_directory, host, is_forked=False, **SETTINGS | keys)
         return self._stack.enter_context(worker)
 
 

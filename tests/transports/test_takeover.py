@@ -49,7 +49,7 @@ def news(worker):
 def test_the_core_is_taken_over_under_steady_queries_and_none_is_lost(package, data_directory):
     query = dns.message.make_query("mail.example.", "A").to_wire()
     with (
-        WorkerProcess(data_directory, rate_limit={"mode": "off"}) as worker,
+        WorkerProcess(data_directory, is_forked=False, rate_limit={"mode": "off"}) as worker,
         worker.connect() as connection,
         socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client,
     ):
@@ -74,7 +74,7 @@ def test_the_core_is_taken_over_under_steady_queries_and_none_is_lost(package, d
 
 def test_a_core_that_was_switched_off_is_not_taken_over(package, data_directory, monkeypatch):
     monkeypatch.setenv(CHOICE_VARIABLE, PYTHON)
-    with WorkerProcess(data_directory) as worker:
+    with WorkerProcess(data_directory, is_forked=False) as worker:
         build(package)
         worker.pair.far.settimeout(2.5)
         with pytest.raises(TimeoutError):

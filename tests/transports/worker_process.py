@@ -16,11 +16,13 @@ from dns_node.store.writer import StoreWriter
 from dns_node.system import pipe
 from dns_node.system.launch import WORKER_COMMAND
 from dns_node.system.process import start_child
-from dns_node.system.sockets import WorkerSockets, bind_worker, resolve_ports
+from dns_node.system.sockets import WorkerSockets, bind_worker
 from dns_node.transports.native_core import CHOICE_VARIABLE
 from dns_node.wire.transport import ENCRYPTED
 from tests.dns.answer.dict_view import DictZone
 from tests.end_to_end.hierarchy.namespace import Namespace
+from tests.end_to_end.ports import free_ports
+from tests.fork_server import WORKER, fork_helper
 
 DEADLINE_S = 20.0
 
@@ -70,18 +72,21 @@ class WorkerProcess:
         encrypted: bool = False,
         quic: bool = False,
         predecessor: "WorkerProcess | None" = None,
+        is_forked: bool = True,
         **settings,
     ):
         """With *before_start*, which gets the port of the worker's sockets before it runs, the
         worker is not awaited.  *encrypted* workers have ports for TLS and HTTPS too, *quic* ones
-        for QUIC and HTTP/3.  It shares the sockets of a *predecessor*, as after SIGUSR2."""
+        for QUIC and HTTP/3.  It shares the sockets of a *predecessor*, as after SIGUSR2.
+
+        It comes from the fork server, unless *is_forked* is false or there is a *before_start*."""
 
         def bind() -> WorkerSockets:
             if predecessor is not None:
                 return predecessor.sockets
-            places = ((host, port),) if port else resolve_ports(((host, 0),))
+            places = ((host, port or free_ports(1)[0]),)
             ports = {
-                each.name: resolve_ports(((host, 0),), each.port_key)
+                each.name: ((host, *free_ports(1)),)
                 for each in ENCRYPTED
                 if (quic if each.is_quic else encrypted)
             }
@@ -105,7 +110,10 @@ class WorkerProcess:
         descriptors.append(self.block_fd)
         if before_start is not None:
             before_start(self.port)
-        self.child = start_child(WORKER_COMMAND, start, descriptors, is_foreground=False)
+        if is_forked and before_start is None:
+            self.child = fork_helper(WORKER, start, descriptors)
+        else:
+            self.child = start_child(WORKER_COMMAND, start, descriptors, is_foreground=False)
         self.pair.far.settimeout(DEADLINE_S)
         if before_start is None:
             try:

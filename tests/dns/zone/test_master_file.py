@@ -319,8 +319,8 @@ def test_generate_numbers_are_those_of_dnspython(number, modifier):
 def test_generate_is_bounded():
     (problem,) = problems_of(HEAD + "$GENERATE 1-65537 a$ A 192.0.2.1\n")
     assert "65536 are left" in problem
-    problems = problems_of(HEAD + "$GENERATE 1-40000 a TXT $\n" * 2)
-    assert "25536 are left" in problems[0]
+    problems = problems_of(HEAD + "$GENERATE 1-100 a TXT $\n$GENERATE 1-65500 b TXT $\n")
+    assert "65436 are left" in problems[0]
 
 
 def test_include_reads_below_the_zone_directory_and_hands_nothing_back(tmp_path):

@@ -131,8 +131,9 @@ def test_a_small_file_can_not_generate_hours_of_work(file):
     assert f"{GENERATED_CHARACTERS_MAX} are left for this file" in refusal(file, allowance)
     # One after the other they have no more.
     data = f"TYPE65534 \\# 20000 {'ab' * 20000}"
-    file.write_text(HEAD + "".join(f"$GENERATE 1-120 {n}$ {data}\n" for n in "xy"))
-    assert refusal(file).startswith(f"{file}:6: $GENERATE 1-120 makes 48")
+    file.write_text(HEAD + f"$GENERATE 1-2 x$ {data}\n$GENERATE 1-208 y$ {data}\n")
+    assert 208 * (len(data) + 10) < GENERATED_CHARACTERS_MAX
+    assert refusal(file).startswith(f"{file}:6: $GENERATE 1-208 makes 83")
 
 
 @pytest.mark.parametrize("text", ["x TXT {}", "x TXT ( {}\n)", "{} ; comment"])

@@ -150,6 +150,7 @@ def test_an_soa_without_any_other_record_in_its_zone_is_refused():
 
 
 @pytest.mark.parametrize("part", ["x", " ", "x ", "a.", ";", "\u201c", "\u201cx\u201d ", "1 ", '"'])
+@pytest.mark.long
 def test_long_lines_without_sense_are_judged_at_once(part):
     line = part * (250_000 // len(part))
     zone_of("x", f"a {line}\n{line}\n{HEAD}")

@@ -3,6 +3,7 @@
 import base64
 import json
 import logging
+from functools import cache
 
 import pytest
 from joserfc import jws, jwt
@@ -15,6 +16,7 @@ from dns_node.features.accounts.accounts import check_account
 from dns_node.features.accounts.openid.errors import ProviderError
 from dns_node.features.accounts.openid.flow import ALARM, ATTEMPT_S
 from dns_node.features.accounts.openid.people import account_name
+from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
 from tests.cluster.operations.keyrings import first_keyring
 from tests.features.accounts.identity_provider import CLIENT, SECRET, IdentityProvider, new_key
 from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once
@@ -38,6 +40,16 @@ def put(client, name, value):
     return status
 
 
+@cache
+def hash_of(password):
+    return hash_password(password, bytes(SALT_OCTETS))
+
+
+def hash_once(work, *arguments):
+    """Like `at_once`, but all tests share the hash of a password."""
+    return at_once(hash_of, arguments[0]) if work is hash_password else at_once(work, *arguments)
+
+
 @pytest.fixture
 def provider():
     """A provider that behaves."""
@@ -49,7 +61,7 @@ def provider():
 @pytest.fixture
 def client(node, provider):
     """An administrator at a node that knows the provider, and where Anna has a password."""
-    node.logins.in_thread, node.openid.clock = at_once, Clock()
+    node.logins.in_thread, node.openid.clock = hash_once, Clock()
     node.store.keys = lambda: first_keyring()[1]
     client = Client(node, "allow all")
     anna = {"rules": ["allow all"], "token": False, "password": PASSWORD}

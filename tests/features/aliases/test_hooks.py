@@ -20,6 +20,8 @@ from dns_node.wire.rrtypes import ALIAS, TXT, A
 from tests.features.aliases.conftest import WWW, ZONE
 from tests.interfaces.fake_node import ME
 
+pytestmark = pytest.mark.usefixtures("forked_signers")
+
 HEAD = f"$ORIGIN {ZONE}.\n$TTL 300\n@ SOA ns.test. h.test. 1 3600 600 604800 300\n@ NS ns.test.\n"
 LINE = "www ALIAS lb.test.\n"
 

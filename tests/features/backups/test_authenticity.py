@@ -31,6 +31,7 @@ from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrset import RRset
 from tests.cluster.operations.commands import NOW_MS, add, candidates
 from tests.cluster.operations.keyrings import first_keyring
+from tests.examples import first_is_quick
 from tests.features.backups.places import (
     KEYS,
     VOTERS_KEY,
@@ -44,7 +45,7 @@ from tests.features.backups.places import (
     store_in,
     verify,
 )
-from tests.test_cli import ROOT, run
+from tests.fork_server import ROOT, run
 
 APEX = parse_name("example.com")
 WWW = parse_name("www.example.com")
@@ -215,7 +216,7 @@ def test_a_foreign_store_is_never_opened_in_this_process(node, tmp_path, monkeyp
     assert opened and {os.path.basename(path) for path in opened} <= {"1", "journal.new"}
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", first_is_quick(range(8)))
 def test_a_store_with_forged_pages_harms_nobody(node, tmp_path, seed):
     file = backup_of(node, tmp_path / "b")
     octets = bytearray(file.read_bytes())

@@ -13,8 +13,8 @@ from dns_node.store.backup_file import read_tail
 from dns_node.wire.rrset import RRset
 from tests.cluster.operations.commands import add, candidates
 from tests.features.backups.places import CLUSTER, backup_of, reading, store_in, verify
+from tests.fork_server import ROOT, run
 from tests.other_user import nobody, reachable_folder
-from tests.test_cli import ROOT, run
 
 
 @pytest.fixture

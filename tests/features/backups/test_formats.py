@@ -34,7 +34,7 @@ from tests.features.backups.places import (
     store_in,
     verify,
 )
-from tests.test_cli import run
+from tests.fork_server import run
 
 
 def fixture_of(schema, tmp_path):

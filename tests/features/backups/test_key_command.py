@@ -10,7 +10,7 @@ from dns_node.cluster.operations.keyring import open_keyring, renew_keyring
 from dns_node.diagnostics.errors import InputError
 from tests.cluster.operations.keyrings import first_keyring, fresh
 from tests.features.backups.places import CLUSTER, KEYS, VOTERS_KEY, reading, store_in
-from tests.test_cli import run
+from tests.fork_server import run
 
 
 @pytest.fixture
@@ -27,6 +27,7 @@ def exported(node, name="exported"):
     return file
 
 
+@pytest.mark.long
 def test_an_export_holds_every_voters_key_and_its_file_is_private(node):
     with store_in(node.parent / "later") as store:
         store.do(renew_keyring(first_keyring()[0], {}, KEYS, fresh(1, True)))
@@ -76,6 +77,7 @@ def test_an_imported_key_opens_the_store_again(node):
     assert (node / "cluster.keys").stat().st_uid == os.stat(node).st_uid
 
 
+@pytest.mark.long
 def test_the_key_of_another_time_or_cluster_is_not_imported(node):
     file = exported(node)
     with store_in(node.parent / "later") as store:

@@ -31,7 +31,7 @@ from tests.features.backups.places import (
     starting,
     store_in,
 )
-from tests.test_cli import run
+from tests.fork_server import run
 
 APEX = parse_name("example.com")
 EXAMPLE = candidates("example.com")

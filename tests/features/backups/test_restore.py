@@ -42,9 +42,9 @@ from tests.features.backups.places import (
     starting,
     store_in,
 )
+from tests.fork_server import run
 from tests.model.test_store_against_dict import QUICK, commands
 from tests.other_user import nobody, reachable_folder
-from tests.test_cli import run
 
 APEX = parse_name("example.com")
 EXAMPLE = candidates("example.com")

@@ -106,6 +106,7 @@ def test_a_block_without_effect_is_warned_of(home: Home) -> None:
     assert home.do("BLOCKING pause", "BLOCK a.example view=kids")
 
 
+@pytest.mark.long
 def test_thousands_of_names_are_accepted(home: Home) -> None:
     names = [f"host{number}.a-long-name.example" for number in range(5000)]
     for path in ("allow", "block?view=kids"):

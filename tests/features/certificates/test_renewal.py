@@ -13,6 +13,7 @@ import dns.message
 import dns.rrset
 import pytest
 from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 from hypothesis import given
@@ -74,21 +75,39 @@ def test_it_is_renewed_with_a_new_key_when_it_is_due_and_not_before(node, author
     assert all(each.get("onlyReturnExisting") for each in authority.payloads(paths.ACCOUNT))
 
 
-def test_a_certificate_without_a_subject_is_used_with_a_warning(node, authority):
-    def without_subject():
-        key = load_pem_private_key(node.state().attempts.order.key, None)
-        names = first.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-        builder = x509.CertificateBuilder().subject_name(x509.Name([])).issuer_name(first.issuer)
-        builder = builder.public_key(key.public_key()).serial_number(1)
-        builder = builder.not_valid_before(first.not_valid_before_utc)
-        builder = builder.not_valid_after(first.not_valid_after_utc)
-        builder = builder.add_extension(names, critical=True)
-        return 200, {"Replay-Nonce": "AAAA"}, builder.sign(key, SHA256()).public_bytes(Encoding.PEM)
+def download_like(model, key, names=(NAME, f"*.{NAME}")):
+    """Return a reply with a certificate for *key* and *names*. It has no subject, and the issuer
+    and the dates of *model*."""
+    dates = model.not_valid_before_utc, model.not_valid_after_utc
+    builder = x509.CertificateBuilder(model.issuer, x509.Name([]), key.public_key(), 1, *dates)
+    builder = builder.add_extension(x509.SubjectAlternativeName(map(x509.DNSName, names)), True)
+    return 200, {"Replay-Nonce": "AAAA"}, builder.sign(key, SHA256()).public_bytes(Encoding.PEM)
 
+
+def ordered_key(node):
+    return load_pem_private_key(node.state().attempts.order.key, None)
+
+
+@pytest.mark.parametrize("fault", ["another key", "a missing name"])
+def test_a_certificate_that_was_not_ordered_does_not_replace_the_old_one(node, authority, fault):
+    def download():
+        if fault == "another key":
+            return download_like(first.certificate(), ec.generate_private_key(ec.SECP256R1()))
+        return download_like(first.certificate(), ordered_key(node), [NAME])
+
+    first = node.step().issued
+    node.do("CERTIFICATE renew")
+    authority.hooks[paths.DOWNLOAD] = download
+    state = node.step()
+    assert state.issued.pem == first.pem and state.attempts.retry_s > node.now_s()
+    assert "not ordered" in " ".join(node.say("CERTIFICATE").lines)
+
+
+def test_a_certificate_without_a_subject_is_used_with_a_warning(node, authority):
     client, first = Client(node, "allow read"), node.step().issued.certificate()
     assert not client.ask("GET", "/v1/certificate")[1]["warnings"]
     node.do("CERTIFICATE renew")
-    authority.hooks[paths.DOWNLOAD] = without_subject
+    authority.hooks[paths.DOWNLOAD] = lambda: download_like(first, ordered_key(node))
     node.step()
     status = client.ask("GET", "/v1/certificate")[1]
     assert (status["state"], len(status["warnings"])) == ("valid", 1)

@@ -142,6 +142,7 @@ def draw_edit(rng):
 
 @pytest.mark.parametrize("denial", ["nsec", "nsec3", "opt-out"])
 @pytest.mark.parametrize("seed", range(2))
+@pytest.mark.long
 def test_the_zone_is_valid_and_as_its_history_says_in_any_order_of_the_log(node, denial, seed):
     rng, stores, asked = random.Random(seed), [node.store, other_node(node)], []
     log = sign(node, "on", *([] if denial == "nsec" else [denial]))

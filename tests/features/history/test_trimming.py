@@ -98,6 +98,7 @@ def test_a_key_that_is_overwritten_again_and_again_takes_a_bounded_part_of_the_d
 
 
 @pytest.mark.parametrize("octets", [1, 60_000])
+@pytest.mark.long
 def test_changes_of_keys_push_no_change_of_a_zone_out_of_the_history(tmp_path, octets):
     store = Store(tmp_path)
     limits = History(age_max_h=2160, rows_max=1000, size_max_mib=4)

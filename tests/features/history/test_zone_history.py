@@ -7,6 +7,7 @@ import tempfile
 from pathlib import Path
 from urllib.parse import quote
 
+import pytest
 from hypothesis import event, given
 from hypothesis import strategies as st
 
@@ -45,6 +46,7 @@ def records(client, at=""):
 
 
 @given(st.lists(REQUESTS, min_size=4, max_size=14))
+@pytest.mark.long
 def test_the_file_of_each_revision_is_what_it_was_and_differences_lead_from_one_to_another(steps):
     with tempfile.TemporaryDirectory() as folder:
         node = FakeNode(Path(folder), data_dir=folder)

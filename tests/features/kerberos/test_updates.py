@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import subprocess
 import sys
 import time
 import uuid
@@ -303,6 +304,20 @@ def test_a_context_ends_when_it_expires_or_its_client_deletes_it(realm, server):
     assert server.negotiator.state(int(time.time()) + LIFETIME_S_MAX).contexts == 0
     with pytest.raises(dns.tsig.PeerBadKey):
         second.add(server, "pc1")
+
+
+def test_a_context_does_not_outlive_its_ticket(realm, server):
+    ticket_s, skew_s = 600, 300  # Kerberos accepts a ticket for as long as clocks may differ.
+    principal = "host/pc3.ad.example"
+    keytab = realm.keytab("brief.keytab", principal)
+    cache = realm.caches[principal] = f"FILE:{keytab}.cache"
+    subprocess.run(["kinit", f"-l{ticket_s}s", "-kt", keytab, "-c", cache, principal], check=True)
+    brief, lasting = (Client(realm, each).negotiate(server) for each in (principal, HOST))
+    assert brief.add(server, "pc3") == "NOERROR"
+    assert server.negotiator.state(int(time.time()) + ticket_s + skew_s + 60).contexts == 1
+    with pytest.raises(dns.tsig.PeerBadKey):
+        brief.add(server, "pc3")
+    assert lasting.add(server, "pc1") == "NOERROR"
 
 
 def test_the_older_name_of_the_algorithm_works(realm, server):

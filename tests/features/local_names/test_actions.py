@@ -105,6 +105,7 @@ def test_a_name_without_effect_is_reported(node, client, no_threads, lines):
     assert client.ask("GET", "/v1/local-names")[1]["names"][0]["problem"]
 
 
+@pytest.mark.long
 def test_thousands_of_names_are_one_change(node, client):
     names = [{"name": f"host{n}.lan", "value": f"10.0.{n >> 8}.{n & 255}"} for n in range(2000)]
     assert client.ask("POST", "/v1/local-names", {"names": names})[0] == 200

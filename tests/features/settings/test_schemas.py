@@ -15,6 +15,7 @@ ALLOWED = "recursion.policy.allowed_names"
 
 @pytest.mark.parametrize("count", [1500, 5000])
 @pytest.mark.parametrize("schema, status", [(5, 1), (6, 0)])
+@pytest.mark.long
 def test_thousands_of_allowed_names_fit_from_schema_6_on(tmp_path, schema, status, count):
     node = FakeNode(tmp_path, schema)
     console = session_at(node)

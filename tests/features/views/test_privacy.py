@@ -36,6 +36,7 @@ from dns_node.integrations.backends.store_source import StoreSource
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.transports.framing import frame, take_message
 from dns_node.wire.names import name_text
+from tests.examples import first_is_quick
 from tests.features.pools.test_view_members import run_task
 from tests.model.native import native
 from tests.service.background import run_tasks
@@ -294,7 +295,7 @@ def assert_same_for_outsiders(site, plain):
     assert site.backend_records() == plain.backend_records()
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", first_is_quick(range(4)))
 def test_outsiders_get_the_same_with_and_without_private_data(tmp_path, monkeypatch, seed):
     with (
         closing(Site(tmp_path / "plain", monkeypatch)) as plain,

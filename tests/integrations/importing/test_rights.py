@@ -223,10 +223,10 @@ def holders(node, zone):
 
 @pytest.mark.parametrize(("count", "inherited", "imported", "later"), [
     (2, ("transfer",), {"", "ns2"}, {"", "ns2"}),
-    (5000, ("transfer",), {"", "ns2"}, {"", "ns2"}),
+    pytest.param(5000, ("transfer",), {"", "ns2"}, {"", "ns2"}, marks=pytest.mark.long),
     (2, (), {"", "ns2"}, set()),
-    (3000, (), {""}, set()),
-    (5000, (), set(), set()),
+    pytest.param(3000, (), {""}, set(), marks=pytest.mark.long),
+    pytest.param(5000, (), set(), set(), marks=pytest.mark.long),
 ])  # fmt: skip
 def test_only_a_right_of_the_whole_server_covers_later_zones(count, inherited, imported, later):
     node = FakeNode()
@@ -235,6 +235,7 @@ def test_only_a_right_of_the_whole_server_covers_later_zones(count, inherited, i
     assert "ns2" in node.rules_of
 
 
+@pytest.mark.long
 def test_rules_for_all_zones_stay_if_the_zones_are_too_many_to_list():
     node, imported = FakeNode(), ImportedRules()
     for inherited in ("transfer",), ():

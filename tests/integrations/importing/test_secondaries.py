@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from dns_node.cluster.operations.settings import SHARED_OCTETS_MAX
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherServer
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
@@ -22,6 +24,7 @@ def test_a_few_zones_have_an_entry_each():
     assert entries[0]["key"] == "axfr"
 
 
+@pytest.mark.long
 def test_thousands_of_zones_are_listed_in_a_zone_for_each_primary():
     few, many, more = copies(3, "192.0.2.1"), copies(5000, "192.0.2.2"), copies(60, "192.0.2.3")
     entries, catalogs = list_secondaries([*few, *many, *more])

@@ -243,6 +243,7 @@ def test_grants_wait_for_the_upgrade_of_all_members(tmp_path):
         assert (old.create(A), old.put(AXFR_FROM, NETWORK), old.shown()) == (201, 422, {})
 
 
+@pytest.mark.long
 def test_zones_have_more_grants_than_an_account_or_the_settings_could_hold(panel):
     networks = [f"2001:db8:1:{n + 1}::/64" for n in range(60)]
     zones = [f"{'x' * 60}.{'y' * 60}.z{n}.example" for n in range(35)]

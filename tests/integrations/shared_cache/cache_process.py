@@ -14,8 +14,8 @@ from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.config.typed_values import ParseContext
 from dns_node.resolver.cache.shared_cache_messages import SOCKET
 from dns_node.system import pipe
-from dns_node.system.process import start_helper
 from tests.end_to_end.waiting import eventually
+from tests.fork_server import fork_helper
 
 KEY = bytes(range(32))
 
@@ -42,7 +42,7 @@ class CacheProcess:
             "node": "0", "section": section_of(**section), "log_level": "info",
             "log_format": "text",
         }  # fmt: skip
-        self.child = start_helper("dns_node.integrations.shared_cache.process", start, [descriptor])
+        self.child = fork_helper("dns_node.integrations.shared_cache.process", start, [descriptor])
         self.tell()
         eventually((data_directory / SOCKET).exists, 20, "the process to listen")
 

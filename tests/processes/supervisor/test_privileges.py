@@ -52,6 +52,7 @@ AS_SYSTEMD = (
 
 @pytest.mark.needs("root", "setpriv")
 @pytest.mark.parametrize("starter", [(), AS_SYSTEMD], ids=["root", "systemd"])
+@pytest.mark.long
 def test_all_processes_run_without_any_capability_and_answer_at_a_low_port(
     folder: Path, monkeypatch: pytest.MonkeyPatch, starter: tuple[str, ...]
 ) -> None:
@@ -87,6 +88,7 @@ def test_all_processes_run_without_any_capability_and_answer_at_a_low_port(
 
 
 @pytest.mark.needs("root")
+@pytest.mark.long
 def test_the_resolver_alone_has_no_capabilities_though_it_stays_root(tmp_path: Path) -> None:
     (tmp_path / "scenario").write_text(json.dumps({"listen": ADDRESS}))
     command = [sys.executable, "-m", "dns_node", "resolver", "--scenario", tmp_path / "scenario"]
@@ -158,6 +160,7 @@ def test_a_link_in_place_of_the_lock_is_refused_and_its_target_stays(tmp_path: P
 
 
 @pytest.mark.needs("root", "setpriv")
+@pytest.mark.long
 def test_a_root_that_may_not_become_others_is_told_whom_to_start_it_as(folder: Path) -> None:
     os.chown(folder, nobody().uid, nobody().gid)
     words = ["backup", "b", "-n", "0", "--data-dir", folder]

@@ -205,9 +205,7 @@ def test_sighup_reaches_the_node(supervised: Supervised) -> None:
 
 
 def test_the_installed_release_takes_over_without_a_lost_query(supervised: Supervised) -> None:
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        place = free.getsockname()
+    place = "127.0.0.1", *free_ports(1)
     # The variable was removed from the environment of the supervisor: it has a secret.
     environment = {**os.environ, "DNS_NODE_JOIN": "192.0.2.1:4321/token"}
     supervised.start(listeners={"kv": [place]}, environment=environment)
@@ -290,12 +288,10 @@ def test_a_later_node_that_can_not_start_leaves_the_workers_alone(supervised: Su
 
 
 def test_nobody_else_gets_a_door_while_the_node_restarts(supervised: Supervised) -> None:
-    with socket.socket() as free, socket.socket() as held:
-        free.bind(("127.0.0.1", 0))
+    with socket.socket() as held:
         held.bind(("127.0.0.1", 0))
         held.listen(1)
-        places = [free.getsockname(), held.getsockname()]
-        free.close()
+        places = [("127.0.0.1", *free_ports(1)), held.getsockname()]
         supervised.start(listeners={"kv": places})
         first = supervised.wait("node")[0]
         assert [listener["port"] for listener in first["start"]["doors"]] == [places[0][1]]

@@ -1,10 +1,8 @@
 """A whole node in a terminal: line editing, ctrl-C, ctrl-D, and the terminal after a killed
 node."""
 
-import contextlib
 import os
 import signal
-import socket
 import sys
 import termios
 from collections.abc import Iterator
@@ -12,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.end_to_end.ports import free_ports
 from tests.processes.supervisor.conftest import ROOT, eventually, is_alive
 from tests.pty_terminal import PtyTerminal
 
@@ -23,7 +22,7 @@ class Terminal(PtyTerminal):
 
     def __init__(self, folder: Path):
         config = folder / "dns-config.json"
-        ports = _free_ports(2)
+        ports = free_ports(2)
         config.write_text(
             f'{{"nodes": {{"0": {{"raft_loc": "127.0.0.1:{ports[0]}",'
             f' "query_loc": "127.0.0.1:{ports[1]}"}}}}}}'
@@ -37,18 +36,8 @@ class Terminal(PtyTerminal):
         return [int(word) for word in Path(path).read_text().split()]
 
 
-def _free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        found = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for one in found:
-            one.bind(("127.0.0.1", 0))
-        return [one.getsockname()[1] for one in found]
-
-
-@pytest.fixture
-def terminal(tmp_path: Path) -> Iterator[Terminal]:
-    """A running node in a terminal; its processes are ended after the test."""
-    made = Terminal(tmp_path)
+def running(folder: Path) -> Iterator[Terminal]:
+    made = Terminal(folder)
     try:
         made.wait_for("Starting DNS server on port")
         made.type("\n")
@@ -58,11 +47,24 @@ def terminal(tmp_path: Path) -> Iterator[Terminal]:
         made.close()
 
 
-def test_pasted_lines_keep_their_tabs(terminal: Terminal) -> None:
-    terminal.paste("ADD:\tpasted.example.net\t60\tIN\tA\t192.0.2.1\rDROP\texample.net")
-    terminal.type("\n")
-    terminal.wait_for("OK example.net. serial")
-    terminal.wait_for("OK example.net. withdrawn")
+@pytest.fixture
+def terminal(tmp_path: Path) -> Iterator[Terminal]:
+    """A running node in a terminal; its processes are ended after the test."""
+    yield from running(tmp_path)
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Terminal]:
+    """A node for the tests that leave it at its prompt. Each of them has its own zone."""
+    yield from running(tmp_path_factory.mktemp("shared"))
+
+
+def test_pasted_lines_keep_their_tabs(shared: Terminal) -> None:
+    shared.paste("ADD:\tpasted.example.net\t60\tIN\tA\t192.0.2.1\rDROP\texample.net")
+    shared.type("\n")
+    shared.wait_for("OK example.net. serial")
+    shared.wait_for("OK example.net. withdrawn")
+    shared.wait_for_line("dns-node>")
 
 
 def test_lines_are_edited_and_quit_ends_the_node(terminal: Terminal) -> None:
@@ -75,22 +77,24 @@ def test_lines_are_edited_and_quit_ends_the_node(terminal: Terminal) -> None:
     assert terminal.popen.wait(15) == 0
 
 
-def test_typed_tabs_separate_fields(terminal: Terminal) -> None:
-    terminal.type("ADD:\ttabs.example.com\t300\tA\t192.0.2.1\n")
-    terminal.wait_for("OK example.com. serial")
-    terminal.type("SHOW\ttabs.example.com\tA\t\n")
-    terminal.wait_for("tabs.example.com. 300 IN A 192.0.2.1")
+def test_typed_tabs_separate_fields(shared: Terminal) -> None:
+    shared.type("ADD:\ttabs.example.com\t300\tA\t192.0.2.1\n")
+    shared.wait_for("OK example.com. serial")
+    shared.type("SHOW\ttabs.example.com\tA\t\n")
+    shared.wait_for("tabs.example.com. 300 IN A 192.0.2.1")
+    shared.wait_for_line("dns-node>")
 
 
-def test_tab_completes_verbs_zones_and_names(terminal: Terminal) -> None:
-    terminal.type("ADD: www.completed.example A 192.0.2.1\n")
-    terminal.wait_for("OK completed.example. serial")
-    terminal.wait_for_line("dns-node>")
-    terminal.type("sho\tww\t\n")
-    terminal.wait_for("www.completed.example. 3600 IN A 192.0.2.1")
-    terminal.wait_for_line("dns-node>")
-    terminal.type("dro\tcom\t\n")
-    terminal.wait_for("OK completed.example. withdrawn")
+def test_tab_completes_verbs_zones_and_names(shared: Terminal) -> None:
+    shared.type("ADD: www.completed.example A 192.0.2.1\n")
+    shared.wait_for("OK completed.example. serial")
+    shared.wait_for_line("dns-node>")
+    shared.type("sho\tww\t\n")
+    shared.wait_for("www.completed.example. 3600 IN A 192.0.2.1")
+    shared.wait_for_line("dns-node>")
+    shared.type("dro\tcom\t\n")
+    shared.wait_for("OK completed.example. withdrawn")
+    shared.wait_for_line("dns-node>")
 
 
 def test_ctrl_c_clears_the_line_and_asks_before_it_stops_the_node(terminal: Terminal) -> None:

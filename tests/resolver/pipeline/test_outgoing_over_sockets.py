@@ -16,6 +16,7 @@ from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.resolver.upstreams.random_numbers import PORT_MIN, RandomBits
 from dns_node.resolver.upstreams.streams import Streams
 from dns_node.wire.transport import UDP
+from tests.end_to_end.ports import free_ports
 
 rng = RandomBits()
 
@@ -149,8 +150,7 @@ def test_one_of_equal_questions_may_be_forgotten_and_the_others_wait_on(world):
 
 
 def test_a_closed_port_is_known_at_once(world):
-    port = world.server.getsockname()[1]
-    world.server.close()
+    [port] = free_ports(1)
     query = compose_query(
         Question(b"\1a\0", 1), 1, is_rd=False, is_do=False, is_cd=False, payload=None, case_bits=0
     )

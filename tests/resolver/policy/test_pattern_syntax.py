@@ -67,6 +67,7 @@ def test_syntax_on_which_libraries_disagree_has_one_meaning(text, matching, othe
     assert (patterns.find_all(matching), patterns.find_all(other)) == ({0}, set())
 
 
+@pytest.mark.long
 def test_a_list_of_4000_expressions_blocks_its_names():
     policy = policy_of(list_zone(*(f"/^(.+[-_.])?ad{n}x[0-9]*[-_.]/" for n in range(4000))))
     for number in (0, 7, 3999):

@@ -16,6 +16,7 @@ from dns_node.wire.codes import YXDOMAIN
 from dns_node.wire.names import ROOT, ancestors
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import CAA, CNAME, DNAME, A
+from tests.examples import first_is_quick
 from tests.resolver.rrset_cache.caches import (
     SOA,
     native_cache,
@@ -126,7 +127,7 @@ def new_workers(seed):
     return workers
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", first_is_quick(range(6)))
 def test_random_operations_have_the_same_results(seed):
     rng, workers, now_s, saved, kinds = Random(seed), new_workers(seed), 1.7e9, b"", set()
     for step in range(1500):

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from unittest.mock import patch
 
 from dns_node.dns.dnssec import keys
 from dns_node.resolver.validator import aggressive_cache, nsec3_proofs
@@ -27,9 +26,14 @@ class Meter:
             self.hashes += iterations + 1
             return hash_name(name, salt, iterations)
 
-        with (
-            patch.object(keys.ZoneKey, "checks", counted_check),
-            patch.object(nsec3_proofs, "hash_name", counted_hash),
-            patch.object(aggressive_cache, "hash_name", counted_hash),
-        ):
+        _install(counted_check, counted_hash)
+        try:
             yield
+        finally:
+            _install(check, hash_name)
+
+
+def _install(check, hash_name) -> None:
+    """This runs twice for each step of a resolution, which is too often for `mock.patch`."""
+    keys.ZoneKey.checks = check
+    nsec3_proofs.hash_name = aggressive_cache.hash_name = hash_name

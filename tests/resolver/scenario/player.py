@@ -63,6 +63,7 @@ class Player:
         self.anchors: list[str] = []
         self.resolver: Resolver | None = None
         self.exchanges: list[Exchange] = []
+        self._running: list[Exchange] = []
         self.last: Exchange | None = None
         self.events: list[tuple[float, int, Exchange, object]] = []
         self.traffic = Traffic()
@@ -192,9 +193,14 @@ class Player:
                 exchange.outcome = refusal(found)
                 return exchange
             exchange.admitted = found
-        self.exchanges.append(exchange)
+        self.add_exchange(exchange)
         self._drive(exchange, lambda: resolution.begin(self.now_s))
         return exchange
+
+    def add_exchange(self, exchange: Exchange) -> None:
+        """Record *exchange*, and wake its resolution until that is over."""
+        self.exchanges.append(exchange)
+        self._running.append(exchange)
 
     def _look_up_own(self, question: Question) -> Sections | None:
         """Return what our own zones say, as the worker's shell asks them."""
@@ -225,10 +231,11 @@ class Player:
 
     def _step(self, until_s: float | None) -> bool:
         """Let the next thing happen (not later than *until_s*); returns whether there was one."""
+        self._running = [each for each in self._running if not each.resolution.is_over]
         wakes = [
-            (exchange.resolution.next_wake_s, exchange)
-            for exchange in self.exchanges
-            if not exchange.resolution.is_over and exchange.resolution.next_wake_s is not None
+            (wake_s, exchange)
+            for exchange in self._running
+            if (wake_s := exchange.resolution.next_wake_s) is not None
         ]
         wake = min(wakes, key=lambda item: item[0], default=None)
         event = self.events[0] if self.events else None

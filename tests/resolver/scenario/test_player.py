@@ -145,6 +145,7 @@ SIGNED = [path.stem for path in sorted(SCENARIOS.glob("*.scenario"))
 
 
 @pytest.mark.parametrize("name", SIGNED)
+@pytest.mark.long
 def test_signatures_are_good_where_nothing_else_is_said(name):
     player = Player(read(SCENARIOS / f"{name}.scenario"))
     for statement in player.script.statements:

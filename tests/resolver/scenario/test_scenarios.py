@@ -12,6 +12,12 @@ MEASURED = {}
 """What was measured, by scenario and path; the table's test plays what is missing."""
 
 
+def case_of(place):
+    """Attacks are long: many are floods, and the test of their table uses what they measure."""
+    is_attack = place.stem.startswith("attack_")
+    return pytest.param(place.stem, marks=[pytest.mark.long] if is_attack else [])
+
+
 def measured_in(name):
     key = name, find_module()
     if key not in MEASURED:
@@ -21,7 +27,7 @@ def measured_in(name):
 
 
 @pytest.mark.usefixtures("both_paths")
-@pytest.mark.parametrize("name", [place.stem for place in PLACES])
+@pytest.mark.parametrize("name", [*map(case_of, PLACES)])
 def test_the_dialog_goes_as_it_is_written_and_costs_no_more_than_its_limits(name):
     script, measured = measured_in(name)
     for limit in table.measures_of(script):
@@ -75,6 +81,7 @@ def test_a_limit_that_no_scenario_shows_has_a_test():
     assert not elsewhere.missing(), "no test has that name: was it called another?"
 
 
+@pytest.mark.long
 def test_the_table_of_attacks_is_what_the_scenarios_measure(monkeypatch):
     monkeypatch.setenv(CHOICE_VARIABLE, PYTHON)
     names = [place.stem for place in PLACES if read(place).attack]

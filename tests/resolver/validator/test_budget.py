@@ -113,6 +113,7 @@ def test_no_question_makes_more_checks_than_its_budget_in_all_its_parts():
     assert done == 63
 
 
+@pytest.mark.long
 def test_a_cold_chain_of_eight_aliases_over_doubly_signed_zones_still_validates():
     """The limits are not so low that what is honest fails: two algorithms, a key-tag collision."""
     zones = []

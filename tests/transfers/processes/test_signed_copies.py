@@ -41,6 +41,8 @@ from tests.resolver.signing import key
 from tests.service.background import run_tasks
 from tests.transfers.processes.test_incoming import APEX, NS, OwnStore, a, reply, soa
 
+pytestmark = pytest.mark.usefixtures("forked_signers")
+
 WANTED = ConfiguredSecondaryZone(APEX, Secondary(), None)
 FORCE = Options(is_forced=True)
 
@@ -127,6 +129,7 @@ def site(tmp_path):
 
 
 @pytest.mark.needs("ldns-verify-zone")
+@pytest.mark.long
 def test_every_version_is_signed_and_has_a_later_serial(site, tmp_path):
     rng = random.Random(1)
     site.order("on")

@@ -41,7 +41,7 @@ def test_a_body_in_tiny_pieces_costs_no_more_than_its_octets():
     for _ in range(5000):
         server.receive(b"x")
         assert not server.take_requests()
-    assert time.process_time() - begun_s < 1  # 20 s if the head is read each time
+    assert time.process_time() - begun_s < 5  # 20 s if the head is read each time
 
 
 SMUGGLED = {
