@@ -29,6 +29,7 @@ from dns_node.dns.answer.respond import (
 from dns_node.dns.answer.shared_block import SharedBlock, TimedSecret, secrets_at
 from dns_node.dns.answer.views import Views
 from dns_node.store.generation import current_generation, generation_path
+from dns_node.system.memory_file import create_memory_file
 from dns_node.wire.transport import TCP, UDP
 from tests.dns.answer.dict_view import view_of, zone_from_text
 from tests.dns.answer.example_zones import EXAMPLE, OTHER
@@ -113,7 +114,7 @@ class Block(SharedBlock):
     """A shared block of one worker, with its descriptor."""
 
     def __init__(self):
-        descriptor = os.memfd_create("limits")
+        descriptor = create_memory_file("limits")
         os.ftruncate(descriptor, block_size_octets(1))
         os.pwrite(descriptor, compose_head(HASH_KEY), 0)
         super().__init__(mmap.mmap(descriptor, 0), 0)

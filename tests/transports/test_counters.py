@@ -4,10 +4,11 @@ import mmap
 import os
 
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, INDEX, NAMES, Counters
+from dns_node.system.memory_file import create_memory_file
 
 
 def test_what_one_process_adds_another_reads():
-    descriptor = os.memfd_create("counters")
+    descriptor = create_memory_file("counters")
     os.ftruncate(descriptor, BLOCK_SIZE_OCTETS)
     with mmap.mmap(descriptor, BLOCK_SIZE_OCTETS) as one, mmap.mmap(descriptor, 4096) as other:
         writer, reader = Counters(one), Counters(other)

@@ -15,6 +15,7 @@ from dns_node.processes.supervisor.slots import make_block
 from dns_node.store.writer import StoreWriter
 from dns_node.system import pipe
 from dns_node.system.launch import WORKER_COMMAND
+from dns_node.system.memory_file import create_memory_file
 from dns_node.system.process import start_child
 from dns_node.system.sockets import WorkerSockets, bind_worker
 from dns_node.transports.native_core import CHOICE_VARIABLE
@@ -95,7 +96,7 @@ class WorkerProcess:
         self.sockets = bind() if namespace is None else namespace.inside(bind)
         self.port = self.sockets.udp[0].port
         self.pair = pipe.make_pair()
-        self.counters_fd = os.memfd_create("counters")
+        self.counters_fd = create_memory_file("counters")
         os.ftruncate(self.counters_fd, BLOCK_SIZE_OCTETS)
         self.counters = Counters(mmap.mmap(self.counters_fd, BLOCK_SIZE_OCTETS))
         self.block_fd = make_block(1) if block_fd is None else os.dup(block_fd)

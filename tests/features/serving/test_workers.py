@@ -9,6 +9,7 @@ import pytest
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
 from dns_node.features.serving.worker_keeper import WorkerManager
 from dns_node.service.workers import MISSED_CHECKS_MAX, Workers
+from dns_node.system.memory_file import create_memory_file
 from dns_node.transports.worker_control import LAN_SETTINGS
 
 
@@ -18,7 +19,7 @@ def three():
     pairs = [socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET) for _ in range(3)]
     starts = []
     for near, _ in pairs:
-        counters = os.memfd_create("counters")
+        counters = create_memory_file("counters")
         os.truncate(counters, BLOCK_SIZE_OCTETS)
         starts.append({"control": near.detach(), "counters": counters})
     workers = Workers(starts)

@@ -100,6 +100,7 @@ def supervisor(folder: Path) -> None:
 
     options = json.loads((folder / "options.json").read_text())
     options["addresses"] = tuple((host, port) for host, port in options["addresses"])
+    options.setdefault("upgrade_check_command", ["true"])
     listeners = options.pop("listeners", {})
     options["listeners"] = {
         listener: tuple(map(tuple, places)) for listener, places in listeners.items()

@@ -15,6 +15,7 @@ from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.settings import CacheSettings
+from dns_node.system.memory_file import create_memory_file
 from tests.model.native import native
 from tests.resolver.wire import name, owned
 
@@ -40,7 +41,7 @@ def native_cache(size_octets_max=1 << 20, *, trusts=True, **settings) -> NativeR
 
 def new_block() -> SharedBlock:
     """Return the shared memory block of a node with two workers."""
-    descriptor = os.memfd_create("block")
+    descriptor = create_memory_file("block")
     os.write(descriptor, compose_head(bytes(range(16))))
     os.ftruncate(descriptor, block_size_octets(2))
     block = SharedBlock(mmap.mmap(descriptor, 0))
