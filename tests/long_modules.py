@@ -12,14 +12,17 @@ import pytest
 LONG = (
     "end_to_end/*.py",
     "end_to_end/hierarchy/*.py",
+    "features/certificates/test_account_key.py",
     "features/certificates/test_renewal.py",
     "integrations/backends/test_feeding.py",
     "integrations/shared_cache/test_access.py",
+    "metrics/test_metrics_chart.py",
     "model/test_determinism.py",
     "model/test_native_*.py",
     "resolver/pipeline/*.py",
     "resolver/validator/test_native_proofs.py",
     "rpl/*.py",
+    "simulation/test_catching_up.py",
     "test_cluster_script.py",
     "transports/*.py",
 )

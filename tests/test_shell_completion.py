@@ -49,6 +49,7 @@ def test_words_are_offered_by_their_place(
 
 
 @pytest.mark.needs("bash")
+@pytest.mark.long
 def test_the_script_for_bash_completes(folder: Path) -> None:
     line = "COMP_WORDS=(./dns-node ctl STAT) COMP_CWORD=2; _dns_node; echo ${COMPREPLY[@]}"
     done = subprocess.run(

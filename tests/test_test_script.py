@@ -88,6 +88,7 @@ def test_other_failures_fail_the_run(tmp_path, tests):
     assert run_script(tmp_path, tests).returncode == pytest.ExitCode.TESTS_FAILED
 
 
+@pytest.mark.long
 def test_a_test_or_teardown_that_hangs_fails_and_the_run_goes_on(tmp_path):
     tests = """
 @pytest.fixture

@@ -10,7 +10,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import patch
 
+import lmdb
 from msgspec import to_builtins
 from twisted.internet.defer import ensureDeferred, succeed
 from twisted.internet.task import Clock
@@ -268,12 +270,15 @@ def _empty_data_directory() -> TemporaryDirectory[str]:
     return made
 
 
-def _provide_store(folder: Path) -> None:
-    """Copy an empty store into *folder* unless it has one. Creating one waits for the disk."""
+def _open_store(folder: Path) -> StoreMachine:
+    """Open the store in *folder*, or a copy of an empty one. Commits don't wait for the disk."""
     if not store_directory(folder).exists():
         make_directory(folder)
         empty = store_directory(Path(_empty_data_directory().name))
         shutil.copytree(empty, store_directory(folder))
+    real = lmdb.open
+    with patch.object(lmdb, "open", lambda path, **given: real(path, **given | {"sync": False})):
+        return StoreMachine(folder)
 
 
 class FakeNode(NodeApi):
@@ -282,8 +287,7 @@ class FakeNode(NodeApi):
     def __init__(self, folder: Path, schema: int = STORE_SCHEMA, **settings: Any):
         node = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}
         found = parse_settings({"nodes": {"0": node}, **settings}, base_dir=str(folder))
-        _provide_store(Path(folder))
-        self.machine = StoreMachine(folder)
+        self.machine = _open_store(Path(folder))
         self.replica, self.workers = FakeReplica(self.machine, schema), FakeWorkers()
         member = FakeMember(self)
         super().__init__(

@@ -3,6 +3,7 @@
 import asyncio
 import random
 import re
+from itertools import groupby
 
 import pytest
 from hypothesis import given
@@ -17,6 +18,7 @@ from dns_node.service.actions.grammar import Argument, Remainder, leaves
 from dns_node.service.actions.replies import DONE
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.tokens import quote, split_line
+from tests.examples import first_is_quick
 from tests.interfaces.fake_node import VERBS, FakeNode, ask, session_at
 
 FORMS = [form for forms in VERBS.forms.values() for form in forms]
@@ -70,7 +72,12 @@ def test_every_write_has_a_dry_run():
     assert [f.usage for f in FORMS if f.is_write and "dry-run" not in f.change_options] == []
 
 
-@pytest.mark.parametrize("example", WRITES)
+def one_quick_for_each_verb(lines):
+    groups = groupby(lines, lambda line: EXAMPLES[line].verb)
+    return [each for _, group in groups for each in first_is_quick(group)]
+
+
+@pytest.mark.parametrize("example", one_quick_for_each_verb(WRITES))
 def test_help_or_a_dry_run_in_any_position_and_spelling_changes_nothing(used, runner, example):
     def state():
         with used.store.snapshot() as snapshot:

@@ -218,6 +218,7 @@ class ControlInterfaceTest(InterfaceTest):
 
         await in_thread(talk)
 
+    @pytest.mark.long
     async def test_an_endless_line_is_cut_off(self) -> None:
         def talk() -> bytes:
             with socket.socket(socket.AF_UNIX) as link:

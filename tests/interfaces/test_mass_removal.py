@@ -229,6 +229,7 @@ def test_a_name_that_keeps_an_address_is_no_loss(console, shift, rrtype, rdata, 
 
 
 @pytest.mark.parametrize("view_name", ["", "office"])
+@pytest.mark.long
 def test_renumbering_needs_no_force_with_reverse_records_or_in_a_view(console, view_name):
     fill(console, 1)
     for line in (

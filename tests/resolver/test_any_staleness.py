@@ -22,6 +22,7 @@ STEPS = st.tuples(
 
 
 @given(st.lists(STEPS, max_size=8))
+@pytest.mark.long
 def test_an_address_never_goes_back_to_an_earlier_one(steps):
     world, block, latest = small_world(), new_block(), 0
     workers = [world.resolver("192.0.2.1") for _ in range(2)]

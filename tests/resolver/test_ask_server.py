@@ -237,6 +237,7 @@ def test_the_quickest_is_asked_mostly_and_the_others_now_and_then():
     assert chosen.count(servers[0]) and chosen.count(servers[2])
 
 
+@pytest.mark.long
 def test_what_is_known_of_servers_is_bounded():
     known = NameServers()
     for number in range(SERVERS_MAX + 5000):

@@ -37,6 +37,7 @@ def world_of(ttls_s: tuple[int, ...]) -> World:
         max_size=12,
     ),
 )
+@pytest.mark.long
 def test_no_cut_outlives_the_one_above_it(ttls_s, steps):
     world = world_of(ttls_s)
     resolver = world.resolver("192.0.2.1")

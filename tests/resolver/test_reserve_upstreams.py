@@ -26,6 +26,7 @@ class Forwarder(Node):
 
 @pytest.mark.parametrize("mode", ["forwarding", "parallel"])
 @pytest.mark.parametrize("rule", ["silent", "unreachable", "rcode REFUSED", "rcode SERVFAIL"])
+@pytest.mark.long
 def test_no_question_fails_on_the_way_to_the_reserve_and_back(mode, rule):
     node = Forwarder(mode)
     node.do(f"server {UPSTREAM}: {rule}")

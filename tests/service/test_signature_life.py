@@ -27,6 +27,7 @@ def days_left(node):
 
 
 @pytest.mark.parametrize("days", [None, 1, 42, 90], ids=["default", "1", "42", "90"])
+@pytest.mark.long
 def test_rfc6781_signatures_always_outlast_expire(node, days):
     if days:
         set_expire(node, days)

@@ -110,6 +110,7 @@ def test_a_transfer_without_the_signature_that_was_asked_for_is_an_error():
 @pytest.mark.parametrize(
     "limits", [TransferLimits(size_octets=100_000), TransferLimits(records=100)]
 )
+@pytest.mark.long
 def test_an_endless_transfer_ends_at_a_limit(limits):
     def answer(octets, _transport):
         yield message(octets, WHOLE[0])

@@ -43,6 +43,7 @@ class TestLocalMember(MemberCase):
         await self.put(stay[1], "2")
         await self.all_have(stay, "2")
 
+    @pytest.mark.long
     @coroutine
     async def test_the_side_connections_of_a_removed_member_end(self):
         members, _ = await self.form(3)
@@ -102,6 +103,7 @@ class TestLocalMember(MemberCase):
         await self.settled([*two, late])
         await self.all_have([late], "1")
 
+    @pytest.mark.long
     @coroutine
     async def test_a_member_whose_port_is_taken_goes_on_and_tries_again(self):
         members, configured = await self.form(2)
@@ -117,6 +119,7 @@ class TestLocalMember(MemberCase):
             assert port in again.members.port_problem
         await until(lambda: again.links.is_listening and not again.members.port_problem)
 
+    @pytest.mark.long
     @coroutine
     async def test_who_joins_tries_again_where_the_leader_could_not_take_it(self):
         [seed], configured = await self.form(1)
@@ -234,6 +237,7 @@ class TestLocalMember(MemberCase):
         await self.settled([seed, joiner])
         await self.all_have([joiner], "39")
 
+    @pytest.mark.long
     @coroutine
     async def test_a_node_that_the_log_can_not_serve_takes_a_snapshot(self):
         [seed], configured = await self.form(1)

@@ -62,6 +62,7 @@ def test_a_group_is_whole_or_missing_and_what_was_seen_once_stays(script, seed):
 
 @pytest.mark.parametrize("fault", ["kill", "power"])
 @pytest.mark.parametrize("before", [0, 1, 9], ids=["no file", "room in it", "full"])
+@pytest.mark.long
 def test_every_step_of_every_kind_of_group_may_be_the_last(before, fault):
     add = ("add", 300, "none", [0])
     for seed, (kind, point, _) in enumerate(product(sorted(set(KINDS)), range(8), range(2))):

@@ -262,6 +262,7 @@ def test_a_forged_manifest_can_not_write_to_the_terminal(node, tmp_path):
         (APEX, RRset(2, 60, (b"\1a\0",)), "has no SOA record"),
     ],
 )
+@pytest.mark.long
 def test_rows_that_no_door_would_take_are_refused(node, tmp_path, owner, rrset, why):
     writer = StoreWriter(node)
     with writer.begin() as transaction:

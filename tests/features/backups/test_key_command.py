@@ -67,6 +67,7 @@ def test_a_node_without_the_key_names_the_voters(node, monkeypatch):
         exported(node)
 
 
+@pytest.mark.long
 def test_an_imported_key_opens_the_store_again(node):
     file = exported(node)
     write_keys(node, {})

@@ -21,6 +21,7 @@ def node(tmp_path, monkeypatch):
 
 @pytest.mark.needs("dnssec-keygen", "dnssec-verify")
 @pytest.mark.parametrize("name", ALGORITHMS)
+@pytest.mark.long
 def test_a_key_of_bind_signs_a_zone_that_verifies(node, tmp_path, name):
     command = ["dnssec-keygen", "-q", "-f", "KSK", "-a", name, "example.com"]
     stem = subprocess.check_output(command, cwd=tmp_path, text=True).strip()

@@ -183,6 +183,7 @@ def test_steps_that_change_no_signer_sign_only_the_apex(node, clock):
 
 @pytest.mark.needs("dnssec-verify", "ldns-verify-zone", "kzonecheck")
 @pytest.mark.parametrize("denial", ["nsec", "nsec3"])
+@pytest.mark.long
 def test_the_zone_is_valid_for_all_programs_at_each_step(node, clock, tmp_path, denial):
     clock.now_ms = time.time_ns() // 1_000_000 - 3 * DAY_MS  # All steps are in the past then.
     ordered(node, "on", KeyOptions(RSASHA256, is_separate=True))

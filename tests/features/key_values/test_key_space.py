@@ -88,6 +88,7 @@ def others_have_room(node):
     ],
     ids=["comments", "lines", "notes", "variants", "spelling", "no zone", "signing", "keys"],
 )
+@pytest.mark.long
 def test_a_limited_account_takes_at_most_half_and_leaves_room_for_others(
     node, actor, operation_for
 ):

@@ -331,6 +331,7 @@ LISTS = st.lists(st.tuples(st.booleans(), st.sampled_from(ELEMENTS)), min_size=1
 
 
 @given(st.lists(LISTS, min_size=1, max_size=4))
+@pytest.mark.long
 def test_a_client_at_any_place_gets_its_view_or_nothing(lists):
     def text(is_denied, element):
         return "!" * is_denied + "geoip " * (" " in element) + f"{element};"

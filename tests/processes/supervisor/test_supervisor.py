@@ -87,6 +87,7 @@ def test_a_dead_worker_is_started_again_at_once_with_its_sockets(supervised: Sup
     assert ask(port, 5.0) is not None
 
 
+@pytest.mark.long
 def test_after_a_second_death_the_others_get_all_queries_until_the_worker_runs_again(
     supervised: Supervised,
 ) -> None:
@@ -105,6 +106,7 @@ def test_after_a_second_death_the_others_get_all_queries_until_the_worker_runs_a
     eventually(lambda: ask(port) == b"0", "the restarted worker to answer", 30)
 
 
+@pytest.mark.long
 def test_workers_come_and_go_without_a_lost_query(supervised: Supervised) -> None:
     supervised.start(workers=1, workers_max=2)
     supervised.touch("serve")
@@ -244,6 +246,7 @@ def take_over_at(supervised: Supervised, *addresses: tuple[str, int]) -> list[li
     return list(supervised.wait("node", count=before + 1)[-1]["start"]["addresses"])
 
 
+@pytest.mark.long
 def test_the_installed_release_opens_new_addresses_and_closes_old_ones(
     supervised: Supervised,
 ) -> None:
@@ -287,6 +290,7 @@ def test_a_later_node_that_can_not_start_leaves_the_workers_alone(supervised: Su
     assert ask(port, 5.0) in (b"0", b"1")
 
 
+@pytest.mark.long
 def test_nobody_else_gets_a_door_while_the_node_restarts(supervised: Supervised) -> None:
     with socket.socket() as held:
         held.bind(("127.0.0.1", 0))
@@ -319,6 +323,7 @@ def test_a_node_that_fails_is_started_again_and_that_is_said(supervised: Supervi
     assert status == 0 and "exit status 1" in err
 
 
+@pytest.mark.long
 def test_a_second_supervisor_on_the_same_data_directory_is_told_who_holds_it(
     supervised: Supervised,
     tmp_path: Path,

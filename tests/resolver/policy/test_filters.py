@@ -13,6 +13,8 @@ import sys
 from itertools import product
 from pathlib import Path
 
+import pytest
+
 from dns_node.dns.answer.respond import Client
 from dns_node.resolver.policy.decision import PolicyRequest
 from dns_node.resolver.policy.name_lists import compose_list, make_soa
@@ -118,6 +120,7 @@ def digest(verdicts):
     return hashlib.sha256(json.dumps(verdicts).encode()).hexdigest()[:8]
 
 
+@pytest.mark.long
 def test_lists_get_the_verdicts_that_were_recorded_from_urlfilter():
     for text, expected in json.loads(RECORDED.read_text()).items():
         zone = zone_of_list(text)

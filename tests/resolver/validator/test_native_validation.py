@@ -69,6 +69,7 @@ def run_core_only(world: World, qname: str):
 
 @pytest.mark.parametrize("is_forwarded", [False, True])
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.long
 def test_everyday_responses_do_not_fall_back(kind, is_forwarded):
     world = World(*zones_of(kind))
     world.hides_zones = is_forwarded
