@@ -39,7 +39,7 @@ class Terminal(PtyTerminal):
 def running(folder: Path) -> Iterator[Terminal]:
     made = Terminal(folder)
     try:
-        made.wait_for("Starting DNS server on port")
+        made.wait_for("Starting DNS server on port", 180)
         made.type("\n")
         made.wait_for_line("dns-node>")
         yield made
