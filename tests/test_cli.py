@@ -12,23 +12,9 @@ import pytest
 
 from dns_node import __version__
 from tests.end_to_end.waiting import eventually
-
-ROOT = Path(__file__).resolve().parents[1]
+from tests.fork_server import ROOT, run
 
 LIGHT = "import dns_node.__main__, sys; print(*sorted(m.split('.')[0] for m in sys.modules))"
-
-
-def run(*words, cwd=ROOT, **environment):
-    """Return the finished ``dns-node`` with *words*."""
-    return subprocess.run(
-        [sys.executable, "-m", "dns_node", *map(str, words)],
-        cwd=cwd,
-        env={**os.environ, "PYTHONPATH": str(ROOT), **environment},
-        capture_output=True,
-        text=True,
-        timeout=30,
-        stdin=subprocess.DEVNULL,
-    )
 
 
 def test_the_version_is_that_of_the_package_with_its_commit():
