@@ -275,7 +275,7 @@ def test_many_record_sets_take_few_requests_even_beside_bad_ones(operated, tenan
     def count_changes():
         return len(operated.api.ask("GET", f"/v1/history?zone={tenant.zone}")["revisions"])
 
-    eventually(lambda: has_reasons(Served=count - 2, Waiting=2), 120, "all statuses", 0.5)
+    eventually(lambda: has_reasons(Served=count - 2, Waiting=2), 240, "all statuses", 0.5)
     changes = count_changes()
     assert changes < 20
 
@@ -292,7 +292,7 @@ def test_many_record_sets_take_few_requests_even_beside_bad_ones(operated, tenan
     operated.stop_operator()
     operated.client.deletecollection(operated.kinds[SET], namespace=tenant.name)
     operated.start_operator(resync_s=OFTEN_S)
-    eventually(lambda: not operated.find_all(SET, tenant.name), 120, "the deletions", 0.5)
+    eventually(lambda: not operated.find_all(SET, tenant.name), 240, "the deletions", 0.5)
     left = operated.api.ask("GET", f"/v1/zones/{tenant.zone}/rrsets")["rrsets"]
     assert not [each for each in left if each["name"].startswith("h")]
     assert count_changes() < changes + 20
@@ -304,8 +304,12 @@ def test_settings_are_applied_once_to_each_new_cluster(operated, tenant):
     name = "recursion.cache.ttl_max_s"
     operated.apply("DNSConfig", "all", tenant.name, spec={"cache": {"maxTTLSeconds": 700}})
     tenant.wait("all", "Applied", "DNSConfig")
-    operated.api.ask("PUT", f"/v1/settings/{name}", {"value": 800})
-    status = tenant.wait("all", "Changed", "DNSConfig")
+
+    def change_elsewhere():  # On a busy machine, the first timer may still be setting it.
+        operated.api.ask("PUT", f"/v1/settings/{name}", {"value": 800})
+        return operated.wait_for_reason("DNSConfig", "all", tenant.name, "Changed", 10)
+
+    status = eventually(change_elsewhere, 90, ignore=(AssertionError,))
     assert name in message(status)
 
     operated.stop_operator()

@@ -72,8 +72,9 @@ class RecordCache:
             return {resource, *self._index(resource, ())}
         generation, before = resource.generation, resource.claims
         resource.read(body)
-        is_changed = resource.generation != generation or resource.is_deleted
-        if is_changed or FINALIZER not in resource.finalizers:
+        if is_changed := resource.generation != generation:
+            resource.refusals = 0
+        if is_changed or resource.is_deleted or FINALIZER not in resource.finalizers:
             return {resource, *self._index(resource, before)}
         return set()
 
