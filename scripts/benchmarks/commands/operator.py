@@ -105,6 +105,7 @@ def main(parser: argparse.ArgumentParser, arguments: list[str]) -> None:
         def start(*words: object, **variables: str) -> NodeProcess:
             process = NodeProcess(list(map(str, words)), directory, environment(**variables))
             running.callback(process.end)
+            machine.prefer(process.pid)
             return process
 
         print(f"{options.record_sets:,} record sets; processor time of each program")
