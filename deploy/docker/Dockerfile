@@ -2,30 +2,34 @@
 #
 #   docker build -t dns-node .
 #
-# SYSTEM is an image of Debian 13.  If the checkout has a folder `wheels`, with the packages that
-# scripts/release has built and downloaded, they are used as they are.  Otherwise, the package is
-# built here, and takes its version from .git, which does not become part of the image.
+# SYSTEM is an image of Debian 13.  If the checkout has a folder `wheels`, the wheel that
+# scripts/release has put there is used.  Otherwise, the wheel is built here, and takes its version
+# from .git, which does not become part of the image.
 ARG SYSTEM=debian:trixie-slim
 
 FROM $SYSTEM AS build
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends ca-certificates python3-pip python3-venv
 COPY . /src
 WORKDIR /src
-RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates python3-venv \
-    && python3 -m venv /opt/dns-node
+ENV PATH=/uv/bin:$PATH \
+    SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt \
+    UV_BUILD_CONSTRAINT=/src/deploy/requirements/build.txt
+RUN python3 -m pip install --target /uv --require-hashes -r deploy/requirements/installer.txt
 RUN [ -d wheels ] || { \
         apt-get install -y --no-install-recommends cargo gcc git libc6-dev \
         && scripts/build-page \
-        && /opt/dns-node/bin/pip wheel --wheel-dir wheels .; \
+        && uv build --wheel --out-dir wheels; \
     }
-RUN /opt/dns-node/bin/pip install --no-compile --no-index --find-links wheels dns-node \
-    && /opt/dns-node/bin/pip uninstall -y pip \
+RUN python3 -m venv --without-pip /opt/dns-node \
+    && uv pip install --python /opt/dns-node --no-deps --require-hashes -r deploy/requirements/run.txt \
+    && uv pip install --python /opt/dns-node --no-index wheels/dns_node-*.whl \
     && find /opt/dns-node -type d -name test -prune -exec rm -rf {} + \
     && /opt/dns-node/bin/python -m compileall -q /opt/dns-node/lib
 
 FROM $SYSTEM AS dns-node
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates python3 \
+    && apt-get install -y --no-install-recommends ca-certificates libstdc++6 python3 \
     && rm -rf /var/lib/apt/lists/* /var/cache/* /var/log/* /usr/share/doc/* \
     && install -d -o 65532 -g 65532 -m 700 /var/lib/dns-node \
     && install -d -o 65532 -g 65532 /var/lib/fed

@@ -1,12 +1,22 @@
 # The operator.  Build it in the root of the checkout:
 #
 #   docker build -t dns-node-operator -f deploy/operator/Dockerfile .
-ARG PYTHON=python:3.13-slim
+#
+# kopf and lightkube use Python's default TLS context.  From Python 3.13 on, that rejects an API
+# server whose certificate authority lacks a key usage or a key identifier.
+ARG PYTHON=python:3.12-slim
 
 FROM $PYTHON
-RUN pip install --no-cache-dir "kopf>=1.45" "lightkube>=0.19" cryptography
+COPY deploy/requirements/operator.txt /operator/requirements.txt
+RUN python3 -m venv --without-pip /opt/operator \
+    && python3 -m pip --python /opt/operator install --no-cache-dir --no-deps --require-hashes \
+        -r /operator/requirements.txt
 COPY deploy/operator/dns_node_operator /operator/dns_node_operator
-COPY deploy/helm/dns-node/files/cluster_secrets.py /operator/dns_node_operator/
-ENV PYTHONPATH=/operator
+# The package has a symbolic link to this file.
+COPY deploy/helm/dns-node/files/cluster_secrets.py /helm/dns-node/files/
+# kopf needs the name of its user.  The variable USER provides one for every user ID.
+ENV PATH=/opt/operator/bin:$PATH \
+    PYTHONPATH=/operator \
+    USER=dns-node
 USER 65532:65532
 ENTRYPOINT ["kopf", "run", "-m", "dns_node_operator.handlers", "--all-namespaces"]
