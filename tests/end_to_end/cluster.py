@@ -254,6 +254,12 @@ class Cluster:
         assert answer.status == 0, f"{words}: {answer}"
         return answer
 
+    def document(self, n: int, *words: str) -> Any:
+        """Return the JSON with which node *n* answers a verb."""
+        out = io.StringIO()
+        run_ctl(str(self.data_dir(n)), words, out, output="json")
+        return json.loads(out.getvalue())
+
     def done_with_keys(self, n: int, *words: str) -> CtlAnswer:
         """Like `done`, once node *n* has the cluster's keys: seconds after the first start."""
         return eventually(

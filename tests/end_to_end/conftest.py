@@ -6,6 +6,8 @@ from pathlib import Path
 import pytest
 
 from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.newcomer import Newcomer
+from tests.end_to_end.resetting import reset
 
 ClusterOf = Callable[..., Cluster]
 
@@ -43,6 +45,24 @@ def three_by_two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         yield cluster
     finally:
         cluster.stop()
+
+
+@pytest.fixture(scope="module")
+def shared_newcomer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Newcomer]:
+    """The node behind `newcomer`."""
+    made = Newcomer(tmp_path_factory.mktemp("newcomer"))
+    try:
+        made.cluster.start_all(zones=False)
+        yield made
+    finally:
+        made.cluster.stop()
+
+
+@pytest.fixture
+def newcomer(shared_newcomer: Newcomer) -> Newcomer:
+    """A running node without zones, accounts and settings."""
+    reset(shared_newcomer.cluster)
+    return shared_newcomer
 
 
 def _stop_all(made: list[Cluster]) -> None:

@@ -16,7 +16,7 @@ import dns.rrset
 from tests.end_to_end.waiting import eventually
 
 VALIDATED, REFUSED = "validated", "REFUSED"
-PAUSE_S = 0.002
+PAUSE_S = 0.02
 _NUMBERS = count()
 
 

@@ -18,6 +18,7 @@ class Load:
     refuses, or does not know, is left for the next one."""
 
     cluster: Cluster
+    pause_s: float = 0.01
     acknowledged: list[str] = field(default_factory=list)
     refused: int = 0
     unknown: int = 0
@@ -49,7 +50,7 @@ class Load:
             if status == DONE:
                 self.acknowledged.append(name)
                 number += 1
-                self._stop.wait(0.01)
+                self._stop.wait(self.pause_s)
                 continue
             # The same change again is harmless: a set is meant, and it may be there by now.
             self.refused += status == REFUSED
@@ -77,7 +78,7 @@ class Load:
                 break
             else:
                 self.failed.append("nobody replied")
-            self._stop.wait(0.01)
+            self._stop.wait(self.pause_s)
 
 
 def has_caught_up(cluster: Cluster, n: int) -> bool:

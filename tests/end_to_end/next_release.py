@@ -56,9 +56,8 @@ def make_next_release(folder: Path) -> Path:
     """Copy the package into *folder* as the next release; return what goes before it in
     PYTHONPATH."""
     root = folder / "next"
-    shutil.copytree(
-        ROOT / "dns_node", root / "dns_node", ignore=shutil.ignore_patterns("__pycache__")
-    )
+    # The bytecode is copied too, except for files that another process is still writing.
+    shutil.copytree(ROOT / "dns_node", root / "dns_node", ignore=shutil.ignore_patterns("*.pyc.*"))
     for name, edits in EDITS.items():
         file = root / "dns_node" / name
         text = file.read_text()

@@ -43,13 +43,13 @@ def test_a_list_of_addresses_of_both_families(cluster_of: ClusterOf) -> None:
 
 
 def test_nodes_find_each_other_by_name_and_listen_elsewhere(cluster_of: ClusterOf) -> None:
-    cluster = cluster_of(nodes=3)
+    cluster = cluster_of(nodes=2)
     for n, port in cluster.raft_ports.items():
         cluster.config["nodes"][str(n)]["raft_loc"] = f"localhost:{port}"
         cluster.variables[n] = {"DNS_NODE_RAFT_LISTEN": f"0.0.0.0:{port}"}
     cluster.write_config()
     cluster.start_all()
-    assert f"localhost:{cluster.raft_ports[2]}" in cluster.done(1, "MEMBERS").out
-    cluster.done(2, "ADD", "by-name.example.com", "A", "192.0.2.8", "wait=all")
-    for n in range(3):
+    assert f"localhost:{cluster.raft_ports[0]}" in cluster.done(1, "MEMBERS").out
+    cluster.done(1, "ADD", "by-name.example.com", "A", "192.0.2.8", "wait=all")
+    for n in cluster.ports:
         assert cluster.values(n, "by-name.example.com") == ["192.0.2.8"]

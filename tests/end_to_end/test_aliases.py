@@ -1,19 +1,24 @@
 """ALIAS records have the addresses of their targets, also in signed zones."""
 
+import json
 from collections.abc import Iterator
 
 import pytest
 
-from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.clocks import SEAM
+from tests.end_to_end.cluster import ROOT, Cluster
 
 TIMEOUT_S = 60.0
-"""A target is asked for every 30 seconds."""
+PAUSES = {"dns_node.features.aliases.refresh": {"LEAST_S": 5.0}}
+"""Otherwise a target is looked up only every 30 seconds."""
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Three nodes with a target and an ALIAS at the apex of another zone."""
-    cluster = Cluster(tmp_path_factory.mktemp("aliases"))
+    """Two nodes with a target and an ALIAS at the apex of another zone."""
+    cluster = Cluster(tmp_path_factory.mktemp("aliases"), nodes=2)
+    for n in cluster.ports:
+        cluster.variables[n] = {"PYTHONPATH": f"{SEAM}:{ROOT}", "TEST_PAUSES": json.dumps(PAUSES)}
     try:
         cluster.start_all()
         cluster.done(0, "ADD:", "lb.target.example", "1", "A", "192.0.2.1")
@@ -26,7 +31,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 def test_the_apex_has_the_addresses_of_the_target(cluster: Cluster) -> None:
     for n in cluster.ports:
         cluster.wait_answer(n, "shop.example", "A", ["192.0.2.1"], 20.0)
-    reply = cluster.ask(2, "shop.example", "A")
+    reply = cluster.ask(1, "shop.example", "A")
     assert reply.answer[0].ttl == 120
     assert "the addresses of lb.target.example." in cluster.done(0, "HISTORY", "shop.example").out
 

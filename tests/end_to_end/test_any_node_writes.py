@@ -139,6 +139,35 @@ def _leader(cluster: Cluster) -> str:
     )
 
 
+def test_64_adds_at_one_name_from_three_consoles_are_all_there_on_all_nodes(
+    three: Cluster,
+) -> None:
+    addresses = [f"192.0.2.{i}" for i in range(1, 65)]
+    positions = {n: three.processes[n].out.position() for n in three.ports}
+    for n, process in three.processes.items():
+        lines = [
+            f"ADD: crowd.example.com 60 A {address}\n"
+            for i, address in enumerate(addresses)
+            if i % 3 == n
+        ]
+        process.write("".join(lines))
+    for n in three.ports:
+        eventually(
+            lambda n=n: _oks(three, n, positions[n]) == len(addresses[n::3]),
+            20,
+            f"all ADDs acknowledged by node {n}",
+        )
+    for n in three.ports:
+        three.wait_answer(n, "crowd.example.com", "A", addresses, 5)
+    assert len(three.wait_equal()) == 64
+
+
+def _oks(cluster: Cluster, n: int, position: int) -> int:
+    lines = cluster.processes[n].out.since(position)
+    assert not [line for line in lines if line.startswith(("REFUSED", "UNKNOWN", "ERROR"))], lines
+    return sum(line.startswith("OK") for line in lines)
+
+
 def test_any_node_can_let_another_voter_lead(three: Cluster) -> None:
     leader = three.status(0)["leader"]
     follower, other = (n for n in range(3) if str(n) != leader)

@@ -61,10 +61,10 @@ def write_on(cluster: Cluster, stopped: threading.Event, outcomes: list[int]) ->
 def test_a_running_cluster_is_backed_up_and_restored_as_a_new_one_that_others_join(
     cluster_of: ClusterOf, tmp_path: Path
 ) -> None:
-    old = cluster_of("old")
+    old = cluster_of("old", nodes=2)
     old.start_all()
     for i in range(3):
-        old.done(i, "ADD:", f"b{i}.example.com", "60", "A", f"192.0.2.{i}", "wait=all")
+        old.done(i % 2, "ADD:", f"b{i}.example.com", "60", "A", f"192.0.2.{i}", "wait=all")
     revision = old.status(0)["revision"]
     outcomes: list[int] = []
     stopped = threading.Event()

@@ -23,7 +23,7 @@ def first_answer(cluster: Cluster, n: int, *words: str) -> CtlAnswer:
     """Return what node *n* answers to a request as soon as it answers at all."""
 
     def ask() -> CtlAnswer | None:
-        answer = cluster.ctl(n, *words)
+        answer = cluster.say(n, *words)
         return None if answer.status == NO_NODE else answer
 
     return eventually(ask, 60, "an answer")
@@ -56,10 +56,10 @@ def test_once_health_write_agrees_the_next_change_is_taken(cluster_of: ClusterOf
     (port,) = free_ports(1)
     cluster = cluster_of(node_settings={0: {"http_loc": f"127.0.0.1:{port}"}})
     cluster.start(0)
-    eventually(lambda: cluster.ctl(0, "STATUS").status != NO_NODE, 60)
+    eventually(lambda: cluster.say(0, "STATUS").status != NO_NODE, 60)
     assert not may_write(port)
     cluster.start(1)
     eventually(lambda: may_write(port), 60, "a cluster that takes changes", 0.01)
-    assert cluster.ctl(0, "ACCOUNT", "alice", "viewer").status == 0
+    assert cluster.say(0, "ACCOUNT", "alice", "viewer").status == 0
     cluster.down(1)
     eventually(lambda: not may_write(port), 10, "the loss to be seen", 0.01)

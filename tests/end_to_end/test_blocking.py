@@ -21,6 +21,7 @@ import pytest
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.dns_client import rcode_text
 from tests.end_to_end.ports import free_ports
+from tests.end_to_end.resetting import reset
 from tests.end_to_end.waiting import eventually
 from tests.resolver.pipeline.upstream import Upstream
 
@@ -73,13 +74,9 @@ class Blocking:
             eventually(lambda name=name: self.blocks(name), 20, f"{name} to be blocked")
 
 
-@pytest.fixture()
-def blocking(tmp_path: Path) -> Iterator[Blocking]:
-    """A node that follows no list yet."""
-    folder = tmp_path / "www"
-    folder.mkdir()
-    web = ThreadingHTTPServer(("127.0.0.1", 0), partial(_Quiet, directory=str(folder)))
-    threading.Thread(target=web.serve_forever, daemon=True).start()
+@pytest.fixture(scope="module")
+def shared_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Cluster, int]]:
+    """A node that resolves, and its HTTP port."""
     [port] = free_ports(1)
     with Upstream() as upstream:
         settings = {
@@ -90,14 +87,28 @@ def blocking(tmp_path: Path) -> Iterator[Blocking]:
             },
         }  # fmt: skip
         served = {0: {"http_loc": f"127.0.0.1:{port}"}}
-        cluster = Cluster(tmp_path / "node", 1, settings=settings, node_settings=served)
+        cluster = Cluster(
+            tmp_path_factory.mktemp("node"), 1, settings=settings, node_settings=served
+        )
         try:
             cluster.start_all(zones=False)
-            yield Blocking(cluster, port, web.server_port, folder)
+            yield cluster, port
         finally:
             cluster.stop()
-            web.shutdown()
-            web.server_close()
+
+
+@pytest.fixture()
+def blocking(shared_node: tuple[Cluster, int], tmp_path: Path) -> Iterator[Blocking]:
+    """A node that follows no list yet."""
+    cluster, port = shared_node
+    reset(cluster)
+    eventually(lambda: "no policy zones" in cluster.say(0, "POLICY").out, 30, "the lists to go")
+    eventually(lambda: "hosts.txt" not in cluster.say(0, "STATUS").out, 30, "their alarms to end")
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(_Quiet, directory=str(tmp_path))) as web:
+        made = Blocking(cluster, port, web.server_port, tmp_path)
+        threading.Thread(target=web.serve_forever, args=(0.05,), daemon=True).start()
+        yield made
+        web.shutdown()
 
 
 def test_four_lists_of_all_kinds_block_at_once_and_after_a_restart(blocking: Blocking) -> None:
@@ -240,5 +251,5 @@ def test_an_allow_list_with_a_password_beats_a_gzipped_upload(blocking: Blocking
     cluster.done(0, "POLICY", "update")
     eventually(lambda: not blocking.blocks("ads.example"), 20, "the list to be updated")
     cluster.done(0, "SETTINGS", "recursion.policy.allow_lists", "remove", url)
-    files = (path for path in (blocking.folder.parent / "node").rglob("*") if path.is_file())
+    files = (path for path in cluster.folder.rglob("*") if path.is_file())
     assert not [path for path in files if b"sesame" in path.open("rb").read(32 << 20)]

@@ -14,6 +14,7 @@ import pytest
 
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.continuous_queries import (
+    PAUSE_S,
     VALIDATED,
     ContinuousQueries,
     ask_resolver,
@@ -43,6 +44,7 @@ def validate_until_caches_expire(resolver: Unbound) -> Counter[str]:
         reply = dns.query.udp(query, "127.0.0.1", 10, resolver.port)
         assert reply.flags & dns.flags.AD, reply
         found.update(values(reply, "TXT"))
+        time.sleep(PAUSE_S)
     return found
 
 

@@ -2,19 +2,29 @@
 
 import json
 import signal
+from collections.abc import Iterator
 
 import dns.message
 import dns.query
+import pytest
 
-from tests.end_to_end.conftest import ClusterOf
+from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.waiting import eventually
 
 
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """Three nodes whose file turns cookies on."""
+    made = Cluster(tmp_path_factory.mktemp("settings"), settings={"cookies": {"enabled": True}})
+    try:
+        yield made.start_all(zones=False)
+    finally:
+        made.stop()
+
+
 def test_a_setting_holds_on_all_nodes_but_those_whose_file_has_the_key(
-    cluster_of: ClusterOf,
+    cluster: Cluster,
 ) -> None:
-    cluster = cluster_of(settings={"cookies": {"enabled": True}})
-    cluster.start_all(zones=False)
 
     def version(n: int) -> list[str]:
         query = dns.message.make_query("version.bind", "TXT", "CH")
@@ -33,16 +43,14 @@ def test_a_setting_holds_on_all_nodes_but_those_whose_file_has_the_key(
     eventually(lambda: version(2) == ['"dns-node"'], 10, "the default again")
 
 
-def test_a_zone_that_is_private_in_the_file_of_only_one_node_raises_an_alarm(cluster_of):
+def test_a_zone_that_is_private_in_the_file_of_only_one_node_raises_an_alarm(cluster: Cluster):
     views = json.dumps([{"name": "office", "networks": ["10.0.0.0/8"], "zones": ["corp.example"]}])
-    cluster = cluster_of()
-    cluster.start_all(zones=False)
     cluster.config["views"] = json.loads(views)
     cluster.write_config()
     cluster.kill(0, signal.SIGHUP)
 
     def has_alarm():
-        alarms = json.loads(cluster.ctl(0, "-o", "json", "STATUS").out)["alarms"]
+        alarms = cluster.document(0, "STATUS")["alarms"]
         return any("views" in str(alarm) for alarm in alarms)
 
     eventually(has_alarm, 20, "the alarm")

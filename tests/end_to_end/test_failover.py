@@ -109,14 +109,14 @@ def network(tmp_path):
 def test_a_node_waits_for_its_only_address_and_is_not_healthy_without_it(network):
     network.router.run("ip", "address", "add", f"{FLOATING}/24", "dev", "switch")
     cluster = network.start_nodes([f"{FLOATING}:53"])
-    eventually(lambda: cluster.ctl(0, "STATUS").status == 1, 30, "an alarm")
-    assert FLOATING in cluster.ctl(0, "STATUS").lines[0]
+    eventually(lambda: cluster.say(0, "STATUS").status == 1, 30, "an alarm")
+    assert FLOATING in cluster.say(0, "STATUS").lines[0]
     assert not is_healthy(network, cluster, 0)
     network.router.run("ip", "address", "delete", f"{FLOATING}/24", "dev", "switch")
     network.machines[0].run("ip", "address", "add", f"{FLOATING}/24", "dev", "eth0")
     assert eventually(lambda: network.who_answers(FLOATING), 10, "an answer") == "0"
     assert is_healthy(network, cluster, 0)
-    eventually(lambda: cluster.ctl(0, "STATUS").status == 0, 30, "the end of the alarm")
+    eventually(lambda: cluster.say(0, "STATUS").status == 0, 30, "the end of the alarm")
 
 
 @pytest.mark.parametrize("host", ["0.0.0.0", "192.0.2.1", "::", "::1", "2001:db8::a:1"])
@@ -164,7 +164,7 @@ def test_keepalived_moves_the_address_when_resolving_a_node_or_a_machine_fails(n
         network.start(machine, "keepalived", "--dont-fork", "-lGP", "-f", file, *pids)
     first = int(eventually(lambda: network.who_answers(FLOATING), 60, "the address"))
     other = 1 - first
-    eventually(lambda: cluster.ctl(other, "STATUS").status == 0, 30, "a healthy standby node")
+    eventually(lambda: cluster.say(other, "STATUS").status == 0, 30, "a healthy standby node")
     upstreams[first].rcode = 2
     eventually(lambda: network.resolves(FLOATING), 60, "the address to move to a working resolver")
     assert network.who_answers(FLOATING) == str(other) and is_healthy(network, cluster, first)

@@ -35,8 +35,9 @@ from tests.end_to_end.generated_access import (
     ZONES,
     primary_server,
 )
+from tests.end_to_end.newcomer import Newcomer
 from tests.end_to_end.other_servers import OldServer
-from tests.end_to_end.test_moving_in import SECRET, Newcomer, newcomer  # noqa: F401
+from tests.end_to_end.test_moving_in import SECRET
 from tests.end_to_end.waiting import eventually
 
 pytestmark = pytest.mark.long
@@ -188,7 +189,7 @@ def copy_secondaries(node: Newcomer, report: str) -> None:
     "program", [pytest.param(name, marks=pytest.mark.needs(name)) for name in GENERATORS]
 )
 @pytest.mark.parametrize("seed", range(int(os.environ.get("IMPORT_SEEDS", "1"))))
-def test_clients_gain_nothing_and_losses_are_reported(newcomer, tmp_path, program, seed):  # noqa: F811
+def test_clients_gain_nothing_and_losses_are_reported(newcomer, tmp_path, program, seed):
     (tmp_path / "old").mkdir()
     primary = primary_server(tmp_path / "primary")
     old, arguments, copied = GENERATORS[program](Random(seed), tmp_path / "old", primary.port)

@@ -16,9 +16,10 @@ import pytest
 
 from dns_node.integrations.importing.rights import SIGNED_REQUESTS
 from tests.end_to_end.generated_access import KEYS, NETWORKS, OPEN_ZONE, SOURCES, match_list
+from tests.end_to_end.newcomer import Newcomer
 from tests.end_to_end.other_servers import OldServer
 from tests.end_to_end.test_imported_access import Request, successful_reply
-from tests.end_to_end.test_moving_in import SECRET, Newcomer, newcomer  # noqa: F401
+from tests.end_to_end.test_moving_in import SECRET
 from tests.end_to_end.waiting import eventually
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("named")]
@@ -106,7 +107,7 @@ def is_explained(request: Request, report: str, there: dict[Request, str]) -> bo
 
 
 @pytest.mark.parametrize("seed", range(int(os.environ.get("IMPORT_SEEDS", "1"))))
-def test_clients_get_no_other_view_and_losses_are_reported(newcomer, tmp_path, seed):  # noqa: F811
+def test_clients_get_no_other_view_and_losses_are_reported(newcomer, tmp_path, seed):
     zone = f"zone {SECONDARY} {{ {primary_zone(tmp_path / 'primary', SECONDARY, 'public')} }};"
     primary = OldServer(tmp_path / "primary", "named.conf", OPTIONS + zone, awaited=SECONDARY)
     old = generate(Random(seed), tmp_path / "old", primary.port)

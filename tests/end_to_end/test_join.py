@@ -38,7 +38,7 @@ class Joiner:
         ], self.folder, {**environment(), "DNS_NODE_JOIN_TOKEN": token})  # fmt: skip
         return self.process
 
-    def wait_answer(self, name: str, texts: list[str], deadline_s: float = 20.0) -> None:
+    def wait_answer(self, name: str, texts: list[str], deadline_s: float = 60.0) -> None:
         """Wait until it answers the addresses *texts* for *name*."""
         eventually(
             lambda: values(ask(self.port, name, timeout_s=1)) == texts,

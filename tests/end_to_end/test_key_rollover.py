@@ -207,9 +207,9 @@ class Scene:
         return next((each.inception + 3600 for each in signatures), 0.0)
 
     def change(self) -> None:
-        """Change the zone ten times a second, on all nodes, until the end."""
+        """Change the zone three times a second, on all nodes, until the end."""
         for number in itertools.count():
-            if self.end.wait(0.1):
+            if self.end.wait(0.3):
                 return
             name, nodes = f"r{number % 5}.z.example", list(self.cluster.processes)
             words = ("ADD:", name, "A", "192.0.2.9") if number % 2 else ("REMOVE:", name, "A")

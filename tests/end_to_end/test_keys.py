@@ -21,7 +21,7 @@ pytestmark = pytest.mark.long
 def test_all_machines_lost_and_a_backup_with_the_exported_key_brings_everything_back(
     cluster_of: ClusterOf, tmp_path: Path
 ) -> None:
-    old = cluster_of("old")
+    old = cluster_of("old", nodes=2)
     old.start_all()
     old.done(0, "ADD:", "kept.example.com", "A", "192.0.2.5", "wait=all")
     cookie = learn(old, 0)
@@ -43,7 +43,7 @@ def test_all_machines_lost_and_a_backup_with_the_exported_key_brings_everything_
         stop(old, n)
         shutil.rmtree(old.data_dir(n))
 
-    new = cluster_of("new")
+    new = cluster_of("new", nodes=2)
     said = command(new, "restore", str(file), "--key", str(exported), *how, *of_node(new, 0))
     assert "authentic: made by a voter" in said and "export the new cluster key" in said
     for n in new.ports:
@@ -53,7 +53,7 @@ def test_all_machines_lost_and_a_backup_with_the_exported_key_brings_everything_
         learn(new, n)
         assert is_good(new, n, cookie), "clients notice nothing"
     assert "dns-node key export" in new.status(0)["reminder"], "the new keys have no copy yet"
-    eventually(lambda: not set(secrets) & set(read_keys(new.data_dir(2)).values()), 1, "new keys")
+    eventually(lambda: not set(secrets) & set(read_keys(new.data_dir(1)).values()), 1, "new keys")
 
 
 def test_what_a_removed_node_has_opens_nothing_new(cluster_of: ClusterOf) -> None:

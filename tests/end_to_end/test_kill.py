@@ -19,48 +19,45 @@ QUERY_LIMIT_S = 5.0
 
 
 def test_after_kill_9_of_all_the_cluster_comes_back_with_all_that_was_acknowledged(
-    cluster_of: ClusterOf,
+    three: Cluster,
 ) -> None:
-    cluster = cluster_of()
-    cluster.start_all()
     for i in range(10):
         at = i % 3
         assert (
-            cluster.console(at, f"ADD: all{i}.example.com 60 A 192.0.2.{i} wait=all")[-1][:2]
-            == "OK"
+            three.console(at, f"ADD: all{i}.example.com 60 A 192.0.2.{i} wait=all")[-1][:2] == "OK"
         )
-        assert cluster.console(at, f"ADD: done{i}.example.com 60 A 192.0.2.{i}")[-1][:2] == "OK"
-    for n in cluster.ports:
-        cluster.kill(n, which="all")
-    for n in cluster.ports:
-        cluster.forget(n)
+        assert three.console(at, f"ADD: done{i}.example.com 60 A 192.0.2.{i}")[-1][:2] == "OK"
+    for n in three.ports:
+        three.kill(n, which="all")
+    for n in three.ports:
+        three.forget(n)
 
-    cluster._spawn(0)  # one: everything that was visible everywhere
+    three._spawn(0)  # one: everything that was visible everywhere
     for i in range(10):
-        cluster.wait_answer(0, f"all{i}.example.com", "A", [f"192.0.2.{i}"])
-    cluster.restart(1)  # two: everything acknowledged at all
+        three.wait_answer(0, f"all{i}.example.com", "A", [f"192.0.2.{i}"])
+    three.restart(1)  # two: everything acknowledged at all
     for n in (0, 1):
         for i in range(10):
-            cluster.wait_answer(n, f"done{i}.example.com", "A", [f"192.0.2.{i}"])
+            three.wait_answer(n, f"done{i}.example.com", "A", [f"192.0.2.{i}"])
     eventually(
-        lambda: cluster.console(1, "ADD: two.example.com A 192.0.2.99")[-1][:2] == "OK",
+        lambda: three.console(1, "ADD: two.example.com A 192.0.2.99")[-1][:2] == "OK",
         15,
         "two of three take writes",
         0.2,
     )
     outcomes: list[str] = []
     stop = threading.Event()
-    writer = threading.Thread(target=_write, args=(cluster, 1, outcomes, stop))
+    writer = threading.Thread(target=_write, args=(three, 1, outcomes, stop))
     writer.start()
     try:
-        cluster.restart(2)
-        cluster.wait_answer(2, "two.example.com", "A", ["192.0.2.99"])
+        three.restart(2)
+        three.wait_answer(2, "two.example.com", "A", ["192.0.2.99"])
         eventually(lambda: len(outcomes) > 20, 20, "more writes")
     finally:
         stop.set()
         writer.join(20)
     assert all(line.startswith("OK") for line in outcomes), outcomes
-    cluster.wait_equal()
+    three.wait_equal()
 
 
 def _write(cluster: Cluster, n: int, outcomes: list[str], stop: threading.Event) -> None:
@@ -131,7 +128,7 @@ def test_a_killed_node_process_comes_back_while_its_workers_answer_on(three: Clu
         eventually(lambda: three.say(2, "STATUS").status == 0, 20, "the node to reply", 0.2)
         answered = prober.answers - before
         eventually(
-            lambda: three.ctl(2, "ADD:", "after-node.example.com", "A", "192.0.2.1").status == 0,
+            lambda: three.say(2, "ADD:", "after-node.example.com", "A", "192.0.2.1").status == 0,
             20,
             "a write at the new node process",
             0.2,
@@ -181,13 +178,26 @@ def test_the_log_is_empty_once_all_nodes_hold_everything_in_their_stores(three: 
     eventually(empty, 30, "an empty log on all nodes", 0.3)
 
 
-def test_a_node_that_was_down_for_many_writes_catches_up(cluster_of: ClusterOf) -> None:
-    cluster = cluster_of()
-    cluster.start_all()
-    cluster.down(2)
+def test_a_node_that_was_down_for_many_writes_catches_up(three: Cluster) -> None:
+    three.down(2)
     for i in range(30):
-        assert cluster.console(0, f"ADD: late{i}.example.com A 192.0.2.{i}")[-1][:2] == "OK"
-    cluster.restart(2)
+        assert three.console(0, f"ADD: late{i}.example.com A 192.0.2.{i}")[-1][:2] == "OK"
+    three.restart(2)
     for i in range(30):
-        cluster.wait_answer(2, f"late{i}.example.com", "A", [f"192.0.2.{i}"])
-    cluster.wait_equal()
+        three.wait_answer(2, f"late{i}.example.com", "A", [f"192.0.2.{i}"])
+    three.wait_equal()
+
+
+def test_sigterm_stops_gracefully_and_quickly_and_stays_in_the_cluster(
+    three: Cluster,
+) -> None:
+    members = len(three.done(0, "MEMBERS").lines)
+    process = three.processes[2]
+    process.remember()
+    started_s = time.monotonic()
+    three.kill(2, signal.SIGTERM)
+    assert process.wait(8) == 0
+    assert time.monotonic() - started_s < 6
+    three.forget(2)
+    assert len(three.done(0, "MEMBERS").lines) == members
+    three.restart(2)

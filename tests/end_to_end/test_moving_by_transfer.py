@@ -8,11 +8,10 @@ import pytest
 
 from tests.end_to_end.dns_client import values
 from tests.end_to_end.other_servers import OldServer
-from tests.end_to_end.test_moving_in import SECRET, newcomer  # noqa: F401
+from tests.end_to_end.test_moving_in import SECRET
 from tests.end_to_end.test_moving_views import HEAD, NAMED_CONF, ask
 from tests.end_to_end.waiting import eventually
 
-# ruff: noqa: F811
 pytestmark = [pytest.mark.long, pytest.mark.needs("named")]
 
 OPTIONS = NAMED_CONF.partition("view ")[0].replace("{ none; };\n};", "{ any; };\n};")

@@ -1,21 +1,15 @@
 """Whole servers move in, and both answer the same afterwards."""
 
 import contextlib
-import io
 import sqlite3
-import subprocess
-from contextlib import chdir, redirect_stderr, redirect_stdout
 from pathlib import Path
 
 import pytest
 
-from dns_node.__main__ import main
-from dns_node.diagnostics.printable import counted
 from dns_node.transfers.client import Primary, TransferError, transfer
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.transfers.zone_copy import build_zone
 from dns_node.wire.names import parse_name
-from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.dns_client import ask, values
 from tests.end_to_end.other_servers import INCLUDED, OldServer, run, write_zones
 from tests.end_to_end.ports import free_ports
@@ -82,41 +76,6 @@ api-key=of-the-tests
 webserver-port=API
 security-poll-suffix=
 """
-
-
-class Newcomer:
-    """A node that others move to."""
-
-    def __init__(self, folder: Path, **settings: object):
-        self.cluster = Cluster(folder, nodes=1, settings=settings)
-
-    def moves_in(self, *words: str, zones: int, old: OldServer) -> str:
-        """Import that many *zones* and verify them; returns what is printed."""
-        there = f"127.0.0.1:{old.port}"
-        done = self.bring(*words, "--verify", there)
-        assert done.returncode == 0, done.stdout[-3000:] + done.stderr
-        assert f"\n{counted(zones, 'zone')} imported, 0 unchanged.\n" in f"\n{done.stdout}"
-        assert f" to {there} and " in done.stdout and ": 0 differences" in done.stdout
-        return done.stdout
-
-    def bring(self, *words: str) -> subprocess.CompletedProcess[str]:
-        """Run `dns-node import` with *words*, in this process: a new one takes seconds to start."""
-        command = ["import", "-n", "0", "-c", str(self.cluster.config_file), *map(str, words)]
-        out, err = io.StringIO(), io.StringIO()
-        with chdir(self.cluster.folder), redirect_stdout(out), redirect_stderr(err):
-            status = main(command)
-        return subprocess.CompletedProcess(command, status, out.getvalue(), err.getvalue())
-
-
-@pytest.fixture
-def newcomer(tmp_path):
-    """A running node without zones."""
-    made = Newcomer(tmp_path / "cluster")
-    try:
-        made.cluster.start_all(zones=False)
-        yield made
-    finally:
-        made.cluster.stop()
 
 
 @pytest.mark.needs("named")

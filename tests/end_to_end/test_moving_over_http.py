@@ -3,7 +3,7 @@
 import json
 import threading
 from base64 import b64encode
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
@@ -17,9 +17,9 @@ from dns_node.integrations.importing.checklist import (
 from dns_node.integrations.importing.request import FILES_MAX, UPLOAD_OCTETS_MAX
 from dns_node.transports.http.client import fetch
 from tests.end_to_end.cluster import Cluster
-from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.powerdns_server import KEY, ZONES, PowerDns, ask
+from tests.end_to_end.resetting import reset
 from tests.integrations.importing.test_uploads import ZONE, zone_statement
 
 pytestmark = pytest.mark.long
@@ -33,12 +33,23 @@ FILES = {
 }
 
 
-@pytest.fixture
-def node(cluster_of: ClusterOf) -> Node:
-    """A cluster of one node, and a function that posts an import and checks the status."""
+@pytest.fixture(scope="module")
+def shared_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Cluster, int]]:
+    """A cluster of one node, and its HTTP port."""
     (port,) = free_ports(1)
-    cluster = cluster_of(nodes=1, node_settings={0: {"http_loc": f"127.0.0.1:{port}"}})
-    cluster.start_all(zones=False)
+    http = {0: {"http_loc": f"127.0.0.1:{port}"}}
+    cluster = Cluster(tmp_path_factory.mktemp("imports"), 1, node_settings=http)
+    try:
+        yield cluster.start_all(zones=False), port
+    finally:
+        cluster.stop()
+
+
+@pytest.fixture
+def node(shared_node: tuple[Cluster, int]) -> Node:
+    """An empty node, and a function that posts an import and checks the status."""
+    cluster, port = shared_node
+    reset(cluster)
     token = cluster.done(0, "ACCOUNT", "mover", "administrator").lines[0]
 
     def post(source: dict[str, Any], status: int = 200, **options: bool) -> Any:

@@ -5,12 +5,12 @@ import pytest
 from tests.end_to_end.other_servers import OldServer
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.powerdns_server import KEY, ZONES, PowerDns, ask
-from tests.end_to_end.test_moving_in import PDNS_CONF, newcomer  # noqa: F401
+from tests.end_to_end.test_moving_in import PDNS_CONF
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("pdns_server")]
 
 
-def test_comments_disabled_records_and_the_served_serial_move_in(newcomer, tmp_path):  # noqa: F811
+def test_comments_disabled_records_and_the_served_serial_move_in(newcomer, tmp_path):
     rrset = {
         "name": "www.a.example.",
         "type": "A",
@@ -47,7 +47,7 @@ def test_comments_disabled_records_and_the_served_serial_move_in(newcomer, tmp_p
 
 
 @pytest.mark.needs("pdns-bind")
-def test_zones_of_the_bind_backend_move_in(newcomer, tmp_path):  # noqa: F811
+def test_zones_of_the_bind_backend_move_in(newcomer, tmp_path):
     (api,) = free_ports(1)
     lines = [line for line in PDNS_CONF.splitlines() if "gsqlite3" not in line]
     lines += ["launch=bind", "bind-config=FOLDER/zones.conf"]

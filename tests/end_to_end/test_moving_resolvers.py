@@ -20,8 +20,9 @@ from dns_node.integrations.importing.import_state import (
     Remembered,
     save_remembered,
 )
+from tests.end_to_end.newcomer import Newcomer
 from tests.end_to_end.other_servers import OldServer
-from tests.end_to_end.test_moving_in import Newcomer
+from tests.end_to_end.resetting import reset
 from tests.end_to_end.waiting import eventually
 from tests.integrations.importing.resolver_files import (
     ADGUARD_HOME,
@@ -160,13 +161,19 @@ class Home(Newcomer):
         eventually(check, 40, "the answers", ignore=(AssertionError,))
 
 
-@pytest.fixture
-def home(tmp_path: Path) -> Iterator[Home]:
+@pytest.fixture(scope="module")
+def shared_home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Home]:
     with Upstream() as upstream, ExitStack() as stack:
-        made = Home(tmp_path / "cluster", upstream)
+        made = Home(tmp_path_factory.mktemp("home"), upstream)
         stack.callback(made.cluster.stop)
         made.cluster.start_all(zones=False)
         yield made
+
+
+@pytest.fixture
+def home(shared_home: Home) -> Home:
+    reset(shared_home.cluster)
+    return shared_home
 
 
 @pytest.fixture

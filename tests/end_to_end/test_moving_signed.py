@@ -22,11 +22,11 @@ from tests.end_to_end.continuous_queries import (
     fetch_keys,
 )
 from tests.end_to_end.dns_client import values
+from tests.end_to_end.newcomer import Newcomer
 from tests.end_to_end.other_servers import OldServer, run
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.powerdns_server import KEY, ZONES, PowerDns
 from tests.end_to_end.powerdns_server import ask as ask_api
-from tests.end_to_end.test_moving_in import Newcomer
 from tests.end_to_end.test_moving_views import HEAD, INSIDE, OUTSIDE, ask
 from tests.end_to_end.test_signing import verify
 from tests.end_to_end.test_taking_over_keys import run_here

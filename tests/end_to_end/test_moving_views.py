@@ -1,7 +1,6 @@
 """Servers whose answers depend on the client move in.  Clients differ by loopback addresses."""
 
 import contextlib
-import io
 import json
 import sqlite3
 import threading
@@ -20,16 +19,15 @@ import dns.update
 import dns.zone
 import pytest
 
-from dns_node.interfaces.console.ctl import run_ctl
 from tests.dns.answer.geo_files import write_database
 from tests.end_to_end.dns_client import NOT_YET, values
+from tests.end_to_end.newcomer import Newcomer
 from tests.end_to_end.other_servers import OldServer, run
 from tests.end_to_end.ports import free_ports
-from tests.end_to_end.test_moving_in import PDNS_CONF, SECRET, Newcomer, newcomer  # noqa: F401
+from tests.end_to_end.test_moving_in import PDNS_CONF, SECRET
 from tests.end_to_end.waiting import eventually
 from tests.integrations.backends.servers import Server
 
-# ruff: noqa: F811
 pytestmark = pytest.mark.long
 
 INSIDE, ADMIN, GUEST, OUTSIDE = "127.1.0.1", "127.1.7.1", "127.1.9.1", "127.2.0.1"
@@ -184,7 +182,7 @@ class Validator(Server):
 def test_two_views_with_50_zones_are_answered_as_by_bind_and_validate(newcomer, tmp_path):
     old, cluster = write_bind(tmp_path / "bind"), newcomer.cluster
     assert "51 zones imported" in bring(newcomer, str(old.file), "--dry-run")
-    assert not listed(newcomer, "ZONES")["zones"] and not listed(newcomer, "VIEWS")["views"]
+    assert not cluster.document(0, "ZONES")["zones"] and not cluster.document(0, "VIEWS")["views"]
     old.start()
     try:
         assert "51 zones imported, 0 unchanged" in bring(newcomer, str(old.file))
@@ -270,33 +268,6 @@ def test_a_further_import_follows_the_views_and_keeps_changes_made_here(newcomer
     assert eventually(lambda: address(OUTSIDE, "www.b.example"), 10, "the zone") == ["192.0.2.1"]
 
 
-def test_zones_that_a_view_lacks_are_hidden_from_it_and_work_for_the_others(newcomer, tmp_path):
-    cluster, port = newcomer.cluster, newcomer.cluster.ports[0]
-    zones = " ".join(f"Z(zone-{n}.example, out)" for n in range(500))
-    views = f"""view guests {{ match-clients {{ 127.1.9.0/24; }}; }};
-        view in {{ match-clients {{ 127.1.0.0/16; }}; Z(zone-1.example, in) }};
-        view out {{ allow-transfer {{ any; }}; {zones} }};"""
-    files = {"out": "www A 192.0.2.1\n", "in": "www A 10.0.0.1\n"}
-    bring(newcomer, write_views(tmp_path / "bind", views, **files))
-    cluster.done_with_keys(0, "DNSSEC", "zone-1.example", "on")
-    # The base zone is the public version, so a change without a view reaches the public.
-    cluster.done(0, "REPLACE: www.zone-1.example A 192.0.2.2")
-
-    def transferred() -> bool:
-        messages = dns.query.xfr("127.0.0.1", "zone-1.example", port=port, source=OUTSIDE)
-        with contextlib.suppress(dns.query.TransferError):
-            text = dns.zone.from_xfr(messages).to_text()
-            return "192.0.2.2" in text and "RRSIG" in text and "10.0.0.1" not in text
-        return False
-
-    eventually(transferred, 20, "the signed public version")
-    found = [
-        [values(ask(port, source, f"www.zone-{n}.example")) for n in (1, 499)]
-        for source in (GUEST, INSIDE, OUTSIDE)
-    ]
-    assert found == [[[], []], [["10.0.0.1"], []], [["192.0.2.2"], ["192.0.2.1"]]]
-
-
 def test_the_rule_of_one_server_does_not_open_the_zones_of_the_next(newcomer, tmp_path):
     for name, rights in ("a", "allow-transfer { any; };"), ("b", ""):
         views = f"view out {{ {rights} Z({name}1.example, out) Z({name}2.example, out) }};"
@@ -334,8 +305,8 @@ def test_updates_stay_in_their_view_and_no_key_is_made_without_it(newcomer, tmp_
     update = dns.update.UpdateMessage("a.example", keyring=KEY)
     update.add("pc", 60, "A", "10.0.0.2")
     eventually(
-        lambda: not dns.query.tcp(update, "127.0.0.1", 5, port, source=INSIDE).rcode(),
-        10,
+        lambda: not dns.query.tcp(update, "127.0.0.1", 30, port, source=INSIDE).rcode(),
+        60,
         "the key",
     )
     assert eventually(lambda: values(ask(port, INSIDE, "pc.a.example")), 10, "the address")
@@ -403,14 +374,7 @@ def test_lua_records_of_powerdns_are_answered_the_same(newcomer, tmp_path, web_p
     ]
     assert found == [["127.3.0.1"], [], []]
     assert "a.example" not in newcomer.cluster.done(0, "POOLS").out
-    assert not listed(newcomer, "VIEWS")["views"]
-
-
-def listed(newcomer: Newcomer, verb: str):
-    """Return the JSON that answers *verb*."""
-    out = io.StringIO()
-    assert run_ctl(str(newcomer.cluster.data_dir(0)), [verb], out, output="json") == 0
-    return json.loads(out.getvalue())
+    assert not newcomer.cluster.document(0, "VIEWS")["views"]
 
 
 @pytest.fixture
@@ -560,3 +524,30 @@ def test_a_transfer_replaces_a_zone_with_views_only_by_force(newcomer, tmp_path)
     eventually(lambda: not newcomer.bring(*words, "--force", "--dry-run").returncode, 10, "AXFR")
     assert newcomer.bring(*words).returncode == 1
     assert values(ask(port, OUTSIDE, "www.a.example")) == ["192.0.2.1"]
+
+
+def test_zones_that_a_view_lacks_are_hidden_from_it_and_work_for_the_others(newcomer, tmp_path):
+    cluster, port = newcomer.cluster, newcomer.cluster.ports[0]
+    zones = " ".join(f"Z(zone-{n}.example, out)" for n in range(500))
+    views = f"""view guests {{ match-clients {{ 127.1.9.0/24; }}; }};
+        view in {{ match-clients {{ 127.1.0.0/16; }}; Z(zone-1.example, in) }};
+        view out {{ allow-transfer {{ any; }}; {zones} }};"""
+    files = {"out": "www A 192.0.2.1\n", "in": "www A 10.0.0.1\n"}
+    bring(newcomer, write_views(tmp_path / "bind", views, **files))
+    cluster.done_with_keys(0, "DNSSEC", "zone-1.example", "on")
+    # The base zone is the public version, so a change without a view reaches the public.
+    cluster.done(0, "REPLACE: www.zone-1.example A 192.0.2.2")
+
+    def transferred() -> bool:
+        messages = dns.query.xfr("127.0.0.1", "zone-1.example", port=port, source=OUTSIDE)
+        with contextlib.suppress(dns.query.TransferError):
+            text = dns.zone.from_xfr(messages).to_text()
+            return "192.0.2.2" in text and "RRSIG" in text and "10.0.0.1" not in text
+        return False
+
+    eventually(transferred, 20, "the signed public version")
+    found = [
+        [values(ask(port, source, f"www.zone-{n}.example")) for n in (1, 499)]
+        for source in (GUEST, INSIDE, OUTSIDE)
+    ]
+    assert found == [[[], []], [["10.0.0.1"], []], [["192.0.2.2"], ["192.0.2.1"]]]

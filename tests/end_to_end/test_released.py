@@ -2,10 +2,8 @@
 
 import json
 import shutil
-import subprocess
-import sys
 import urllib.request
-from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import dns.message
 import dns.query
@@ -14,8 +12,8 @@ import dns.tsigkeyring
 import dns.update
 import pytest
 
+from dns_node.__main__ import main
 from tests import released
-from tests.end_to_end.cluster import environment
 from tests.end_to_end.ports import free_ports
 
 each_release = pytest.mark.parametrize("release", released.RELEASES)
@@ -30,20 +28,17 @@ def test_what_was_released_is_still_offered(release, name, offered):
     assert not released.read(release, name) - offered()
 
 
-def test_every_released_option_is_still_taken():
+def test_every_released_option_is_still_taken(capsys):
     wanted: dict[str, set[str]] = {}
     for line in {line for each in released.RELEASES for line in released.read(each, "options")}:
         subcommand, _, option = line.rpartition(" ")
         wanted.setdefault(subcommand, set()).add(option)
 
-    def missing(subcommand: str) -> set[str]:
-        words = [word for word in (subcommand, "--help") if word]
-        command = [sys.executable, "-m", "dns_node", *words]
-        text = subprocess.run(command, capture_output=True, text=True, env=environment()).stdout
-        return {f"{subcommand} {each}" for each in wanted[subcommand] if each not in text}
-
-    with ThreadPoolExecutor(4) as pool:
-        assert not set().union(*pool.map(missing, wanted))
+    for subcommand, options in wanted.items():
+        with suppress(SystemExit):
+            main([*subcommand.split(), "--help"])
+        text = capsys.readouterr().out
+        assert not [each for each in options if each not in text], subcommand
 
 
 @pytest.fixture

@@ -42,15 +42,16 @@ def alarms(cluster: Cluster) -> list[str]:
     return [line for line in first if line != "healthy"]
 
 
+@pytest.mark.parametrize("pause_s", [0.1, pytest.param(0.01, marks=pytest.mark.soak)])
 def test_one_node_after_the_other_goes_on_with_the_next_schema_and_nothing_is_lost(
-    cluster_of: ClusterOf, tmp_path: Path
+    cluster_of: ClusterOf, tmp_path: Path, pause_s: float
 ) -> None:
     new = make_next_release(tmp_path)
     cluster = cluster_of()
     cluster.start_all()
     place = ("-n", "0", "-c", str(cluster.config_file))
     assert backup(ROOT, str(tmp_path / "before"), *place).returncode == 0
-    load = Load(cluster).begin()
+    load = Load(cluster, pause_s).begin()
     try:
         upgrade(cluster, load, 0, new)
         # Two releases in one cluster: it goes on as before, and the way back is open.

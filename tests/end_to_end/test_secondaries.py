@@ -22,7 +22,6 @@ from tests.end_to_end.secondaries import (
 from tests.end_to_end.waiting import eventually
 
 ZONE = "example.com."
-CHANGES = 1000
 NOT_YET = (dns.exception.DNSException,)
 WHOLE = f"AXFR of {ZONE}"
 
@@ -31,10 +30,16 @@ pytestmark = [pytest.mark.slow, pytest.mark.needs("named", "nsd", "knotd")]
 Site = tuple[Cluster, list[SecondaryServer], int]
 
 
+@pytest.fixture(scope="module", params=[150, pytest.param(1000, marks=pytest.mark.soak)])
+def changes(request: pytest.FixtureRequest) -> int:
+    """The number of changes to make. Each size gets a new site."""
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+def site(tmp_path_factory: pytest.TempPathFactory, changes: int) -> Iterator[Site]:
     """Three nodes, their secondary servers, and the leader, which these ask first."""
-    folder = tmp_path_factory.mktemp("site")
+    folder = tmp_path_factory.mktemp(f"site-{changes}-")
     cluster = Cluster(folder / "cluster")
     servers: list[SecondaryServer] = []
     try:
@@ -97,16 +102,18 @@ def check_equal(
     return ours
 
 
-def test_they_follow_by_ixfr_while_the_leader_that_they_ask_is_killed(site: Site) -> None:
+def test_they_follow_by_ixfr_while_the_leader_that_they_ask_is_killed(
+    site: Site, changes: int
+) -> None:
     cluster, servers, leader = site
     wait_equal(cluster, servers, leader)
     nodes = [n for n in cluster.ports if n != leader]
-    for number in range(CHANGES):
+    for number in range(changes):
         node = nodes[number % 2]
-        if number == CHANGES // 3:
+        if number == changes // 3:
             before = count_whole(cluster, [leader])
             cluster.down(leader)
-        change = f"host{number % 400}.{ZONE} 300 A 192.0.2.{number % 250 + 1}"
+        change = f"host{number % (changes * 2 // 5)}.{ZONE} 300 A 192.0.2.{number % 250 + 1}"
         is_done = partial(is_changed, cluster, node, change.split())
         eventually(is_done, 60, f"the change {change}", 0.05)
     check_equal(cluster, servers, nodes[0])

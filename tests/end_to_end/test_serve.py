@@ -104,7 +104,7 @@ def test_a_node_alone_stops_at_initializing_raft_until_a_second_one_comes(
 def test_a_node_whose_store_holds_zones_answers_from_it_alone_and_says_so(
     cluster_of: ClusterOf,
 ) -> None:
-    cluster = cluster_of()
+    cluster = cluster_of(nodes=2)
     cluster.start_all()
     for n in cluster.ports:
         cluster.kill(n, signal.SIGTERM)

@@ -20,8 +20,6 @@ pytestmark = [
 ]  # fmt: skip
 OF_SIGNER = {"RRSIG", "NSEC", "NSEC3", "NSEC3PARAM", "DNSKEY", "CDS", "CDNSKEY"}
 LABELS = ["a", "b", "c.d", "www", "x.y.z", "*.wild", "d"]
-ROUNDS = 34
-"""So many versions each of the three primaries has."""
 
 TIMERS = "2 1 100000 300"
 """A node that has just been restarted misses notices."""
@@ -76,9 +74,16 @@ def verify(site: Site, n: int, zone: str, folder: Path) -> None:
         assert "fully validated" in done.stdout, done
 
 
-def test_a_hundred_versions_arrive_and_are_signed(site: Site, tmp_path: Path) -> None:
+def next_serial(primary: PrimaryServer) -> int:
+    """Return the serial after the one that *primary* serves."""
+    return transfer(primary.port, primary.zone).get_soa().serial + 1
+
+
+@pytest.mark.parametrize("rounds", [8, pytest.param(34, marks=pytest.mark.soak)])
+def test_many_versions_arrive_and_are_signed(site: Site, tmp_path: Path, rounds: int) -> None:
     rng = random.Random(7)
-    for serial in range(2, 2 + ROUNDS):
+    first = max(map(next_serial, site.primaries.values()))
+    for serial in range(first, first + rounds):
         for primary in site.primaries.values():
             names = rng.sample(LABELS, rng.randrange(1, len(LABELS)))
             lines = [f"{name} A 192.0.2.{rng.randrange(250)}" for name in names]
@@ -90,7 +95,7 @@ def test_a_hundred_versions_arrive_and_are_signed(site: Site, tmp_path: Path) ->
                     ask_serials("127.0.0.1", port, [name])[name] == serial,
                 30, f"{name} {serial}", 0.05, NOT_YET,
             )  # fmt: skip
-        if serial == ROUNDS // 2:
+        if serial == first + rounds // 2:
             site.cluster.restart_hard(site.leader())
     for primary in site.primaries.values():
         for n in site.cluster.ports:
@@ -103,7 +108,8 @@ def test_a_hundred_versions_arrive_and_are_signed(site: Site, tmp_path: Path) ->
 def test_the_serial_at_the_primary_is_shown(site: Site) -> None:
     site.cluster.done(2, "DNSSEC", "nsd.example", "nsec3")
     rows = [line.split() for line in site.cluster.done(2, "ZONES").lines if "nsd.example" in line]
-    assert rows[0][-2:] == [str(1 + ROUNDS), "there"] and int(rows[0][1]) > 1 + ROUNDS
+    there = next_serial(site.primaries["nsd"]) - 1
+    assert rows[0][-2:] == [str(there), "there"] and int(rows[0][1]) > there
 
 
 def test_a_signed_copy_expires_with_its_primary(site: Site) -> None:

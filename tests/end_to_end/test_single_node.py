@@ -66,13 +66,13 @@ def test_the_node_is_healthy_without_its_node_process(one: Cluster) -> None:
 @pytest.mark.slow
 def test_a_worker_that_hangs_is_an_alarm_until_it_goes_on(one: Cluster) -> None:
     worker = one.processes[0].workers()[0]
-    eventually(lambda: one.ctl(0, "STATUS").status == 0, 10)
+    eventually(lambda: one.say(0, "STATUS").status == 0, 10)
     os.kill(worker, signal.SIGSTOP)
     try:
-        eventually(lambda: one.ctl(0, "STATUS").status == 1, 18)
+        eventually(lambda: one.say(0, "STATUS").status == 1, 18)
     finally:
         os.kill(worker, signal.SIGCONT)
-    eventually(lambda: one.ctl(0, "STATUS").status == 0, 10)
+    eventually(lambda: one.say(0, "STATUS").status == 0, 10)
 
 
 def test_a_name_without_a_zone_gets_one_at_its_registrable_domain_and_the_user_is_told(
@@ -199,23 +199,6 @@ def test_a_restart_keeps_all_changes_and_does_not_add_removed_records_again(
 
 
 @pytest.mark.long
-def test_sigterm_stops_gracefully_and_quickly_and_stays_in_the_cluster(
-    cluster_of: ClusterOf,
-) -> None:
-    cluster = cluster_of()
-    cluster.start_all()
-    members = len(cluster.done(0, "MEMBERS").lines)
-    process = cluster.processes[2]
-    process.remember()
-    started_s = time.monotonic()
-    cluster.kill(2, signal.SIGTERM)
-    assert process.wait(8) == 0
-    assert time.monotonic() - started_s < 6
-    cluster.forget(2)
-    assert len(cluster.done(0, "MEMBERS").lines) == members
-
-
-@pytest.mark.long
 def test_the_end_of_stdin_ends_the_console_and_not_the_node_and_burns_no_cpu(
     cluster_of: ClusterOf,
 ) -> None:
@@ -250,21 +233,17 @@ def test_ctl_without_a_running_node_exits_3_and_says_which(cluster_of: ClusterOf
 
 
 @pytest.mark.long
-def test_a_second_start_of_the_same_node_is_refused_while_the_first_goes_on(
-    cluster_of: ClusterOf, tmp_path: Path
-) -> None:
-    cluster = cluster_of(nodes=1)
-    cluster.start_all()
-    first = cluster.processes.pop(0)
+def test_a_second_start_of_the_same_node_is_refused_while_the_first_goes_on(one: Cluster) -> None:
+    first = one.processes.pop(0)
     try:
-        second = cluster._spawn(0)
+        second = one._spawn(0)
         assert second.wait(15) != 0
         said = "\n".join(second.err.since() + second.out.since())
         assert "Traceback" not in said and "lock" in said or "running" in said or "use" in said
-        cluster.forget(0)
-        assert cluster.values(0, "example.com") == ["1.2.3.4"]
+        one.forget(0)
+        assert one.values(0, "example.com") == ["1.2.3.4"]
     finally:
-        cluster.processes[0] = first
+        one.processes[0] = first
 
 
 def test_without_any_answer_the_start_up_line_names_the_port(one: Cluster) -> None:
@@ -291,3 +270,14 @@ def test_without_arguments_a_cluster_of_one_serves_example_com_on_port_10053(
         assert values(ask(10053, "newdomain.com")) == ["1.3.3.7"]
     finally:
         assert process.end() == []
+
+
+def test_an_operation_that_is_done_already_is_answered_the_same_again(
+    one: Cluster,
+) -> None:
+    line = f"ADD: again.example.com 60 A 192.0.2.1 operation={'ab' * 16}"
+    first = one.console(0, line)[-1]
+    assert first.startswith("OK example.com. serial"), first
+    assert one.console(0, "REMOVE: again.example.com A")[-1].startswith("OK")
+    assert one.console(0, line)[-1] == first
+    assert one.values(0, "again.example.com") == []

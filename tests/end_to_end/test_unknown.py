@@ -44,16 +44,3 @@ def test_the_leader_without_a_majority_says_unknown_and_the_retry_is_done_once(
         assert cluster.values(n, "unsure.example.com") == ["192.0.2.1"]
     history = cluster.done(leader, "HISTORY", "example.com").out
     assert history.count("+ unsure.example.com.") == 1, history
-
-
-def test_an_operation_that_is_done_already_is_answered_the_same_again(
-    cluster_of: ClusterOf,
-) -> None:
-    cluster = cluster_of(nodes=1)
-    cluster.start_all()
-    line = f"ADD: again.example.com 60 A 192.0.2.1 operation={'ab' * 16}"
-    first = cluster.console(0, line)[-1]
-    assert first.startswith("OK example.com. serial"), first
-    assert cluster.console(0, "REMOVE: again.example.com A")[-1].startswith("OK")
-    assert cluster.console(0, line)[-1] == first
-    assert cluster.values(0, "again.example.com") == []

@@ -15,10 +15,9 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.end_to_end.other_servers import OldServer, run
 from tests.end_to_end.ports import free_ports
-from tests.end_to_end.test_moving_in import KNOT_CONF, PDNS_CONF, SECRET, newcomer  # noqa: F401
+from tests.end_to_end.test_moving_in import KNOT_CONF, PDNS_CONF, SECRET
 from tests.end_to_end.test_moving_views import HEAD, INTERNAL, NAMED_CONF, PUBLIC
 
-# ruff: noqa: F811
 pytestmark = [pytest.mark.long, pytest.mark.needs("named")]
 
 OPTIONS = NAMED_CONF.partition("view ")[0]

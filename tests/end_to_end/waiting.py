@@ -7,13 +7,15 @@ from typing import TypeVar
 Answer = TypeVar("Answer")
 
 _POLL_S = 0.02
+_LATE_POLL_S = 0.2
+"""The pause grows to this during a long wait, since polling slows down what it waits for."""
 
 
 def eventually(
     ask: Callable[[], Answer],
     deadline_s: float = 10.0,
     what: str = "",
-    poll_s: float = _POLL_S,
+    poll_s: float | None = None,
     ignore: tuple[type[BaseException], ...] = (),
 ) -> Answer:
     """Return the first true answer of *ask*, asked again until *deadline_s* is over.
@@ -21,7 +23,7 @@ def eventually(
     An exception named in *ignore* counts as "not yet".  Raises AssertionError with *what* and the
     last answer when time is up, so that the failing test says what it waited for.
     """
-    end = time.monotonic() + deadline_s
+    start_s = time.monotonic()
     while True:
         try:
             answer = ask()
@@ -31,10 +33,11 @@ def eventually(
             if answer:
                 return answer
             last = answer
-        if time.monotonic() >= end:
+        waited_s = time.monotonic() - start_s
+        if waited_s >= deadline_s:
             name = what or getattr(ask, "__name__", "the condition")
             raise AssertionError(f"not within {deadline_s:g} s: {name}; last answer: {last!r}")
-        time.sleep(poll_s)
+        time.sleep(min(_POLL_S + waited_s / 10, _LATE_POLL_S) if poll_s is None else poll_s)
 
 
 def always(ask: Callable[[], object], for_s: float, what: str = "") -> None:

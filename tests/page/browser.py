@@ -10,7 +10,7 @@ CHROMIUM = {
     "executable_path": "/usr/bin/chromium-headless-shell",
     "args": [
         "--no-sandbox", "--disable-background-networking", "--disable-component-update",
-        "--disable-sync",
+        "--disable-sync", "--disable-gpu", "--disable-software-rasterizer",
     ],
 }  # fmt: skip
 """How the system's Chromium is started: also as root, and asking for nothing by itself.  The
@@ -40,6 +40,7 @@ class Person:
         self.clicks = 0
         self.faults: list[str] = []
         self.page = self._open_tab()
+        self._viewport = self.page.viewport_size
         self.log_in()
 
     def _open_tab(self) -> Any:
@@ -49,9 +50,23 @@ class Person:
         return page
 
     def start_afresh(self) -> None:
-        """Go on in a new tab, without pending changes."""
-        self.page.close()
-        self.page = self._open_tab()
+        """Unload the page, and forget pending changes, intercepted requests, clicks and faults.
+
+        The tab is kept, since a new one needs a new process, which compiles all scripts again.
+        """
+        if self.page.is_closed():
+            self.page = self._open_tab()
+        self.page.goto(f"{self.base}/health/write")  # It has the page's origin, and no scripts.
+        self.page.unroute_all(behavior="ignoreErrors")
+        self.page.evaluate("sessionStorage.clear()")
+        if self.page.viewport_size != self._viewport:
+            self.page.set_viewport_size(self._viewport)
+        self.clicks, self.faults = 0, []
+
+    def forget_session(self) -> None:
+        """Delete the cookies and all else that the page keeps between visits."""
+        self.context.clear_cookies()
+        self.page.evaluate("localStorage.clear()")
 
     def log_in(self) -> None:
         """Open the link that LOGIN prints."""
@@ -132,11 +147,13 @@ class Person:
             " && !document.body.innerText.includes('Loading')"
         )
 
-    def find_barriers(self) -> list[str]:
-        """Return what axe finds on the screen."""
+    def find_barriers(self, *rules: str) -> list[str]:
+        """Return what axe finds on the screen, with all its rules or only with *rules*."""
         import axe_playwright_python
 
         axe = Path(axe_playwright_python.__file__).with_name("axe.min.js")
-        self.page.add_script_tag(path=str(axe))
-        found = self.page.evaluate("axe.run(document, {resultTypes: ['violations']})")
-        return [f"{each['id']}: {each['nodes'][0]['html'][:160]}" for each in found["violations"]]
+        if not self.page.evaluate("'axe' in window"):
+            self.page.add_script_tag(path=str(axe))
+        options = {"resultTypes": ["violations"]} | ({"runOnly": list(rules)} if rules else {})
+        found = self.page.evaluate("async it => (await axe.run(document, it)).violations", options)
+        return [f"{each['id']}: {each['nodes'][0]['html'][:160]}" for each in found]

@@ -20,9 +20,9 @@ RESOLVER = {"mode": "forwarding", "upstreams": ["127.0.0.1:9"], "fallback": Fals
 def cluster(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[tuple[Cluster, list[int]]]:
-    """Nodes with the page (three, or the module's `NODES`), and their HTTP ports."""
+    """Nodes with the page (one, or the module's `NODES`), and their HTTP ports."""
     subprocess.run([ROOT / "scripts" / "build-page"], check=True)
-    ports = free_ports(getattr(request.module, "NODES", 3))
+    ports = free_ports(getattr(request.module, "NODES", 1))
     cluster = Cluster(
         tmp_path_factory.mktemp("page"),
         nodes=len(ports),
@@ -66,13 +66,20 @@ def api(cluster: tuple[Cluster, list[int]]) -> Ask:
     return ask
 
 
-@pytest.fixture
-def person(browser: Any, cluster: tuple[Cluster, list[int]]) -> Iterator[Person]:
-    """Somebody at node 0, and a zone a.test with the address 192.0.2.1 for www."""
-    running, ports = cluster
-    running.done(0, "REPLACE", "www.a.test", "300", "A", "192.0.2.1")
-    found = Person(browser, running, ports)
-    found.context.grant_permissions(["clipboard-read", "clipboard-write"])
+@pytest.fixture(scope="module")
+def admin(browser: Any, cluster: tuple[Cluster, list[int]]) -> Iterator[Person]:
+    """The administrator at node 0, whose tab the tests of a module share."""
+    found = Person(browser, *cluster, permissions=["clipboard-read", "clipboard-write"])
     yield found
-    assert not found.faults
     found.context.close()
+
+
+@pytest.fixture
+def person(admin: Person) -> Iterator[Person]:
+    """Somebody who has just logged in, and a zone a.test with the address 192.0.2.1 for www."""
+    admin.start_afresh()
+    admin.forget_session()
+    admin.cluster.done(0, "REPLACE", "www.a.test", "300", "A", "192.0.2.1")
+    admin.log_in()
+    yield admin
+    assert not admin.faults

@@ -4,17 +4,13 @@ Most edits are made in the Text tab.  The rules themselves have property tests i
 """
 
 import json
-import subprocess
 from collections.abc import Iterator
 from itertools import count
 from typing import Any
 
 import pytest
 
-from tests.end_to_end.cluster import ROOT, Cluster
-from tests.end_to_end.ports import free_ports
 from tests.page.browser import Ask, Person
-from tests.page.conftest import RESOLVER
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
 
@@ -22,31 +18,13 @@ CHANGES = "**/v1/changes"
 _zone_numbers = count()
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Cluster, list[int]]]:
-    """One node with the page."""
-    subprocess.run([ROOT / "scripts" / "build-page"], check=True)
-    ports = free_ports(1)
-    cluster = Cluster(
-        tmp_path_factory.mktemp("drafts"),
-        1,
-        settings={"recursion": RESOLVER},
-        node_settings={0: {"http_loc": f"127.0.0.1:{ports[0]}"}},
-    )
-    try:
-        cluster.start_all(zones=False)
-        yield cluster, ports
-    finally:
-        cluster.stop()
-
-
 class Tab:
-    """A new browser tab with the text of a new zone, in which www has the address 192.0.2.1."""
+    """A browser tab with the text of a new zone, in which www has the address 192.0.2.1."""
 
     def __init__(self, person: Person, api: Ask):
         self.person, self.api, self.zone = person, api, f"z{next(_zone_numbers)}.test."
-        self.put("www", "192.0.2.1")
         person.start_afresh()
+        self.put("www", "192.0.2.1")
         self.page = person.page
         self.area = self.page.locator("main textarea")
         person.open("zones", self.zone, "text")
@@ -84,11 +62,6 @@ class Tab:
         while not held:
             self.page.get_by_role("button", name="Publishing").wait_for()
         return held[0]
-
-
-@pytest.fixture(scope="module")
-def admin(browser: Any, cluster: tuple[Cluster, list[int]]) -> Person:
-    return Person(browser, *cluster)
 
 
 @pytest.fixture
@@ -184,6 +157,7 @@ def test_closing_the_tab_with_a_pending_change_asks_first(tab: Tab) -> None:
         tab.page.close(run_before_unload=True)
     assert asked.value.type == "beforeunload"
     asked.value.dismiss()
+    tab.page.close()
 
 
 def test_records_that_a_delegation_hides_are_not_called_live(tab: Tab) -> None:

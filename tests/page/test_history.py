@@ -5,7 +5,6 @@ import pytest
 from tests.page.browser import Ask, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
-NODES = 1
 
 
 def put(name: str, *records: str, **more: object) -> dict[str, object]:

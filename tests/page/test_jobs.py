@@ -13,6 +13,7 @@ from tests.features.backups.places import reading
 from tests.page.browser import Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+NODES = 3
 
 SERVER = "Another nameserver (transfers of a zone)"
 LINES = 'mail A 192.0.2.25\n@ MX 10 mail\n@ TXT "v=spf1 mx -all"'

@@ -14,6 +14,7 @@ from tests.page.browser import Ask, Person
 from tests.page.keycloak import PASSWORD, SECRET, Keycloak
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm", "keycloak")]
+NODES = 3
 
 
 class Balancer(socketserver.ThreadingTCPServer):

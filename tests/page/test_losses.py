@@ -15,7 +15,7 @@ def test_another_address_joins_those_that_are_there(person: Person) -> None:
     person.open("zones", "a.test.")
     person.add("www", "192.0.2.99")
     person.publish()
-    assert sorted(person.cluster.values(1, "www.a.test")) == ["192.0.2.1", "192.0.2.99"]
+    assert sorted(person.cluster.values(0, "www.a.test")) == ["192.0.2.1", "192.0.2.99"]
 
 
 def test_another_address_joins_one_that_is_only_pending(person: Person) -> None:
@@ -23,7 +23,7 @@ def test_another_address_joins_one_that_is_only_pending(person: Person) -> None:
     for name, address in (("new", "192.0.2.7"), ("new", "192.0.2.8")):
         person.add(name, address)
     person.publish()
-    assert sorted(person.cluster.values(1, "new.a.test")) == ["192.0.2.7", "192.0.2.8"]
+    assert sorted(person.cluster.values(0, "new.a.test")) == ["192.0.2.7", "192.0.2.8"]
 
 
 def test_a_ptr_record_joins_those_of_its_address(person: Person) -> None:
@@ -34,13 +34,13 @@ def test_a_ptr_record_joins_those_of_its_address(person: Person) -> None:
     person.click(f"Also add the PTR record {reverse}.")
     person.page.get_by_text("2 pending changes").wait_for()
     person.publish()
-    assert sorted(person.cluster.values(1, reverse, "PTR")) == ["host.a.test.", "old.a.test."]
+    assert sorted(person.cluster.values(0, reverse, "PTR")) == ["host.a.test.", "old.a.test."]
 
 
 def test_two_who_add_at_the_same_time_can_keep_both(
     person: Person, browser: Any, cluster: tuple[Cluster, list[int]]
 ) -> None:
-    other = Person(browser, *cluster, n=1)
+    other = Person(browser, *cluster)
     for who, address in ((person, "192.0.2.10"), (other, "192.0.2.20")):
         who.open("zones", "a.test.")
         who.add("www", address)
@@ -50,7 +50,7 @@ def test_two_who_add_at_the_same_time_can_keep_both(
     person.click("Keep both changes")
     person.publish()
     expected = ["192.0.2.1", "192.0.2.10", "192.0.2.20"]
-    assert sorted(person.cluster.values(2, "www.a.test")) == expected
+    assert sorted(person.cluster.values(0, "www.a.test")) == expected
     other.context.close()
 
 
@@ -63,7 +63,7 @@ def test_a_ttl_is_what_people_type(person: Person, typed: str, ttl_s: int) -> No
     person.page.get_by_label("TTL", exact=True).fill(typed)
     person.page.get_by_label("IPv4 address").fill("192.0.2.9")
     person.publish()
-    assert person.cluster.ask(1, "www.a.test").answer[0].ttl == ttl_s
+    assert person.cluster.ask(0, "www.a.test").answer[0].ttl == ttl_s
 
 
 @pytest.mark.parametrize("typed", ["soon", "1x", "-1", "3000000000"])
@@ -114,9 +114,9 @@ def test_whole_values_are_replaced_in_many_records(person: Person, api: Ask) -> 
     person.click("Add to pending changes")
     person.publish()
     values = person.cluster.values
-    assert all(values(1, f"app{n}.b{n % 4}.test") == ["198.51.100.7"] for n in range(40))
-    assert values(1, "near.b0.test") == ["203.0.113.50"]
-    assert values(1, "b0.test", "TXT") == ['"v=spf1 ip4:198.51.100.7 ip4:203.0.113.55 -all"']
+    assert all(values(0, f"app{n}.b{n % 4}.test") == ["198.51.100.7"] for n in range(40))
+    assert values(0, "near.b0.test") == ["203.0.113.50"]
+    assert values(0, "b0.test", "TXT") == ['"v=spf1 ip4:198.51.100.7 ip4:203.0.113.55 -all"']
 
 
 def test_a_new_account_replaces_nobody(person: Person, api: Ask) -> None:
@@ -214,7 +214,7 @@ def test_who_may_change_one_zone_lands_there_and_can_work(
     ben.page.get_by_role("heading", name="a.test.").wait_for()
     ben.add("www", "192.0.2.33")
     ben.publish()
-    assert sorted(ben.cluster.values(1, "www.a.test")) == ["192.0.2.1", "192.0.2.33"]
+    assert sorted(ben.cluster.values(0, "www.a.test")) == ["192.0.2.1", "192.0.2.33"]
     tabs = [f"zones/a.test./{tab}" for tab in ("text", "history", "dnssec", "settings")]
     for screen in ("zones", *tabs, "activity", "access"):
         ben.open(screen)

@@ -10,12 +10,15 @@ from tests.end_to_end.waiting import eventually
 from tests.page.browser import Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+NODES = 3
 
 SCREENS = (
     "home", "zones", "zones/a.test./records", "zones/a.test./text", "zones/a.test./history",
     "zones/a.test./settings", "activity", "activity/queries", "resolver", "cluster", "access",
     "blocking", "settings",
 )  # fmt: skip
+COLOR_RULES = ("color-contrast", "link-in-text-block")
+"""The rules of axe whose results depend on the colour scheme."""
 
 
 def test_an_address_is_changed_with_two_clicks_and_taken_back_with_one(person: Person) -> None:
@@ -181,13 +184,51 @@ def test_a_login_link_lets_somebody_else_in_as_themselves(person: Person, browse
     late.close()
 
 
-@pytest.mark.parametrize("colors", ["light", "dark"])
-def test_axe_finds_nothing(browser: Any, cluster: tuple[Cluster, list[int]], colors: str) -> None:
+@pytest.mark.parametrize(("colors", "rules"), [("light", ()), ("dark", COLOR_RULES)])
+def test_axe_finds_nothing(
+    browser: Any, cluster: tuple[Cluster, list[int]], colors: str, rules: tuple[str, ...]
+) -> None:
     cluster[0].done(0, "REPLACE", "www.a.test", "300", "A", "192.0.2.1")
     person = Person(browser, *cluster, color_scheme=colors)
     found = {}
     for screen in SCREENS:
         person.open(screen)
         person.wait_loaded()
-        found[screen] = person.find_barriers()
+        found[screen] = person.find_barriers(*rules)
+    person.context.close()
     assert not any(found.values()), {name: each for name, each in found.items() if each}
+
+
+def test_the_first_zone_gets_name_servers_and_a_late_node_is_noticed(person: Person) -> None:
+    person.open("zones")
+    person.click("New zone")
+    person.page.get_by_label("Name", exact=True).fill("first.test")
+    person.page.get_by_label("Name servers").fill("ns1.example.net\nns2.example.net")
+    person.click("Create")
+    person.page.wait_for_selector(".add")
+    assert person.cluster.values(2, "first.test", "NS") == ["ns1.example.net.", "ns2.example.net."]
+    person.cluster.down(2)
+    person.open("zones", "a.test.")
+    person.click(person.row("www", "A"))
+    person.page.get_by_label("IPv4 address").fill("192.0.2.9")
+    person.click("Publish")
+    assert "2 of 3" in person.wait_live()
+    person.cluster.restart(2)
+    eventually(lambda: "3 of 3" in person.wait_live(), 60, "the page to notice")
+
+
+def test_a_signed_zone_is_loaded_from_its_export_with_its_comments(
+    person: Person, tmp_path
+) -> None:
+    cluster = person.cluster
+    cluster.done(0, "ADD", "www.noted.test", "A", "192.0.2.1")
+    cluster.done(0, "COMMENT", "www.noted.test", "A", "Zoë’s “shop”; (new")
+    export = cluster.done(0, "EXPORT", "noted.test").out
+    cluster.done_with_keys(0, "DNSSEC", "noted.test", "on")
+    cluster.done(0, "REMOVE", "www.noted.test", "A")
+    assert "Zoë" in cluster.done(0, "HISTORY", "noted.test", "1").out
+    (tmp_path / "noted.test.zone").write_text(export)
+    cluster.done(0, "LOAD", str(tmp_path / "noted.test.zone"), "replace", "wait=all")
+    assert "A: Zoë’s “shop”; (new" in cluster.done(1, "SHOW", "www.noted.test").out
+    person.open("zones")
+    person.page.locator(".zone-row", has_text="noted.test").locator(".signed").wait_for()

@@ -7,6 +7,7 @@ import pytest
 from tests.page.browser import Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+NODES = 2
 
 FIRST, SECOND = "127.0.4.1", "127.0.4.2"
 
@@ -30,11 +31,11 @@ def test_a_pool_is_made_watched_paused_edited_and_removed(person: Person) -> Non
             assert not person.find_barriers()
             person.click("Publish")
             assert person.clicks == 3
-            first.locator(".nodes .come").nth(2).wait_for()
+            first.locator(".nodes .come").nth(1).wait_for()
             person.click(f"Pause {FIRST}")
             wait_answer(SECOND)
             person.click(f"Resume {FIRST}")
-        second.locator(".nodes li", has_text="refused").nth(2).wait_for()
+        second.locator(".nodes li", has_text="refused").nth(1).wait_for()
         wait_answer(FIRST)
         assert not person.find_barriers()
         person.click("Pause shop.a.test.")

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from tests.end_to_end.cluster import Cluster
 from tests.page.browser import Ask, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
@@ -37,25 +36,18 @@ class Zone:
 
     def ask(self, name: str, rrtype: str = "A") -> tuple[int | None, list[str]]:
         """Return the TTL and the records that DNS answers."""
-        answer = self.person.cluster.ask(1, f"{name}.{self.name}".lstrip("."), rrtype).answer
+        answer = self.person.cluster.ask(0, f"{name}.{self.name}".lstrip("."), rrtype).answer
         if not answer:
             return None, []
         return answer[0].ttl, sorted(record.to_text() for record in answer[0])
 
 
-@pytest.fixture(scope="module")
-def admin(browser: Any, cluster: tuple[Cluster, list[int]]) -> Iterator[Person]:
-    found = Person(browser, *cluster)
-    yield found
-    found.context.close()
-
-
 @pytest.fixture
 def zone(admin: Person, api: Ask) -> Iterator[Zone]:
+    admin.start_afresh()
     found = Zone(admin, api, f"z{next(_numbers)}.test")
     found.put("www", "A", "192.0.2.1")
     yield found
-    admin.start_afresh()
     assert not admin.faults
 
 
@@ -99,7 +91,7 @@ def test_a_record_with_a_typo_stays_until_it_is_corrected(zone: Zone) -> None:
     person.add("two", "192.0.2.300")
     person.add("three", "192.0.2.3")
     person.click("Publish")
-    person.cluster.wait_answer(1, f"three.{zone.name}", "A", ["192.0.2.3"])
+    person.cluster.wait_answer(0, f"three.{zone.name}", "A", ["192.0.2.3"])
     page.reload()
     value = page.locator(".refused [name=value]")
     assert value.input_value() == "192.0.2.300"
@@ -107,7 +99,7 @@ def test_a_record_with_a_typo_stays_until_it_is_corrected(zone: Zone) -> None:
     value.fill("192.0.2.2")
     value.press("Enter")
     person.click("Publish")
-    person.cluster.wait_answer(1, f"two.{zone.name}", "A", ["192.0.2.2"])
+    person.cluster.wait_answer(0, f"two.{zone.name}", "A", ["192.0.2.2"])
 
 
 def test_an_empty_ttl_is_that_of_the_other_records_or_the_nodes_default(zone: Zone) -> None:
@@ -224,7 +216,7 @@ def test_a_ptr_record_creates_a_reverse_zone_only_if_that_is_confirmed(zone: Zon
         assert reverse in person.answer(is_meant=is_meant)
         person.publish()
         assert bool(zone.api("GET", f"/v1/zones?search={reverse}")["zones"]) == is_meant
-    assert person.cluster.values(1, f"8.{reverse}", "PTR") == [f"host8.{zone.name}."]
+    assert person.cluster.values(0, f"8.{reverse}", "PTR") == [f"host8.{zone.name}."]
 
 
 def test_the_keyboard_reaches_every_row_of_a_long_table(zone: Zone) -> None:

@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests.end_to_end.cluster import eventually
 from tests.page.browser import Ask, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
@@ -28,7 +27,7 @@ def test_a_record_is_found_and_gets_a_comment_by_keyboard(person: Person, api: A
     person.wait_focus(".record-row, .tray")
     assert api("GET", "/v1/rrsets/www.a.test/A")["comment"] == "the <b>shop</b>"
     assert "the <b>shop</b>" in person.row("www", "A").inner_text()
-    assert "A: the <b>shop</b>" in person.cluster.done(1, "EXPORT", "a.test").out
+    assert "A: the <b>shop</b>" in person.cluster.done(0, "EXPORT", "a.test").out
 
 
 def test_the_text_is_read_as_a_zone_file(person: Person, api: Ask) -> None:
@@ -66,40 +65,5 @@ def test_mistakes_keep_nothing_else_from_being_published(person: Person) -> None
     unfinished = page.locator(".unfinished", has_text="www.a.test. A").first
     person.click(unfinished.locator("button"))
     person.click("Publish")
-    person.cluster.wait_answer(1, "good.a.test", "A", ["192.0.2.8"])
-    assert person.cluster.values(1, "www.a.test") == ["192.0.2.1"]
-
-
-def test_the_first_zone_gets_name_servers_and_a_late_node_is_noticed(person: Person) -> None:
-    person.open("zones")
-    person.click("New zone")
-    person.page.get_by_label("Name", exact=True).fill("first.test")
-    person.page.get_by_label("Name servers").fill("ns1.example.net\nns2.example.net")
-    person.click("Create")
-    person.page.wait_for_selector(".add")
-    assert person.cluster.values(2, "first.test", "NS") == ["ns1.example.net.", "ns2.example.net."]
-    person.cluster.down(2)
-    person.open("zones", "a.test.")
-    person.click(person.row("www", "A"))
-    person.page.get_by_label("IPv4 address").fill("192.0.2.9")
-    person.click("Publish")
-    assert "2 of 3" in person.wait_live()
-    person.cluster.restart(2)
-    eventually(lambda: "3 of 3" in person.wait_live(), 60, "the page to notice")
-
-
-def test_a_signed_zone_is_loaded_from_its_export_with_its_comments(
-    person: Person, tmp_path
-) -> None:
-    cluster = person.cluster
-    cluster.done(0, "ADD", "www.noted.test", "A", "192.0.2.1")
-    cluster.done(0, "COMMENT", "www.noted.test", "A", "Zoë’s “shop”; (new")
-    export = cluster.done(0, "EXPORT", "noted.test").out
-    cluster.done_with_keys(0, "DNSSEC", "noted.test", "on")
-    cluster.done(0, "REMOVE", "www.noted.test", "A")
-    assert "Zoë" in cluster.done(0, "HISTORY", "noted.test", "1").out
-    (tmp_path / "noted.test.zone").write_text(export)
-    cluster.done(0, "LOAD", str(tmp_path / "noted.test.zone"), "replace", "wait=all")
-    assert "A: Zoë’s “shop”; (new" in cluster.done(1, "SHOW", "www.noted.test").out
-    person.open("zones")
-    person.page.locator(".zone-row", has_text="noted.test").locator(".signed").wait_for()
+    person.cluster.wait_answer(0, "good.a.test", "A", ["192.0.2.8"])
+    assert person.cluster.values(0, "www.a.test") == ["192.0.2.1"]

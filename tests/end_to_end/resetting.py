@@ -1,0 +1,32 @@
+"""Empty a running node, so that the tests of a module need not each start their own."""
+
+from dns_node.integrations.importing import import_state
+from tests.end_to_end.cluster import Cluster
+
+
+def reset(cluster: Cluster) -> None:
+    """Remove the zones, accounts and settings of a lone node, its caches and its notes on imports.
+
+    The history stays, and so do the last serials and the signing keys of the zones.
+    """
+    # One thing may refer to another, so a refused removal is repeated after the others.
+    left = _removals(cluster)
+    while left:
+        answers = [cluster.say(0, line, "wait=all") for line in left]
+        before, left = left, _removals(cluster)
+        assert left != before, answers
+    cluster.say(0, "FLUSH all")
+    (cluster.data_dir(0) / import_state.FILE).unlink(missing_ok=True)
+
+
+def _removals(cluster: Cluster) -> list[str]:
+    kinds = (
+        ("ZONE list", "zones", "ZONE remove {} force"),
+        ("SETTINGS list", "settings", "SETTINGS {} default --force"),
+        ("ACCOUNT list", "accounts", "ACCOUNT remove {}"),
+    )
+    return [
+        removal.format(each["name"])
+        for listing, key, removal in kinds
+        for each in cluster.document(0, listing)[key]
+    ]
