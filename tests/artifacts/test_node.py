@@ -12,6 +12,7 @@ import ssl
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from http.client import HTTPSConnection
+from itertools import product
 from pathlib import Path
 
 import dns.message
@@ -47,6 +48,10 @@ pytestmark = [
 ]
 
 INSTALLERS = {"wheel": install_wheel, "debian": install_debian_package, "image": install_image}
+CASES = [  # The image brings its own Python, which is a recent one.
+    pytest.param(case, marks=pytest.mark.soak if case == ("image", "oldest") else ())
+    for case in product(INSTALLERS, AGES)
+]
 PYTHON = "/opt/dns-node/bin/python"
 DEADLINE_S = 120
 
@@ -140,7 +145,7 @@ def certificates(tmp_path_factory):
     return folder
 
 
-@pytest.fixture(scope="module", params=[(a, p) for a in INSTALLERS for p in AGES], ids="-".join)
+@pytest.fixture(scope="module", params=CASES, ids="-".join)
 def node(request, release, certificates, tmp_path_factory):
     """A running node that forwards queries to a mock."""
     (artifact, age), folder = request.param, tmp_path_factory.mktemp("installed")
