@@ -15,6 +15,7 @@ BENCHMARKS = {
     "hit-rate": "the hit rate of the resolver's cache, beside Unbound and an ideal cache",
     "idle": "processor time of idle nodes, beside etcd",
     "join": "how a new or lagging node gets a large store under load",
+    "operator": "the Kubernetes operator with thousands of record sets",
     "page": "the web page in a browser",
     "renewal": "renewing the expired signatures of many small zones",
     "reverse": "processor time of automatic PTR records",
