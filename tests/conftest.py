@@ -80,8 +80,8 @@ def pytest_runtest_makereport(
     """Let a skipped test fail in CI (`CI=true`), unless nobody can install what it needs there."""
     report = yield
     if report.skipped and os.environ.get("CI") == "true" and not hasattr(report, "wasxfail"):
-        may_lack = {"coredns", "go", "helm", "ipv6", "kube-apiserver", "loop", "npm"}
-        may_lack |= {"acme.sh", "docker-compose", "external-dns", "kubectl", "kustomize"}
+        may_lack = {"coredns", "go", "ipv6", "loop", "npm"}
+        may_lack |= {"acme.sh", "docker-compose", "external-dns", "kustomize"}
         may_lack |= {"keycloak", "terraform", "venv"}
         may_lack |= set() if shutil.which("cargo") else {"native"}
         if not set(_missing(report)) <= may_lack:

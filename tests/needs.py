@@ -19,9 +19,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-# The nodes that tests start would refuse an unknown variable with the prefix DNS_NODE_.
-if "DNS_NODE_TEST_PYTHONS" in os.environ:
-    os.environ["TEST_PYTHONS"] = os.environ.pop("DNS_NODE_TEST_PYTHONS")
 PYTHONS = os.environ.get("TEST_PYTHONS", "").split(":")
 """The paths of the oldest and the newest supported Python."""
 
@@ -221,7 +218,7 @@ CONDITIONS = {
     ),
     "npm": _program("npm", "install Node.js with npm"),
     "pythons": Condition(
-        "set DNS_NODE_TEST_PYTHONS to conda-forge's Python 3.11 and 3.14, separated by a colon",
+        "set TEST_PYTHONS to conda-forge's Python 3.11 and 3.14, separated by a colon",
         lambda: len(PYTHONS) == 2 and all(map(os.path.isfile, PYTHONS)),
     ),
     "root": Condition("run as root", lambda: os.geteuid() == 0),
