@@ -77,6 +77,7 @@ class MemberCase(LinkCase):
             return all(
                 {n for n, (u, role) in m.replica.members.items() if u and role == "voter"} == nodes
                 and m.replica.is_formed
+                and m.members.cluster_uuid
                 and m.replica.journal.voters() == nodes
                 and m.replica.status().leader in nodes
                 for m in members

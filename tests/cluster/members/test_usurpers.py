@@ -74,9 +74,9 @@ class TestUsurpers(MemberCase):
         return members, configured
 
     def are_known(self, member, roles):
-        """Return whether *member*'s table contains all members with their keys."""
+        """Return whether *member* knows its cluster's uuid, and all members with their keys."""
         table = {node: role for node, (key, role) in member.replica.members.items() if key}
-        return table == roles
+        return table == roles and member.members.cluster_uuid
 
     def speech(self, member, node, kind="raft"):
         """Return the frames of an attacker that poses as *node* to lead, change records or get the
