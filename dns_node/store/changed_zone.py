@@ -22,7 +22,7 @@ class StoredRows(Protocol):
     """A store snapshot that can iterate over the encoded rows of a zone."""
 
     def stored_rows(self, zone_id: int, at_once: int) -> Iterator[list[Row]]:
-        """Yield the rows of a zone, in canonical order, up to *at_once* in one list."""
+        """Yield the rows of a zone, in canonical order, in lists of 1 to *at_once* rows."""
         ...
 
 
@@ -36,8 +36,6 @@ def changed_rows(
     fresh.sort()
     replaced, at = set(keys.values()), 0
     for some in snapshot.stored_rows(zone_id, _ROWS_AT_ONCE):
-        if not some:
-            continue
         end = bisect_right(fresh, some[-1][0], at, key=lambda row: row[0])
         kept = [row for row in some if row[0] not in replaced]
         yield sorted(kept + fresh[at:end])

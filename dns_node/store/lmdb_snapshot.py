@@ -32,6 +32,7 @@ _TABLES_OF_EVERY_SCHEMA = (
     "stages", "retired", "dead", "secrets", "recorded",
 )  # fmt: skip
 TABLES = (*_TABLES_OF_EVERY_SCHEMA, "notes")
+_FIRST_ROWS = 8
 
 _parse_header = lru_cache(maxsize=1024)(layout.parse_zone)
 """Cached, because each change looks up its zone several times."""
@@ -239,16 +240,20 @@ class LmdbSnapshot:
                 yield node_row.parse_owner_key(key[4:]), node_row.parse_node(value)
 
     def stored_rows(self, zone_id: int, at_once: int) -> Iterator[list[tuple[bytes, bytes]]]:
-        """Yield (key, value) of every row of the zone, in canonical order, up to *at_once* in one
-        list."""
+        """Yield (key, value) of every row of the zone, in canonical order, in lists of 1 to
+        *at_once* rows."""
         prefix = layout.zone_id_prefix(zone_id)
         cursor = self._cursor(self._tables.names)
         rows = iter(cursor if cursor.set_range(prefix) else ())
-        while some := list(islice(rows, at_once)):
+        # The lists grow, because the last one reads beyond the zone, and most zones are small.
+        size = min(_FIRST_ROWS, at_once)
+        while some := list(islice(rows, size)):
             if some[-1][0][:4] != prefix:
-                yield [row for row in some if row[0][:4] == prefix]
+                if last := [row for row in some if row[0][:4] == prefix]:
+                    yield last
                 return
             yield some
+            size = min(2 * size, at_once)
 
     def rows_after(self, zone_id: int, after: WireName | None) -> Iterator[tuple[bytes, bytes]]:
         """Yield the zone's encoded (owner key, row) pairs in canonical order, past *after*."""

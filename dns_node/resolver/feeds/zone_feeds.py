@@ -166,7 +166,7 @@ class StoreFeed(Feed):
                 # Copy the rows first: the snapshot must not stay open while the table is built.
                 copy = stack.enter_context(temporary_file(self.directory))
                 found = () if header is None else snapshot.stored_rows(header.zone_id, ROWS_AT_ONCE)
-                sizes = [copy.write(msgspec.msgpack.encode(rows)) for rows in found if rows]
+                sizes = [copy.write(msgspec.msgpack.encode(rows)) for rows in found]
             # The apex comes first.  A deleted zone has no rules, and keeps its last SOA.
             soa = parse_node(next(_read_rows(copy, sizes))[0][1])[SOA] if sizes else self._soa
             if soa is not None:
