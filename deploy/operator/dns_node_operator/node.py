@@ -9,7 +9,7 @@ from typing import Any
 from lightkube import Client
 from lightkube.resources.core_v1 import Secret, Service
 
-from dns_node_operator.cluster_secrets import Refused, Server, value_of
+from dns_node_operator.cluster_secrets import Refused, Server, log_in, value_of
 
 URL = os.environ.get("DNS_NODE_URL", "https://{name}-http.{namespace}.svc")
 
@@ -95,17 +95,24 @@ class Node:
         raise NotThere(f"the cluster does not accept the token in the Secret {self._name}-founding")
 
     def _connect(self) -> Server:
-        headers = {"Authorization": f"Bearer {self._read_secret('founding', 'token').strip()}"}
+        founding, https = self._read_secret("founding"), self._read_secret("https")
         url = URL.format(name=self._name, namespace=self._namespace)
-        return Server(url, self._read_secret("https", "tls.crt"), headers)
+        try:
+            server = Server(url, value_of(https, "tls.crt"), {})
+            if "token" in founding["data"]:
+                server.headers["Authorization"] = f"Bearer {value_of(founding, 'token').strip()}"
+            else:  # The chart of release 1.0 makes no token.
+                log_in(server, value_of(founding, "password"))
+        except KeyError as key:
+            raise NotThere(f"the Secrets of the cluster {self._name} have no {key} yet") from None
+        except Refused as error:
+            what = f"the Secret {self._name}-founding has no token, and its password failed"
+            raise NotThere(f"{what}: {error}") from None
+        return server
 
-    def _read_secret(self, part: str, key: str) -> str:
+    def _read_secret(self, part: str) -> dict[str, Any]:
         name = f"{self._name}-{part}"
         try:
-            data = self._client.get(Secret, name, namespace=self._namespace).data or {}
+            return {"data": self._client.get(Secret, name, namespace=self._namespace).data or {}}
         except Exception as error:
             raise NotThere(f"the Secret {name} can't be read: {error}") from None
-        if key not in data:
-            hint = "the setup Job of release 1.1 or later adds it"
-            raise NotThere(f"the Secret {name} has no {key} yet; {hint}")
-        return value_of({"data": data}, key)
