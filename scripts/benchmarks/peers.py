@@ -21,8 +21,14 @@ PACKAGES = {
 
 
 def missing(names: list[str]) -> list[str]:
-    """Return those of *names* whose program is not installed."""
-    return [name for name in names if name in PACKAGES and not shutil.which(PACKAGES[name][1])]
+    """Return those of *names* that are not installed."""
+    return [name for name in names if name in PACKAGES and not _is_installed(name)]
+
+
+def _is_installed(name: str) -> bool:
+    if name == "pdns" and not any(Path("/usr").glob("lib*/**/liblmdbbackend.so")):
+        return False
+    return bool(shutil.which(PACKAGES[name][1]))
 
 
 def how_to_install(names: list[str]) -> str:
