@@ -24,12 +24,12 @@ CLIENT, LOCAL = Client("192.0.2.9", 4711), ("192.0.2.1", 53)
 EVENT = Event(1_700_000_000.25, CLIENT, LOCAL, QUERY.to_wire(), b"r" * 12)
 
 
-def until(condition):
+def until(condition, every_s=0.01):
     """Return the condition's value once it is true."""
     deadline_s = time.monotonic() + DEADLINE_S
     while not (value := condition()):
         assert time.monotonic() < deadline_s
-        time.sleep(0.01)
+        time.sleep(every_s)
     return value
 
 
@@ -130,9 +130,9 @@ def test_dnstap_tells_resolved_queries_from_authoritative_ones_and_has_their_lat
 
 def test_a_connection_that_the_collector_does_not_read_is_replaced(tmp_path):
     collector = Collector(tmp_path / "tap", hangs=True)
-    tap = dnstap.Dnstap(str(tmp_path / "tap"), b"", b"", timeout_s=0.3)
+    tap = dnstap.Dnstap(str(tmp_path / "tap"), b"", b"", timeout_s=3)  # It limits handshakes too.
     # No write may fail: the connection is replaced long before its buffer is full.
-    until(lambda: tap.write([EVENT]) or collector.frames)
+    until(lambda: tap.write([EVENT]) or collector.frames, every_s=0.1)
     tap.close()
 
 

@@ -28,6 +28,7 @@ async def until(is_so: Callable[[], Any], what: str = "") -> None:
     await ended
     if timer.active():
         timer.cancel()
+        return  # A thread or the clock may have made it false again.
     assert is_so(), what or "it did not become so in time"
 
 

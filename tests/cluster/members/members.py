@@ -12,10 +12,16 @@ from dns_node.cluster.operations.join_tokens import token_key
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import PutToken
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
-from tests.cluster.members.links import LinkCase, coroutine, free_locations, until
+from tests.cluster.members.links import DEADLINE_S, LinkCase, coroutine, free_locations, until
 from tests.cluster.operations.keyrings import first_keyring, first_keys
 
 NOW_MS = 1_800_000_000_000
+
+
+def common_leader(members):
+    """Return the id of the leader if all *members* name the same one, otherwise None."""
+    leaders = {member.replica.status().leader for member in members}
+    return leaders.pop() if len(leaders) == 1 else None
 
 
 class MemberCase(LinkCase):
@@ -70,27 +76,30 @@ class MemberCase(LinkCase):
         return members, configured
 
     async def settled(self, members):
-        """Wait until each of *members* is a voter and knows all others."""
+        """Wait until each of *members* is a voter, reaches all others and has the same leader."""
         nodes = {member.replica.node for member in members}
 
         def is_settled():
-            return all(
+            return common_leader(members) in nodes and all(
                 {n for n, (u, role) in m.replica.members.items() if u and role == "voter"} == nodes
                 and m.replica.is_formed
                 and m.members.cluster_uuid
                 and m.replica.journal.voters() == nodes
-                and m.replica.status().leader in nodes
+                and m.replica.status().reachable == len(nodes)
+                and nodes <= {m.replica.node, *m.links.peers()}
                 for m in members
             )
 
         await until(is_settled, "the members did not settle")
 
     async def propose(self, member, *operations, **rest):
-        """Return the outcome of a command."""
+        """Return the outcome of a command. A stall of the process can start an election at any
+        time, so it waits for a leader."""
+        await until(lambda: member.replica.status().leader, "there is no leader")
         self.commands += 1
         identifier = self.commands.to_bytes(16, "big")
         command = Command(identifier, NOW_MS, "test", "test", operations, **rest)
-        return await member.replica.propose(command)
+        return await member.replica.propose(command, DEADLINE_S)
 
     async def put(self, member, value):
         """Set the key that `all_have` checks."""
@@ -121,5 +130,8 @@ class MemberCase(LinkCase):
         later_ms = member.replica.progress.now_ms() + 3_600_000
         made = PutToken(token_key(token), later_ms, *limits)
         assert isinstance(await self.propose(member, made), Applied)
+        # A joiner is sent on to the leader, whose store may be behind that of *member*.
+        inside = [each for each in self.running if each.log.cluster_uuid()]
+        await until(lambda: all(made.token in each.log.tokens() for each in inside))
         await member.links.start()
         return token

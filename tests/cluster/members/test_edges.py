@@ -61,7 +61,7 @@ class TestEdges(MemberCase):
         edge = await self.start("e", {}, free_locations(1)[0], roles={"e": "edge"})
         await edge.join(configured["0"], await self.token(seed))
         await self.all_have([edge], "19")
-        assert edge.replica.members["e"] == (edge.key.fingerprint, "edge")
+        await until(lambda: edge.replica.members.get("e") == (edge.key.fingerprint, "edge"))
         await self.put(edge, "last")
         await self.all_have([seed, edge], "last")
         await until(lambda: edge.replica.status().log_entries == 0)

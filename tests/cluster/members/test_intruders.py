@@ -344,8 +344,8 @@ class TestNoPickle(MemberCase):
         await until(lambda: all(m.replica.status().log_entries == 0 for m in members))
         joiner = await self.start("j", {}, free_locations(1)[0])
         await joiner.join(configured["0"], await self.token(members[0]))
-        await self.settled([*members, joiner])
         await self.all_have([joiner], "restarted")
+        await self.settled([*members, joiner])
         leader = members[0].replica.status().leader
         assert isinstance(await joiner.changes.remove(leader), Applied)
         stay = [m for m in [*members, joiner] if m.replica.node != leader]

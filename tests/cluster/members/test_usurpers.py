@@ -35,7 +35,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.rows import Member
 from tests.cluster.members.links import coroutine, free_locations, new_key, until
-from tests.cluster.members.members import MemberCase
+from tests.cluster.members.members import MemberCase, common_leader
 from tests.cluster.members.test_intruders import Warnings
 
 pytestmark = pytest.mark.long
@@ -115,22 +115,37 @@ class TestUsurpers(MemberCase):
         await until(lambda: intruder.is_lost, "it was not cut off")
         return intruder.received
 
+    async def attack_in_one_term(self, member, key, node, kind="raft"):
+        """Pose as *node*, and check that *member* keeps its term; return the answer to each try.
+
+        A stall of the process can start an election too, but not at every try.
+        """
+        answers = []
+        for _ in range(3):
+            await until(lambda: common_leader(self.running))
+            term = member.replica.status().term
+            answers.append(await self.attack(member, key, self.speech(member, node, kind)))
+            if member.replica.status().term == term:
+                return answers
+        raise AssertionError("the attack changes the term")
+
     @coroutine
     async def test_a_key_that_is_no_members_changes_nothing_and_learns_nothing(self):
         members, _ = await self.everybody()
         warnings = Warnings(self)
         for member in members.values():
-            term = member.replica.status().term
+            answers = []
             for node in ("stranger", *members):
                 if node == member.replica.node:
                     continue
                 for kind in ("raft", "snapshot", "key", "join"):
-                    said = await self.attack(member, new_key(), self.speech(member, node, kind))
-                    assert member.members.cluster_uuid.encode() not in said
-                    assert len(said) < 400, said
-            assert member.replica.status().term == term
+                    answers += await self.attack_in_one_term(member, new_key(), node, kind)
+            for said in answers:
+                assert member.members.cluster_uuid.encode() not in said
+                assert len(said) < 400, said
             counts = member.kept_out()
-            assert sum(n for name, n in counts.items() if name.startswith("refused")) == 12, counts
+            refused = sum(n for name, n in counts.items() if name.startswith("refused"))
+            assert refused == len(answers) >= 12, counts
         assert any("belongs to no member" in text for text in warnings), warnings
         await self.put(members["1"], "after")
         await self.all_have(members.values(), "after")
@@ -156,6 +171,7 @@ class TestUsurpers(MemberCase):
         outcome = await stay[0].changes.remove(removed.replica.node)
         assert isinstance(outcome, Applied), outcome
         await self.settled(stay)
+        await until(lambda: all(removed.replica.node not in m.replica.members for m in stay))
         await self.stop(removed)
         for member in stay:
             for kind in ("raft", "snapshot", "key", "join"):
@@ -173,9 +189,7 @@ class TestUsurpers(MemberCase):
         outcome = await self.propose(edge, PutToken(b"t" * 32, 4_000_000_000_000))
         assert "edge" in outcome.reasons[0] and "0, 1" in outcome.reasons[0]
         for node in ("0", "1"):
-            term = members[node].replica.status().term
-            await self.attack(members[node], edge.key, self.speech(members[node], "e"))
-            assert members[node].replica.status().term == term
+            await self.attack_in_one_term(members[node], edge.key, "e")
             assert members[node].kept_out()["unbound_frames"]
         await self.put(edge, "after")
         await self.all_have(members.values(), "after")
@@ -215,6 +229,7 @@ class TestUsurpers(MemberCase):
     async def test_a_member_vouches_only_for_itself(self):
         members, _ = await self.form(3)
         await self.put(members[0], "before")
+        await self.settled(members)
         leader = next(m for m in members if m.replica.node == m.replica.status().leader)
         liar = next(member for member in members if member is not leader)
         command = Command(

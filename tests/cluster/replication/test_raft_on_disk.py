@@ -18,6 +18,7 @@ from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from tests.cluster.members.links import new_key
+from tests.cluster.members.members import common_leader
 from tests.cluster.replication.store_queries import PLAIN_STORE
 
 pytestmark = pytest.mark.slow
@@ -94,9 +95,7 @@ class ReplicaTest(unittest.TestCase):
             if not node.replica.is_formed:
                 node.replica.form(frozenset(locations))
             node.transport.set_peers(locations)
-        await wait_for(lambda: any(n.replica.status().role == "leader" for n in nodes))
-        leader = next(n.node for n in nodes if n.replica.status().role == "leader")
-        await wait_for(lambda: all(n.replica.status().leader == leader for n in nodes))
+        await wait_for(lambda: common_leader(nodes))
         return nodes
 
     async def stop(self, nodes: list[Node]):

@@ -162,6 +162,7 @@ class TestLowDisk(MemberCase):
             return len(leaders) == 1 and leaders.isdisjoint({None, *odd})
 
         await self.put(members[0], "before")
+        await self.settled(members)
         first = members[0].replica.status().leader
         free_mib[first] = 100
         await until(lambda: is_settled(first), "it did not hand over")
@@ -174,6 +175,7 @@ class TestLowDisk(MemberCase):
         healthy = next(member for member in members if member is not odd)
         await self.put(healthy, "elsewhere")
         await self.all_have(members, "elsewhere")
+        await until(lambda: is_settled(first))
         second = healthy.replica.status().leader
         free_mib[second] = 50
         await until(lambda: is_settled(first + second), "the second one did not hand over")
@@ -184,7 +186,7 @@ class TestLowDisk(MemberCase):
         for member in members:
             assert isinstance(await self.propose(member, PutKey("key", "nowhere")), Rejected)
         free_mib.update(dict.fromkeys("012", 9000))
-        assert is_settled("")
+        await until(lambda: is_settled(""))
         assert not any(member.replica.status().alarms for member in members)
         outcome = await self.propose(odd, PutKey("key", "again"))
         assert isinstance(outcome, Applied), outcome
