@@ -89,12 +89,12 @@ class TestDigestAlarm(MemberCase):
         assert not any(member.replica.status().alarms for member in members)
         outcome = await self.propose(members[1], add(2))
         assert isinstance(outcome, Applied), outcome
-        ours = next(member for member in members if member.replica.node == leader)
-        await until(lambda: odd.replica.status().alarms and ours.replica.status().alarms)
-        assert ours.replica.status().alarms.keys() == {f"store of {odd.replica.node}"}
-        [text] = odd.replica.status().alarms.values()
-        assert f"node {leader} differs" in text
+        # Only the leader compares with everybody, and an election may happen at any time.
+        healthy = [member.replica for member in members if member is not odd]
+        await until(lambda: odd.replica.status().alarms and any(r.status().alarms for r in healthy))
+        for subject, text in odd.replica.status().alarms.items():
+            assert f"node {subject.removeprefix('store of ')} differs" in text
         await self.put(odd, "still here")
         await self.all_have(members, "still here")
-        third = next(m for m in members if m is not odd and m is not ours)
-        assert not third.replica.status().alarms
+        subjects = {subject for replica in healthy for subject in replica.status().alarms}
+        assert subjects == {f"store of {odd.replica.node}"}
