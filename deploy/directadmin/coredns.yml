@@ -1,5 +1,5 @@
 # A cluster of three nodes for DirectAdmin, any of which may be down, and a CoreDNS beside two of them.
-# Here everything runs on one machine, to try it; docs/transfers.md says how to spread it.
+# Here everything runs on one machine, to try it.  See docs/directadmin.md.
 name: dns-node-coredns
 
 x-node: &node

@@ -109,8 +109,8 @@ groups:
         annotations:
           summary: "No member has the cluster key"
           description: >-
-            The cluster can't read its own secrets. Import the exported key: see "The cluster key"
-            in docs/backup.md.
+            The cluster can't read its own secrets. Import the exported key: see
+            "All key files are lost" in docs/backup.md.
 
       - alert: DnsNodeZoneFiles
         expr: dns_node_alarm{subject="zone files"} == 1

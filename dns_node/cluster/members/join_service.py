@@ -37,7 +37,7 @@ REMOVED = (
     "join again"
 )
 FULL = (
-    f"the cluster has {EDGES_MAX} edges, including absent ones; remove some with REMOVE-MEMBER, "
+    f"the cluster has {EDGES_MAX} edges, including absent ones; remove some with MEMBER remove, "
     "or lower members.edge_absence_s_max"
 )
 
