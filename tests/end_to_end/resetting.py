@@ -2,6 +2,7 @@
 
 from dns_node.integrations.importing import import_state
 from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.waiting import eventually
 
 
 def reset(cluster: Cluster) -> None:
@@ -9,14 +10,16 @@ def reset(cluster: Cluster) -> None:
 
     The history stays, and so do the last serials and the signing keys of the zones.
     """
-    # One thing may refer to another, so a refused removal is repeated after the others.
-    left = _removals(cluster)
-    while left:
-        answers = [cluster.say(0, line, "wait=all") for line in left]
-        before, left = left, _removals(cluster)
-        assert left != before, answers
+    # One thing may refer to another, and secondary zones are released in the background.
+    eventually(lambda: _remove_all(cluster), 60, "an empty node", ignore=(AssertionError,))
     cluster.say(0, "FLUSH all")
     (cluster.data_dir(0) / import_state.FILE).unlink(missing_ok=True)
+
+
+def _remove_all(cluster: Cluster) -> bool:
+    answers = [cluster.say(0, line, "wait=all") for line in _removals(cluster)]
+    assert not _removals(cluster), answers
+    return True
 
 
 def _removals(cluster: Cluster) -> list[str]:
