@@ -4,6 +4,7 @@
 import argparse
 import shlex
 import sys
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dns_node.config.launch import prepare
@@ -38,7 +39,6 @@ def backup_command(words: list[str]) -> int:
         "--unverified", action="store_true",
         help="back up even without the cluster key; secrets can't be restored then",
     )  # fmt: skip
-    from dns_node.cli import key_command as keys
     from dns_node.features.backups import backup
 
     _add_key(parser)
@@ -47,12 +47,7 @@ def backup_command(words: list[str]) -> int:
     match options.file:
         case ["verify", file]:
             known = _named_keys(options)
-            if known is None:
-                try:
-                    known = keys.local_keys(select_data_dir(options))
-                except AmbiguousNodeError as error:  # Only the authentication needs a node.
-                    say(f"warning: no node's key is used. {error}", stream=sys.stderr)
-            lines = backup.verify(file, known)
+            lines = backup.verify(file, _node_keys(options, file) if known is None else known)
         case ["verify"] | [_, _, *_]:
             parser.error("expected FILE, or verify FILE")
         case [file]:
@@ -177,6 +172,25 @@ def _named_keys(options: argparse.Namespace) -> dict[str, bytes] | None:
     if options.key is None:
         return None
     return read_exported(options.key, options.passphrase_file)
+
+
+def _node_keys(options: argparse.Namespace, file: str) -> dict[str, bytes] | None:
+    """Return the keys of the node that is to authenticate the backup *file*, if there is one. A
+    node that the user has not named may belong to another cluster, so it must have the right key.
+    """
+    from dns_node.cli.key_command import local_keys
+    from dns_node.store.backup_file import read_tail
+
+    try:
+        keys = local_keys(select_data_dir(options))
+        is_named = with_running_node(options) is options
+        if keys is None or is_named or read_tail(Path(file)).manifest.key in keys:
+            return keys
+        why = "The backup was not made with a key of the node that runs on this machine."
+    except AmbiguousNodeError as error:
+        why = str(error)
+    say(f"warning: no node's key is used. {why}", stream=sys.stderr)
+    return None
 
 
 def _add_serial_gap(parser: argparse.ArgumentParser) -> None:

@@ -102,7 +102,7 @@ def verify(file: str, keys: Mapping[str, bytes] | None) -> list[str]:
 def _unchecked_origin(manifest: BackupManifest) -> tuple[str, ...]:
     if not manifest.key:
         return (f"NOT AUTHENTICATED: anybody may have made it. {WITHOUT_KEY}",)
-    return ("authentication not checked: add --key FILE, or run this on a voter",)
+    return ("authentication not checked: add --key FILE, or run this on a voter of its cluster",)
 
 
 def authenticate_backup(file: str, tail: Tail, keys: Mapping[str, bytes]) -> tuple[str, ...]:

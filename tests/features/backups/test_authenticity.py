@@ -1,6 +1,7 @@
 """The origin of a backup: a backup of unknown origin restores zones and grants nothing."""
 
 import os
+import socket
 import subprocess
 import sys
 from contextlib import suppress
@@ -26,6 +27,8 @@ from dns_node.store import lmdb_snapshot as lmdb_view
 from dns_node.store.backup_file import MAGIC, compose_tail, read_tail
 from dns_node.store.rows import Member
 from dns_node.store.writer import StoreWriter
+from dns_node.system.running_nodes import RunningNode, announce
+from dns_node.system.unix_socket import NAME, bind_privately
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrset import RRset
@@ -173,6 +176,20 @@ def test_verify_says_whether_a_backup_is_authentic(node, tmp_path):
     assert "authentic: made" in run("backup", "verify", file, "--data-dir", node).stdout
     forge(file, {"key": ""})
     assert any("NOT AUTHENTICATED" in line for line in backup.verify(str(file), None))
+
+
+def test_a_running_node_of_another_cluster_fails_verify_only_if_it_is_named(tmp_path_factory):
+    folder, name = tmp_path_factory.mktemp("v"), f"verifier-{os.getpid()}"
+    with store_in(node := folder / "n"):
+        announce(RunningNode(str(node), name))
+    file = backup_of(node, folder / "b")
+    with bind_privately(str(node), NAME, socket.SOCK_STREAM) as control:
+        control.listen()
+        assert VOTERS_KEY in run("backup", "verify", file, "-n", name).stdout
+        forge(file, {"key": "0123456789abcdef"})
+        found = run("backup", "verify", file, "-n", name)
+        assert found.returncode == 0 and found.stderr and "authentic:" not in found.stdout
+        assert run("backup", "verify", file, "--data-dir", node).returncode == 78
 
 
 def test_a_learner_names_the_nodes_to_back_up_and_does_so_itself_when_told(
