@@ -180,7 +180,12 @@ class Model:
                 and key._replace(kind="records", rrtype="NS") in self.entered
             ):
                 ds, cds = zones[above][apex].get(DS), zones[apex][apex].get(CDS)
-                if ds or (cds and self.entered.get(Key("signing", key.name))):
+                # Nothing is copied between zones that different clients see.
+                views = [
+                    set(oracle.private_to(self.entered, each)) for each in (key.zone, key.name)
+                ]
+                is_due = cds and views[0] == views[1] and self.entered.get(Key("signing", key.name))
+                if ds or is_due:
                     is_trusted = ds and signatures.is_trusted_by(ds.rdatas, apex, zones[apex])
                     check(is_trusted, "DS records follow the keys", f"{key.name} has {ds}")
 
