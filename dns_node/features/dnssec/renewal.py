@@ -137,8 +137,9 @@ class SignatureRenewer:
 
         began_ms = store.now_ms()
         outcomes = await change_zones(api, self._seconds, apexes, plan) if apexes else {}
+        elapsed_s = max(0, store.now_ms() - began_ms) / 1000  # The clock may have jumped.
         for apex, error in outcomes.items():
-            delay_s = self._review(apex, parents.get(apex), began_ms)
+            delay_s = self._review(apex, parents.get(apex), began_ms) - elapsed_s
             self._steps.finish(apex, error, ROLLOVER_S if error else delay_s)
         self._update_alarms()
         return bool(zones)
