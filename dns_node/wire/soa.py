@@ -44,6 +44,12 @@ def negative_ttl_s(rrset: RRset) -> int:
     return min(rrset.ttl_s, int.from_bytes(rrset.rdatas[0][-4:], "big"))
 
 
+def without_serial(rrset: RRset) -> RRset:
+    """Return the SOA *rrset* of a new zone with the serial 0, which leaves the choice to the store.
+    A template's serial 1 would count as later than any from 2**31 + 2 on."""
+    return with_serial(rrset, 0)
+
+
 def is_later(serial: int, other: int) -> bool:
     """Return whether *serial* is greater than *other* (RFC 1982 section 3.2)."""
     return serial != other and (serial - other) % _SPACE < _HALF

@@ -14,6 +14,7 @@ import dns.update
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.service.changes.request import Actor
 from dns_node.wire.messages import parse
+from dns_node.wire.names import parse_name
 from tests.convergence import oracle
 from tests.convergence.cluster import NAME_SERVER, OUTSIDE_TTL_S
 from tests.convergence.model import check, require
@@ -266,7 +267,9 @@ def load(model, zone, kept, value, sender):
     new[Key("records", zone, zone, "NS")] = NAME_SERVERS
     if zone in FORWARD:
         new[Key("records", zone, f"db.{zone}", address_type(value))] = records(300, value)
-    text = f"{zone}. 300 SOA {NAME_SERVER} hostmaster.example.net. 1 3600 600 604800 300\n"
+    # The serial is outdated. A fixed one could be further ahead than a restore can make up for.
+    serial = (model.serials.get(parse_name(zone), 2) - 1) % 2**32
+    text = f"{zone}. 300 SOA {NAME_SERVER} hostmaster.example.net. {serial} 3600 600 604800 300\n"
     for key, (ttl_s, values) in new.items():
         text += "".join(f"{key.name}. {ttl_s} {key.rrtype} {each}\n" for each in sorted(values))
     file = model.cluster.folder / f"{zone}.zone"

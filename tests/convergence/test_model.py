@@ -33,6 +33,9 @@ TOUR = """
 """A sequence in which every kind of step is accepted."""
 
 RARE_SEQUENCES = {
+    "a zone that is delegated again after a restore continues its serials": """
+        delegate lab.firm.example; drop lab.firm.example; back_up; restart 40; restore;
+        delegate lab.firm.example""",
     "a zone that was deleted during a rollover returns with its views and pools": """
         dnssec firm.example on; dnssec firm.example roll; memo www.firm.example office;
         hide db.firm.example A office; pool pool.firm.example office console; drop firm.example;

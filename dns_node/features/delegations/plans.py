@@ -60,7 +60,8 @@ from dns_node.service.signing.zone_keys import KEY_TTL_S
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import AAAA, CNAME, DS, NS, A
+from dns_node.wire.rrtypes import AAAA, CNAME, DS, NS, SOA, A
+from dns_node.wire.soa import without_serial
 
 DELEGATIONS_SINCE: Final = 8
 """The schema from which every member that may become the leader maintains the DS records."""
@@ -105,6 +106,7 @@ def plan_new_zone(
     start = zone_template(apex, replace(settings.auto_zones, name_servers=servers))
     lines = settings.zone_templates.get(DEFAULT, ())
     nodes = fill_template(lines, start, settings.default_ttl_s, f"{SETTING}.{DEFAULT}")
+    nodes[apex][SOA] = without_serial(nodes[apex][SOA])
     rows = tuple((owner, rrset) for owner, node in nodes.items() for rrset in node.values())
     return Edits((Import(SourceKey("", interface, apex), "new", rows, (), b""),))
 

@@ -31,6 +31,7 @@ from dns_node.transfers.catalog import VERSION, VERSION_2, ZONES, member_owner
 from dns_node.wire.names import is_subdomain, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import NS, PTR, SOA, TXT
+from dns_node.wire.soa import without_serial
 
 CHANGES_MAX: Final = 2000
 REVISIONS_MAX: Final = 200
@@ -134,7 +135,7 @@ class CatalogUpdater:
         store, settings = self._api.store, self._api.settings
         with store.snapshot() as snapshot:
             chosen = choose_name_servers(snapshot, catalog, settings, store.host, may_ask=False)
-        soa = zone_template(catalog, chosen).soa
+        soa = without_serial(zone_template(catalog, chosen).soa)
         rows = (
             (catalog, RRset(SOA, soa.ttl_s, soa.rdatas)),
             (catalog, RRset(NS, 0, (_NOBODY,))),

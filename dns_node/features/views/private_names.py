@@ -30,6 +30,7 @@ from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ROOT, ancestors, name_text, parent
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import DS, NS
+from dns_node.wire.soa import without_serial
 
 
 @rewrite
@@ -147,4 +148,4 @@ def _new_zone(change: PendingChange, apex: WireName) -> Import:
     template = zone_template(apex, chosen)
     servers = RRset(NS, template.ns.ttl_s, tuple(sorted(set(given)))) if given else template.ns
     source = SourceKey("", change.actor.interface, apex)
-    return Import(source, "new", ((apex, template.soa), (apex, servers)), (), b"")
+    return Import(source, "new", ((apex, without_serial(template.soa)), (apex, servers)), (), b"")
