@@ -344,6 +344,8 @@ def _earlier(model, age):
 def undo(model, age, sender):
     revision, before, after = _earlier(model, age)
     changed = {key for key in before.keys() | after.keys() if before.get(key) != after.get(key)}
+    if any(key.kind == "pool" and key not in before for key in changed):
+        model.rest()  # As in `remove_pool`.
     _either(model, sender, f"UNDO {revision}", f"POST /v1/history/{revision}/undo")
     if len(views := [key for key in changed if key.kind == "view"]) == 2:
         new, old = sorted(views, key=lambda key: key in before)
