@@ -159,7 +159,10 @@ def _program(name: str, advice: str) -> Condition:
 
 CONDITIONS = {
     "acme.sh": _program("acme.sh", "install acme.sh"),
-    "ansible": _program("ansible", "install ansible and python3-dnspython"),
+    "ansible": Condition(
+        "install ansible (not only ansible-core) and python3-dnspython",
+        lambda: _works("sh", "-c", "ansible-doc community.general.nsupdate | grep -q key_name"),
+    ),
     "cc": Condition(
         "install gcc and libc6-dev", lambda: bool(shutil.which("cc")), package="gcc libc6-dev"
     ),
