@@ -173,14 +173,16 @@ def test_of_600_questions_to_a_slow_server_half_of_the_places_wait_and_memory_st
     odd: Hierarchy, node: ResolvingNode
 ) -> None:
     """A worker has 512 places, and one zone half of them, of which each of five clients has a sixth
-    at most; the rest is SERVFAIL at once, and all is over afterwards."""
+    at most; the rest is SERVFAIL at once, and all is over afterwards. If the worker reads a burst
+    in one go, clients also exceed their share, and those questions get no reply."""
     ask_all(odd, node.port, [f"w{n}.crawling.south." for n in range(600)], addresses=5)
     [worker] = node.processes[0].workers()
     before_kib = resident_kib(worker)
     for turn in range(3):
         names = [f"q{turn}-{n}.crawling.south." for n in range(600)]
+        limited = numbers(node)["over limit"]
         replies = ask_all(odd, node.port, names, addresses=5, wait_s=10)
-        assert len(replies) == 600
+        assert len(replies) + numbers(node)["over limit"] - limited == 600
         # If asking takes longer than an answer, some places are used twice.
         assert 200 <= sum(bool(reply.answer) for reply in replies.messages.values()) < 600
     _, most = odd.in_flight(plan.CRAWLING)
