@@ -33,6 +33,10 @@ TOUR = """
 """A sequence in which every kind of step is accepted."""
 
 RARE_SEQUENCES = {
+    "a pool that the child has too leaves no addresses in the parent": """
+        pool pool.lab.firm.example - admin; delegate lab.firm.example; drop lab.firm.example;
+        pool pool.lab.firm.example - console; undelete; toggle_server 192.0.2.102; rest;
+        delegate lab.firm.example""",
     "a zone that is delegated again after a restore continues its serials": """
         delegate lab.firm.example; drop lab.firm.example; back_up; restart 40; restore;
         delegate lab.firm.example""",

@@ -16,7 +16,8 @@ from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.check import ALLOWED_WITH_CNAME
 from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.pool import parse_pool
+from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.dnssec.hosted_parent import Cut
@@ -131,7 +132,7 @@ def plan_move(
             notes.pop(place, None)
         elif (
             place in taken
-            or not _fits(child, place, rrset, move.left)
+            or not (_fits(child, place, rrset, move.left) or _is_from_same_pool(cut, child, place))
             or _is_held_by_alias(cut, child, place)
         ):
             move.left.append(place)
@@ -187,6 +188,20 @@ def _fits(child: Child, place: Place, rrset: RRset, left: Collection[Place]) -> 
         return is_free and not any((BASE, owner, each) in left for each in (A, AAAA))
     types = {*node, rrtype}
     return CNAME not in types or ALLOWED_WITH_CNAME.issuperset(types - {CNAME})
+
+
+def _is_from_same_pool(cut: Cut, child: Child, place: Place) -> bool:
+    """Return whether both zones have addresses at *place* from equal pools. They may differ,
+    because only the child's follow the health checks."""
+    overlay, owner, rrtype = place
+    pools, node = cut.header.overlay(POOLS), child.node(owner)
+    if overlay != BASE or rrtype not in (A, AAAA) or rrtype not in node or pools is None:
+        return False
+    stored = (child.snapshot.node(pools.zone_id, owner) or {}).get(POOL)
+    pool = parse_pool(stored)
+    if pool is None or pool.paused or stored != child.node(owner, POOLS).get(POOL):
+        return False
+    return any(member.rrtype == rrtype for member in pool.members)
 
 
 def _is_held_by_alias(cut: Cut, child: Child, place: Place) -> bool:
