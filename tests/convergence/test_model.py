@@ -33,6 +33,9 @@ TOUR = """
 """A sequence in which every kind of step is accepted."""
 
 RARE_SEQUENCES = {
+    "a view's addresses stay with a pool that can't move": """
+        pool pool.lab.firm.example - admin; delegate lab.firm.example; drop lab.firm.example;
+        pool pool.lab.firm.example office admin; undelete; delegate lab.firm.example""",
     "a pool that the child has too leaves no addresses in the parent": """
         pool pool.lab.firm.example - admin; delegate lab.firm.example; drop lab.firm.example;
         pool pool.lab.firm.example - console; undelete; toggle_server 192.0.2.102; rest;

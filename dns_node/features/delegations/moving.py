@@ -134,6 +134,7 @@ def plan_move(
             place in taken
             or not (_fits(child, place, rrset, move.left) or _is_from_same_pool(cut, child, place))
             or _is_held_by_alias(cut, child, place)
+            or _is_held_by_pool(cut, child, place)
         ):
             move.left.append(place)
             notes.pop(place, None)
@@ -190,18 +191,28 @@ def _fits(child: Child, place: Place, rrset: RRset, left: Collection[Place]) -> 
     return CNAME not in types or ALLOWED_WITH_CNAME.issuperset(types - {CNAME})
 
 
-def _is_from_same_pool(cut: Cut, child: Child, place: Place) -> bool:
-    """Return whether both zones have addresses at *place* from equal pools. They may differ,
-    because only the child's follow the health checks."""
+def _pool_of(cut: Cut, child: Child, place: Place) -> RRset | None:
+    """Return the parent's stored pool that maintains the addresses at *place*, if there is one."""
     overlay, owner, rrtype = place
-    pools, node = cut.header.overlay(POOLS), child.node(owner)
-    if overlay != BASE or rrtype not in (A, AAAA) or rrtype not in node or pools is None:
-        return False
-    stored = (child.snapshot.node(pools.zone_id, owner) or {}).get(POOL)
+    pools = cut.header.overlay(POOLS)
+    stored = (child.snapshot.node(pools.zone_id, owner) or {}).get(POOL) if pools else None
     pool = parse_pool(stored)
-    if pool is None or pool.paused or stored != child.node(owner, POOLS).get(POOL):
-        return False
-    return any(member.rrtype == rrtype for member in pool.members)
+    members = pool.members if pool and not pool.paused else ()
+    is_maintained = any(each.rrtype == rrtype and each.view == overlay for each in members)
+    return stored if is_maintained else None
+
+
+def _is_from_same_pool(cut: Cut, child: Child, place: Place) -> bool:
+    """Return whether both zones have the addresses at *place* from equal pools. The addresses may
+    differ, because only the child's follow the health checks."""
+    pool = _pool_of(cut, child, place)
+    return child.is_editable and pool is not None and pool == child.node(place[1], POOLS).get(POOL)
+
+
+def _is_held_by_pool(cut: Cut, child: Child, place: Place) -> bool:
+    """Return whether the addresses at *place* belong to a pool that must stay in the parent."""
+    pool = _pool_of(cut, child, place)
+    return pool is not None and not _fits(child, (POOLS, place[1], POOL), pool, ())
 
 
 def _is_held_by_alias(cut: Cut, child: Child, place: Place) -> bool:
