@@ -134,6 +134,7 @@ def test_no_question_falls_back_in_healthy_internets(tree):
         pytest.param(1194, id="a forwarder times out as recursion takes over"),
         pytest.param(1450, id="an address lookup falls back and fails"),
         pytest.param(1647, id="the DS of a referral expires"),
+        pytest.param(2879, id="a test with simpler queries becomes due during a timeout"),
     ],
 )
 def test_both_paths_agree_in_rare_cases(seed):
@@ -141,6 +142,6 @@ def test_both_paths_agree_in_rare_cases(seed):
 
 
 @pytest.mark.soak
-def test_both_paths_agree_in_thousands_of_internets():
-    for tree in range(5, 255):
-        compare_tree(tree, is_healthy=tree % 10 == 0)
+@pytest.mark.parametrize("tree", range(5, 255))
+def test_both_paths_agree_in_thousands_of_internets(tree):
+    compare_tree(tree, is_healthy=tree % 10 == 0)

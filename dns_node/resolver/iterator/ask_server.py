@@ -64,8 +64,9 @@ def ask(
     and is longer when there is no other server to ask (*is_alone*). For *scope*, see
     `first_attempt`. Raises BudgetExceeded.
     """
+    time_s = state.query_time_s(name_server, question)
     attempt = first_attempt(
-        name_server, state.now_s, kind, is_rd=is_rd, is_cd=is_cd, transport=transport, scope=scope
+        name_server, time_s, kind, is_rd=is_rd, is_cd=is_cd, transport=transport, scope=scope
     )
     for _ in range(ATTEMPTS_MAX):
         send_query(state, name_server, question, attempt, tries, is_alone=is_alone)

@@ -127,7 +127,7 @@ def _ask_next(
         tries[name_server] = number + 1
         attempt = first_attempt(
             name_server,
-            now_s,
+            state.query_time_s(name_server, question),
             kind,
             is_rd=True,
             is_cd=state.asks_with_cd,

@@ -240,6 +240,14 @@ class ResolutionState:
                 return server
         return None
 
+    def query_time_s(self, name_server: NameServer, question: Question) -> float:
+        """Return when the native core has sent this query, or else the current time. A replayed
+        query must get the parameters that were right at that time."""
+        for each in self.handover.exchanges if self.handover else ():
+            if (each.name_server, each.question) == (name_server, question):
+                return each.sent_s
+        return self.now_s
+
     def replay(
         self, name_server: NameServer, question: Question, transport: Transport, is_lower_case: bool
     ) -> Exchange | None:
