@@ -1,4 +1,4 @@
-"""A pytest plugin that marks the tests of whole folders as long, because most start processes.
+"""A pytest plugin that marks whole folders and modules as long: they start processes or compute.
 
 It also keeps the quick run from importing long modules, and starts the largest modules first.
 """
@@ -10,20 +10,54 @@ from pathlib import Path
 import pytest
 
 LONG = (
+    "cluster/members/test_intruders.py",
+    "cluster/members/test_local_member.py",
+    "cluster/operations/test_judge_any_command.py",
+    "deploy/test_kubernetes.py",
+    "deploy/test_operator.py",
     "end_to_end/*.py",
     "end_to_end/hierarchy/*.py",
+    "features/accounts/test_openid.py",
+    "features/accounts/test_sessions.py",
+    "features/backups/test_authenticity.py",
+    "features/backups/test_formats.py",
+    "features/backups/test_recover.py",
+    "features/blocking/test_family.py",
     "features/certificates/test_account_key.py",
     "features/certificates/test_renewal.py",
+    "features/delegations/test_ds_updates.py",
+    "features/dnssec/test_bootstrap_signals.py",
+    "features/dnssec/test_sha1_keys.py",
+    "features/dnssec/test_signed_at_once.py",
+    "features/members/test_cluster_keys.py",
+    "features/reverse/test_following.py",
+    "features/views/test_large_overlays.py",
+    "features/views/test_overlays.py",
+    "features/views/test_versions.py",
     "integrations/backends/test_feeding.py",
+    "integrations/powerdns/test_keys.py",
     "integrations/shared_cache/test_access.py",
+    "integrations/shared_cache/test_sharing.py",
+    "interfaces/test_costs.py",
     "metrics/test_metrics_chart.py",
     "model/test_determinism.py",
     "model/test_native_*.py",
+    "model/test_store_against_dict.py",
+    "processes/supervisor/test_supervisor.py",
+    "processes/supervisor/test_upgrade_check.py",
     "resolver/pipeline/*.py",
+    "resolver/response_classifier/test_any_response.py",
     "resolver/validator/test_native_proofs.py",
     "rpl/*.py",
+    "service/test_large_signing.py",
     "simulation/test_catching_up.py",
+    "simulation/test_defects_in_logs.py",
+    "simulation/test_members.py",
+    "simulation/test_streams.py",
+    "test_cli.py",
     "test_cluster_script.py",
+    "test_shell_completion.py",
+    "transfers/processes/test_signed_copies.py",
     "transports/*.py",
 )
 QUICK = (
