@@ -56,7 +56,8 @@ class Limits(msgspec.Struct, frozen=True):
     keys_of_one_tag_max: int = 2
     nsec3_iterations_max: int = 50
     nsec3_per_answer_max: int = 8
-    nsec3_hashes_max: int = 150
+    nsec3_hashes_max: int = 4000
+    """Enough for two proofs about a reverse name of IPv6 with `nsec3_iterations_max`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -118,15 +119,20 @@ class ResolverSettings(msgspec.Struct, frozen=True):
 _DIGEST_KEYS: Final = {"transport": "is_tls", "upstream_transport": "is_upstream_tls"}
 _NOT_IN_DIGEST: Final = "reserve_upstreams", "ignores_dates"
 _DIGEST_VALUES: Final = {UDP: False, TLS: True}
+_DIGEST_LIMITS: Final = {"nsec3_hashes_max": 150}
+"""The values under which fixed limits are hashed, whatever their current values are."""
 
 
-def digest_form(settings: ResolverSettings | Route) -> dict[str, Any]:
+def digest_form(settings: ResolverSettings | Route | Limits) -> dict[str, Any]:
     """Return *settings* in the form that is hashed to identify cache files and cache-sharing
-    groups. Transports are encoded as in older releases, so that their cached data stays usable."""
+    groups. Transports and limits are encoded as in older releases, so that their cached data stays
+    usable."""
     form: dict[str, Any] = {}
     for name, value in msgspec.structs.asdict(settings).items():
         if isinstance(value, Transport):
             form[_DIGEST_KEYS[name]] = _DIGEST_VALUES.get(value, value.name)
+        elif isinstance(value, Limits):
+            form[name] = digest_form(value) | _DIGEST_LIMITS
         elif name not in _NOT_IN_DIGEST:
             form[name] = list(map(digest_form, value)) if name == "routes" else value
     return form

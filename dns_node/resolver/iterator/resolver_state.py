@@ -13,7 +13,7 @@ from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.cache.native_rrset_cache import NativeRRsetCache
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.question import Question, Server
-from dns_node.resolver.settings import Mode, ResolverSettings, digest_form
+from dns_node.resolver.settings import Mode, ResolverSettings
 from dns_node.resolver.upstreams.delegation import Delegation, Delegations
 from dns_node.resolver.upstreams.name_servers import NameServer, NameServers
 from dns_node.resolver.upstreams.outage import Outage
@@ -121,7 +121,7 @@ class ResolverState:
             strategy_s = min(strategy_s, RESERVE_S)
         assert isinstance(self.cache, NativeRRsetCache), "the caches are in the core"
         core: _native.Resolver = native.Resolver(
-            settings=msgspec.json.encode(digest_form(settings)),
+            settings=msgspec.json.encode(settings),
             cache=self.cache.native,
             name_servers=self.name_servers,
             delegations=self.delegations,

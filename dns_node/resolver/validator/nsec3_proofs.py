@@ -1,8 +1,7 @@
 """Evaluates NSEC3 denial-of-existence proofs (RFC 5155 section 8), with a limit on the hashing.
 
-The cost of a hash is its number of SHA-1 rounds, which is charged to the question's budget. A zone
-is treated as insecure when it has more iterations than `Limits.nsec3_iterations_max`, or so many
-that the proof for one name would exceed the budget (RFC 9276 section 3.2).
+The cost of a hash is its number of SHA-1 rounds, which is charged to the question's budget. A
+question that exhausts the budget fails.
 """
 
 from collections.abc import Iterable, Sequence
@@ -12,20 +11,15 @@ from dns_node.dns.dnssec.nsec3 import hash_name
 from dns_node.dns.dnssec.records import Nsec3
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.settings import Limits
-from dns_node.wire.names import NAME_OCTETS_MAX, ancestors, is_subdomain, labels, parent
+from dns_node.wire.names import NAME_OCTETS_MAX, ancestors, is_subdomain, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNAME, DS, NS, SOA
 
 
-def is_too_costly(
-    records: Iterable[Nsec3], qname: WireName, zone: WireName, limits: Limits
-) -> bool:
-    """Return whether a proof about *qname* with *records* exceeds the limits."""
-    iterations = max((record.iterations for record in records), default=0)
-    if iterations > limits.nsec3_iterations_max:
-        return True
-    names = len(labels(qname)) - len(labels(zone)) + 2
-    return iterations > 0 and names * (iterations + 1) > limits.nsec3_hashes_max
+def is_too_costly(records: Iterable[Nsec3], limits: Limits) -> bool:
+    """Return whether *records* have so many iterations that their proofs count as insecure (RFC
+    9276 section 3.2). Only signed data may decide this: an attacker can choose the question."""
+    return any(record.iterations > limits.nsec3_iterations_max for record in records)
 
 
 def covers(record: Nsec3, digest: bytes) -> bool:

@@ -73,7 +73,7 @@ class Proofs(msgspec.Struct, frozen=True, gc=False):
                 return proof
         if not self.nsec3s:
             return None
-        if is_too_costly(self.nsec3s, qname, self.zone, budget.limits):
+        if is_too_costly(self.nsec3s, budget.limits):
             return Proof(Absence.TYPE, is_opt_out=True, is_too_costly=True)
         return Nsec3Proofs(self.zone, self.nsec3s, budget).prove_absence(qname, qtype)
 
@@ -84,7 +84,7 @@ class Proofs(msgspec.Struct, frozen=True, gc=False):
             return Proof(Absence.NAME, encloser=wildcard[2:])
         if not self.nsec3s:
             return None
-        if is_too_costly(self.nsec3s, qname, self.zone, budget.limits):
+        if is_too_costly(self.nsec3s, budget.limits):
             return Proof(Absence.NAME, is_opt_out=True, is_too_costly=True)
         return Nsec3Proofs(self.zone, self.nsec3s, budget).permits_wildcard(qname, wildcard)
 

@@ -145,16 +145,22 @@ def test_a_cold_chain_of_eight_aliases_over_doubly_signed_zones_still_validates(
 
 def test_cve_2023_50868_deep_names_and_iterations_cost_no_more_hashes_than_the_budget():
     deep = "a." * 120
-    for iterations in (0, 1, 10, 50, 150, 2500):
+    for iterations in (0, 1, 10, 51, 150, 2500):
         zone = SignedZone("example.", "www A 192.0.2.1", denial="nsec3", iterations=iterations)
         world = World(zone)
         validated = world.ask(deep + "example.")
-        assert world.budget.hashes <= 150
-        if iterations == 0:
+        assert world.budget.hashes <= world.settings.limits.nsec3_hashes_max
+        if iterations <= 10:
             assert validated.security is Security.SECURE
         else:
             assert validated.security is Security.INSECURE
             assert validated.errors[0].code == UNSUPPORTED_NSEC3_ITERATIONS_VALUE
+
+
+def test_a_proof_that_exceeds_the_budget_fails_and_is_not_insecure():
+    world = World(SignedZone("example.", "www A 192.0.2.1", denial="nsec3", iterations=50))
+    with pytest.raises(BudgetExceeded):
+        world.ask("a." * 120 + "example.")
 
 
 def test_cve_2026_1519_referrals_with_many_iterations_are_insecure_without_hashing():

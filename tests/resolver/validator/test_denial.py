@@ -212,9 +212,7 @@ def test_rfc9276_51_iterations_are_too_many_however_many_hashes_there_are_left()
     for iterations, expected in ((50, False), (51, True)):
         zone = SignedZone("zone.", denial="nsec3", iterations=iterations, has_signatures=False)
         proofs = collect(zone.zone_name, proofs_in(zone, NSEC3))
-        assert is_too_costly(proofs.nsec3s, parse_name("x.zone."), zone.zone_name, limits) is (
-            expected
-        )
+        assert is_too_costly(proofs.nsec3s, limits) is (expected)
 
 
 def test_proofs_that_are_not_alone_or_not_below_the_apex_are_left_out():
@@ -252,7 +250,7 @@ def test_nsec3_hashes_are_drawn_from_the_budget():
 
 
 def test_nsec3_with_many_iterations_is_not_looked_at():
-    for iterations, expected in ((0, False), (36, False), (50, True), (51, True)):
+    for iterations, expected in ((0, False), (36, False), (50, False), (51, True)):
         zone = SignedZone(
             "zone.", "a A 192.0.2.1", denial="nsec3", iterations=iterations, has_signatures=False
         )
@@ -262,7 +260,7 @@ def test_nsec3_with_many_iterations_is_not_looked_at():
         assert proof is not None
         assert proof.is_too_costly is expected
         assert proof.is_opt_out is expected
-        assert budget.hashes <= 150
+        assert budget.hashes <= 4 * (iterations + 1)
         if expected:
             assert budget.hashes == 0
 

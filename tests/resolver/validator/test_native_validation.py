@@ -259,7 +259,7 @@ def test_unsupported_algorithms_and_negative_anchors_do_not_fall_back(apex):
     "options",
     [
         {"algorithms": (16,)},
-        {"denial": "nsec3", "iterations": 40},
+        {"denial": "nsec3", "iterations": 51},
         {"denial": "nsec3", "iterations": 500},
     ],
 )
