@@ -5,6 +5,7 @@ each `Ask`, and ends with an `Outcome` (see `resolver.iterator.resolution`).
 """
 
 from enum import Enum, IntEnum, auto
+from typing import Final
 
 import msgspec
 
@@ -12,6 +13,9 @@ from dns_node.config.address import Address
 from dns_node.wire.messages import Question as Question
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.transport import TLS, TRANSPORTS, UDP, Transport
+
+ALLOCATION_OCTETS: Final = 48
+"""The memory that a name or other string of octets takes in addition to its length."""
 
 
 class Server(msgspec.Struct, frozen=True, gc=False):
@@ -184,6 +188,13 @@ class OwnedRRset(msgspec.Struct, frozen=True, gc=False):
     owner: WireName
     rrset: RRset
     security: Security = Security.INDETERMINATE
+
+    @property
+    def data_octets(self) -> int:
+        """The memory for the owner, the records and the signatures, each in its own allocation."""
+        rrset = self.rrset
+        parts = (self.owner, *rrset.rdatas, *rrset.signatures, *rrset.spelled_rdatas)
+        return sum(ALLOCATION_OCTETS + len(part) for part in parts)
 
 
 class ExtendedError(msgspec.Struct, frozen=True, gc=False):

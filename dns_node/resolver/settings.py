@@ -58,6 +58,10 @@ class Limits(msgspec.Struct, frozen=True):
     nsec3_per_answer_max: int = 8
     nsec3_hashes_max: int = 4000
     """Enough for two proofs about a reverse name of IPv6 with `nsec3_iterations_max`."""
+    inception_skew_s: int = 3600
+    """How long before its inception a signature is accepted, because clocks differ."""
+    expiration_skew_s: int = 300
+    """The same after its expiration. This is shorter, because it extends the time for replays."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,7 +121,12 @@ class ResolverSettings(msgspec.Struct, frozen=True):
 
 
 _DIGEST_KEYS: Final = {"transport": "is_tls", "upstream_transport": "is_upstream_tls"}
-_NOT_IN_DIGEST: Final = "reserve_upstreams", "ignores_dates"
+_NOT_IN_DIGEST: Final = (
+    "reserve_upstreams",
+    "ignores_dates",
+    "inception_skew_s",
+    "expiration_skew_s",
+)
 _DIGEST_VALUES: Final = {UDP: False, TLS: True}
 _DIGEST_LIMITS: Final = {"nsec3_hashes_max": 150}
 """The values under which fixed limits are hashed, whatever their current values are."""

@@ -51,7 +51,8 @@ def why_bogus(apex: WireName, node: Node, ds: list[DsRecord]) -> str:
     entry_keys, now_s = _entry_keys(apex, node, ds), time.time()
     if not entry_keys:
         return "none of its signing keys matches the parent's DS records"
-    budget = Budget(Limits(), now_s)
+    # Not every validator allows for clock skew.
+    budget = Budget(Limits(inception_skew_s=0, expiration_skew_s=0), now_s)
     for rrtype, keys in ((DNSKEY, entry_keys), (SOA, _keys_of(node))):
         try:
             checked = check_rrset(OwnedRRset(apex, node[rrtype]), apex, keys, budget, now_s)

@@ -22,6 +22,7 @@ from dns_node.resolver.cache.rrset_entry import (
     pack_failure,
     unpack,
     unpack_failure,
+    unpack_proofs,
 )
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
 from dns_node.resolver.settings import CacheSettings
@@ -82,10 +83,15 @@ class NativeRRsetCache(RRsetCache):
         return self.native.evictions()
 
     def put(
-        self, owned: OwnedRRset, credibility: Credibility, now_s: float, until_s: float = math.inf
+        self,
+        owned: OwnedRRset,
+        credibility: Credibility,
+        now_s: float,
+        until_s: float = math.inf,
+        proofs: tuple[OwnedRRset, ...] = (),
     ) -> bool:
         """Store an RRset; return False if it was not stored."""
-        return self.native.put(owned, credibility, now_s, until_s)
+        return self.native.put(owned, credibility, now_s, until_s, proofs)
 
     def put_negative(
         self, negative: NegativeAnswer, ttl_s: int, credibility: Credibility, now_s: float
@@ -234,4 +240,5 @@ def _unpack_hit(hit: "_native.RRsetHit") -> FoundRRset:
     row, ttl_s, is_stale, is_due = hit
     entry = RRsetEntry(*row)
     kept, _, _ = unpack(entry, entry.owner, ttl_s, is_stale=is_stale)
-    return FoundRRset(kept, ttl_s, CREDIBILITIES[entry.state & CREDIBILITY_BITS], is_stale, is_due)
+    credibility = CREDIBILITIES[entry.state & CREDIBILITY_BITS]
+    return FoundRRset(kept, ttl_s, credibility, is_stale, is_due, unpack_proofs(entry, ttl_s))

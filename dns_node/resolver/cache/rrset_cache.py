@@ -47,6 +47,7 @@ from dns_node.resolver.cache.rrset_entry import (
     ttl_s_of,
     unpack,
     unpack_failure,
+    unpack_proofs,
 )
 from dns_node.resolver.cache.shared_answers import SharedAnswers
 from dns_node.resolver.cache.stale_entries import (
@@ -113,15 +114,20 @@ class RRsetCache:
     # Storing
 
     def put(
-        self, owned: OwnedRRset, credibility: Credibility, now_s: float, until_s: float = math.inf
+        self,
+        owned: OwnedRRset,
+        credibility: Credibility,
+        now_s: float,
+        until_s: float = math.inf,
+        proofs: tuple[OwnedRRset, ...] = (),
     ) -> bool:
         """Store an RRset, expiring no later than *until_s*; return False if it was not stored.
 
         *until_s* prevents a zone's records about its own name servers from outliving its delegation
-        (ghost domains).
+        (ghost domains). An RRset that was expanded from a wildcard expires with its *proofs*.
         """
         rrset, settings = owned.rrset, self.settings
-        ttl_s = min(rrset.ttl_s, settings.ttl_max_s)
+        ttl_s = min(rrset.ttl_s, settings.ttl_max_s, *(each.rrset.ttl_s for each in proofs))
         if owned.security is not Security.SECURE:
             ttl_s = max(ttl_s, settings.ttl_min_s)
         if until_s < now_s + ttl_s:
@@ -130,7 +136,8 @@ class RRsetCache:
             return False
         state = credibility | owned.security << SECURITY_SHIFT
         key = key_of(owned.owner, rrset.rrtype)
-        return self._put(RRsetEntry(key, pack_rrset(rrset, ttl_s), now_s + ttl_s, state), now_s)
+        packed = pack_rrset(rrset, ttl_s, proofs)
+        return self._put(RRsetEntry(key, packed, now_s + ttl_s, state), now_s)
 
     def put_negative(
         self, negative: NegativeAnswer, ttl_s: int, credibility: Credibility, now_s: float
@@ -378,7 +385,8 @@ class RRsetCache:
         before_end_s = max(ttl_s // DUE_DIVISOR, ttl_s > 1)
         is_due = state & (USED | DUE) == USED and left_s <= before_end_s and not is_stale
         entry.state = state | (USED | DUE if is_due else USED)
-        return FoundRRset(kept, left_s, CREDIBILITIES[state & CREDIBILITY_BITS], is_stale, is_due)
+        credibility = CREDIBILITIES[state & CREDIBILITY_BITS]
+        return FoundRRset(kept, left_s, credibility, is_stale, is_due, unpack_proofs(entry, left_s))
 
     # Removing
 

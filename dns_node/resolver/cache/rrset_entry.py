@@ -1,7 +1,8 @@
 """The packed entries of the RRset cache.
 
 The data of an entry is MessagePack: an RRset, the TTL and authority section of a negative answer,
-or the errors of a resolution failure.  TTLs are those from the time of storing.
+or the errors of a resolution failure.  TTLs are those from the time of storing.  An RRset that was
+expanded from a wildcard has its proofs as one more field.
 """
 
 from enum import IntEnum
@@ -48,6 +49,12 @@ DUE: Final = 0x100
 
 _Packed = tuple[WireName, RRset, int]
 
+
+class _RRsetWithProofs(RRset, frozen=True, gc=False):
+    proofs: tuple[_Packed, ...] = ()
+
+
+_decode_with_proofs: Final = msgspec.msgpack.Decoder(_RRsetWithProofs).decode
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode_rrset: Final = msgspec.msgpack.Decoder(RRset).decode
 _decode_absence: Final = msgspec.msgpack.Decoder(tuple[int, tuple[_Packed, ...]]).decode
@@ -116,7 +123,7 @@ class FoundRRset(msgspec.Struct, frozen=True, gc=False):
 
     *is_stale*: the entry has expired, and *ttl_s* is the TTL for stale answers. *is_due*: the entry
     is in use and expires soon, so it should be prefetched now. This is reported only once per
-    entry.
+    entry. *proofs* belong to an RRset that was expanded from a wildcard.
     """
 
     kept: OwnedRRset | NegativeAnswer
@@ -124,6 +131,7 @@ class FoundRRset(msgspec.Struct, frozen=True, gc=False):
     credibility: Credibility
     is_stale: bool = False
     is_due: bool = False
+    proofs: tuple[OwnedRRset, ...] = ()
 
 
 def key_of(owner: WireName, rrtype: int) -> RRsetKey:
@@ -136,17 +144,28 @@ def failure_key(question: Question, is_cd: bool) -> RRsetKey:
     return question.qname + (b"\1" if is_cd else b"\0") + question.qtype.to_bytes(2, "big")
 
 
-def pack_rrset(rrset: RRset, ttl_s: int) -> bytes:
-    """Serialize *rrset* for the cache, with the TTL *ttl_s*."""
+def pack_rrset(rrset: RRset, ttl_s: int, proofs: tuple[OwnedRRset, ...] = ()) -> bytes:
+    """Serialize *rrset* and its *proofs* for the cache, with the TTL *ttl_s*."""
     if rrset.ttl_s != ttl_s:
         rrset = rrset.with_ttl(ttl_s)
+    if proofs:
+        return _encode((*msgspec.structs.astuple(rrset), _pack_section(proofs)))
     return _encode(rrset)
 
 
 def pack_negative(negative: NegativeAnswer, ttl_s: int) -> bytes:
     """Serialize a negative answer for the cache, with the TTL *ttl_s*."""
-    sets = [(owned.owner, owned.rrset, int(owned.security)) for owned in negative.authority]
-    return _encode((ttl_s, sets))
+    return _encode((ttl_s, _pack_section(negative.authority)))
+
+
+def _pack_section(section: tuple[OwnedRRset, ...]) -> list[_Packed]:
+    return [(owned.owner, owned.rrset, int(owned.security)) for owned in section]
+
+
+def _unpack_section(sets: tuple[_Packed, ...], ttl_s: int) -> tuple[OwnedRRset, ...]:
+    return tuple(
+        OwnedRRset(name, rrset.with_ttl(ttl_s), _SECURITIES[proven]) for name, rrset, proven in sets
+    )
 
 
 def pack_failure(errors: tuple[ExtendedError, ...]) -> bytes:
@@ -183,11 +202,15 @@ def unpack(
         return OwnedRRset(owner, rrset.with_ttl(left_s), security), left_s, ttl_s
     ttl_s, sets = _decode_absence(entry.packed)
     left_s = left_s if left_s < ttl_s or is_stale else ttl_s
-    authority = tuple(
-        OwnedRRset(name, rrset.with_ttl(left_s), _SECURITIES[proven])
-        for name, rrset, proven in sets
-    )
+    authority = _unpack_section(sets, left_s)
     return NegativeAnswer(owner, entry.rrtype, authority, security), left_s, ttl_s
+
+
+def unpack_proofs(entry: RRsetEntry, left_s: int) -> tuple[OwnedRRset, ...]:
+    """Return the proofs of an RRset that was expanded from a wildcard, with the TTL *left_s*."""
+    if entry.state & KIND_BITS:
+        return ()
+    return _unpack_section(_decode_with_proofs(entry.packed).proofs, left_s)
 
 
 def check(entry: RRsetEntry) -> None:
@@ -203,7 +226,7 @@ def check(entry: RRsetEntry) -> None:
         kept.rrset.rrtype != entry.rrtype or not kept.rrset.rdatas
     ):
         raise ValueError("an entry has the wrong type")
-    held = (kept,) if isinstance(kept, OwnedRRset) else kept.authority
+    held = (kept, *unpack_proofs(entry, 0)) if isinstance(kept, OwnedRRset) else kept.authority
     if not all(is_spelling_of(owned.owner, owned.rrset) for owned in held):
         raise ValueError("an entry's mixed-case spellings don't match its records")
     if not is_rrset and state & KIND_BITS != NEGATIVE:

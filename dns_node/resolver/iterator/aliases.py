@@ -189,13 +189,21 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
     outcome = Outcome(
         result.rcode,
         answer,
-        result.authority + tuple(one for one in proofs if one not in result.authority),
+        _distinct(result.authority + proofs),
         security,
         ttl_s,
         tuple(each for each in state.errors.values() if each.code in _CODES_ON_SUCCESS),
         steps=tuple(state.steps or ()),
     )
     return stale_answers.as_stale(state, outcome) if is_stale else outcome
+
+
+def _distinct(rrsets: tuple[OwnedRRset, ...]) -> tuple[OwnedRRset, ...]:
+    """Return *rrsets* without duplicates, which may differ in their TTLs."""
+    found: dict[object, OwnedRRset] = {}
+    for owned in rrsets:
+        found.setdefault((owned.owner, owned.rrset.rdatas), owned)
+    return tuple(found.values())
 
 
 def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:

@@ -26,10 +26,11 @@ from dns_node.resolver.upstreams.response_kinds import (
     UnusableResponse,
 )
 from dns_node.resolver.validator.claim import ValidationResult
+from dns_node.resolver.validator.proofs import wildcard_proofs
 from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import ANY, CNAME, NS, SOA
+from dns_node.wire.rrtypes import AAAA, ANY, CNAME, DNAME, DS, HTTPS, NS, SOA
 from dns_node.wire.spelling import synthesize_cname
 
 TTL_S_MAX: Final = 0x7FFF_FFFF
@@ -68,6 +69,8 @@ def from_cache(
     """
     qname, qtype = question.qname, question.qtype
     found = cache.find(qname, qtype, now_s, allows_stale=allows_stale, route=route)
+    if found is not None and qtype == DS and _is_unproven_nxdomain(found):
+        return None  # It may be from the child zone, which has no authority over its DS.
     if found is not None and not found.is_stale and _may_use(found, needs_validated):
         return _from_entry(found, found.kept, NOERROR)
     if qtype not in CNAME_EXEMPT_TYPES:
@@ -81,13 +84,21 @@ def from_cache(
     return None
 
 
+def _is_unproven_nxdomain(found: FoundRRset) -> bool:
+    kept = found.kept
+    is_nxdomain = isinstance(kept, NegativeAnswer) and kept.is_nxdomain
+    return is_nxdomain and kept.security is not Security.SECURE
+
+
 def _may_use(found: FoundRRset, needs_validated: bool) -> bool:
     return not needs_validated or found.kept.security is not Security.INDETERMINATE
 
 
 def _from_entry(found: FoundRRset, kept: OwnedRRset | NegativeAnswer, rcode: int) -> LookupResult:
     if isinstance(kept, OwnedRRset):
-        return LookupResult(rcode, (kept,), (), None, found.ttl_s, kept.security, found.is_stale)
+        return LookupResult(
+            rcode, (kept,), found.proofs, None, found.ttl_s, kept.security, found.is_stale
+        )
     rcode = NXDOMAIN if kept.is_nxdomain else NOERROR
     return LookupResult(rcode, (), kept.authority, None, found.ttl_s, kept.security, found.is_stale)
 
@@ -98,7 +109,7 @@ def _from_alias(qname: WireName, found: FoundRRset) -> LookupResult:
     ttl_s, security, is_stale = found.ttl_s, owned.security, found.is_stale
     target = owned.rrset.rdatas[0]
     if owned.rrset.rrtype == CNAME:
-        return LookupResult(NOERROR, (owned,), (), target, ttl_s, security, is_stale)
+        return LookupResult(NOERROR, (owned,), found.proofs, target, ttl_s, security, is_stale)
     target = qname[: -len(owned.owner)] + target
     if len(target) > NAME_OCTETS_MAX:
         return LookupResult(YXDOMAIN, (owned,), (), None, ttl_s, security, is_stale)
@@ -188,38 +199,35 @@ def cache_result(
     keys: list[RRsetKey] = []
     if result.security is Security.BOGUS or isinstance(classified, NameTooLong):
         return keys
-    is_wildcard = validated is not None and validated.is_wildcard
+    follows_signed_dname = False
     for owned in result.answer:
         keys.append(key_of(owned.owner, owned.rrset.rrtype))
         credibility = classified.credibility
         if isinstance(classified, PositiveAnswer | AliasResponse):
             credibility = classified.credibility_of(owned)
         until_s = delegation.limit_s(owned.owner, owned.rrset.rrtype)
-        may_store = _stands_alone(owned, is_wildcard)
-        if not (may_store and cache.put(owned, credibility, now_s, until_s)):
+        proofs = wildcard_proofs(owned, result.authority)
+        # Validating clients need a synthesized CNAME together with its DNAME.
+        if follows_signed_dname or not cache.put(owned, credibility, now_s, until_s, proofs):
             cache.put_tombstone(keys[-1], credibility, owned.security, now_s)
+        follows_signed_dname = owned.rrset.rrtype == DNAME and bool(owned.rrset.signatures)
     if isinstance(classified, NoDataResponse | NxDomainResponse):
         rcode, security = result.rcode, result.security
         if validated is not None and validated.denial_zone is not None:
             # A proven denial is secure even if an unsigned alias has led to it.
             rcode, security = validated.rcode, Security.SECURE
-        rrtype = WHOLE_NAME if rcode == NXDOMAIN else question.qtype
+        # Some load balancers send NXDOMAIN for these types although the name has an A record (RFC
+        # 4074 section 4.2). Only the message cache keeps such an answer, for this type alone.
+        is_signed = any(owned.rrset.signatures for owned in result.authority)
+        is_doubtful = rcode == NXDOMAIN and question.qtype in (AAAA, HTTPS) and not is_signed
+        rrtype = WHOLE_NAME if rcode == NXDOMAIN and not is_doubtful else question.qtype
         keys.append(key_of(classified.target, rrtype))
         negative = NegativeAnswer(classified.target, rrtype, result.authority, security)
-        if not cache.put_negative(negative, classified.ttl_s, classified.credibility, now_s):
+        if is_doubtful or not cache.put_negative(
+            negative, classified.ttl_s, classified.credibility, now_s
+        ):
             cache.put_tombstone(keys[-1], classified.credibility, security, now_s)
     return keys
-
-
-def _stands_alone(owned: OwnedRRset, is_wildcard: bool) -> bool:
-    """Return whether the RRset may be served without the records that came with it.
-
-    Validating clients need a wildcard expansion together with its proofs, and a synthesized CNAME
-    together with its DNAME.
-    """
-    if owned.security is not Security.SECURE:
-        return True
-    return not is_wildcard and bool(owned.rrset.signatures)
 
 
 def from_sections(sections: Sections, question: Question) -> LookupResult | None:

@@ -4,7 +4,8 @@ A name that is covered by a validated record is known not to exist, so no query 
 absorbs floods of queries for random names.
 
 Only records from SECURE answers are cached, each no longer than negative answers of its zone (RFC
-9077). NSEC3 records with opt-out are not used.
+9077) and the configured TTL limits. NSEC3 records with opt-out are not used, and neither are
+records that were made up for one name.
 """
 
 from bisect import bisect_right, insort
@@ -20,7 +21,7 @@ from dns_node.dns.dnssec.nsec3 import hash_name
 from dns_node.dns.dnssec.records import Nsec, Nsec3
 from dns_node.resolver.budget import Budget, BudgetExceeded
 from dns_node.resolver.question import OwnedRRset, Question
-from dns_node.resolver.settings import Limits
+from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.validator.claim import SynthesizedAnswer
 from dns_node.resolver.validator.nsec3_proofs import Nsec3Proofs
 from dns_node.resolver.validator.proofs import Proofs, collect
@@ -28,9 +29,11 @@ from dns_node.wire.codes import NOERROR, NXDOMAIN
 from dns_node.wire.names import ROOT, ancestors, canonical_key, is_subdomain, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import ANY, CNAME, DS, RRSIG, SOA
+from dns_node.wire.soa import negative_ttl_s
 
-RECORDS_MAX: Final = 16_384
-"""Maximum number of cached records, across all zones."""
+_ZONE_OCTETS: Final = 640
+_RECORD_OCTETS: Final = 240
+"""The memory of a zone and of a cached RRset, besides their variable parts."""
 
 RECORDS_OF_ZONE_MAX: Final = 4096
 
@@ -58,7 +61,16 @@ class _Zone:
     *salt* and *iterations* are the parameters of the NSEC3 records.
     """
 
-    __slots__ = ("iterations", "keys", "kept", "salt", "soa", "soa_expires_s", "wildcards")
+    __slots__ = (
+        "iterations",
+        "keys",
+        "kept",
+        "records_octets",
+        "salt",
+        "soa",
+        "soa_expires_s",
+        "wildcards",
+    )
 
     def __init__(self, soa: OwnedRRset, soa_expires_s: float):
         self.soa, self.soa_expires_s = soa, soa_expires_s
@@ -66,21 +78,36 @@ class _Zone:
         self.kept: dict[tuple[bytes, ...], _CachedProof] = {}
         self.salt, self.iterations = b"", -1
         self.wildcards: dict[tuple[WireName, int], tuple[OwnedRRset, float]] = {}
+        self.records_octets = 0
 
     @property
-    def size(self) -> int:
-        """The size of this zone's entry, as counted against RECORDS_MAX."""
+    def records(self) -> int:
         return 1 + len(self.keys) + len(self.wildcards)
 
+    @property
+    def size_octets(self) -> int:
+        return _ZONE_OCTETS + _size_octets(self.soa) + self.records_octets
+
     def put(self, key: tuple[bytes, ...], kept: _CachedProof) -> None:
-        if key not in self.kept:
+        if old := self.kept.get(key):
+            self.records_octets -= _size_octets(old.owned)
+        else:
             insort(self.keys, key)
         self.kept[key] = kept
+        self.records_octets += _size_octets(kept.owned)
+
+    def put_wildcard(self, wildcard: WireName, owned: OwnedRRset, expires_s: float) -> None:
+        key = wildcard, owned.rrset.rrtype
+        if old := self.wildcards.get(key):
+            self.records_octets -= _size_octets(old[0])
+        self.wildcards[key] = owned, expires_s
+        self.records_octets += _size_octets(owned)
 
     def clear(self) -> None:
         self.keys.clear()
         self.kept.clear()
         self.wildcards.clear()
+        self.records_octets = 0
 
     def nearest(self, key: tuple[bytes, ...], *, wraps: bool) -> _CachedProof | None:
         """Return the record at *key* or the closest one before it, possibly expired.  With
@@ -95,13 +122,15 @@ class AggressiveCache:
     """The cached NSEC and NSEC3 records of all zones. The least recently used zone is evicted
     first."""
 
-    def __init__(self, limits: Limits, records_max: int = RECORDS_MAX):
-        self._limits, self._records_max = limits, records_max
+    def __init__(self, settings: ResolverSettings, size_octets_max: int):
+        self._limits = settings.limits
+        self._ttl_max_s = min(settings.cache.ttl_max_s, settings.cache.negative_ttl_max_s)
+        self._size_octets_max = size_octets_max
         self._zones: dict[WireName, _Zone] = {}
-        self._records = 0
+        self._size_octets = 0
 
     def __len__(self) -> int:
-        return self._records
+        return sum(zone.records for zone in self._zones.values())
 
     def learn(
         self,
@@ -120,7 +149,7 @@ class AggressiveCache:
         zone = self._pop(apex)
         soa = next((owned for owned in authority if owned.rrset.rrtype == SOA), None)
         if soa is not None:
-            ttl_s = min(soa.rrset.ttl_s, int.from_bytes(soa.rrset.rdatas[0][-4:], "big"))
+            ttl_s = min(negative_ttl_s(soa.rrset), self._ttl_max_s)
             if zone is None:
                 zone = _Zone(soa, now_s + ttl_s)
             zone.soa, zone.soa_expires_s = soa, now_s + ttl_s
@@ -130,18 +159,18 @@ class AggressiveCache:
         self._add_proofs(zone, collect(apex, authority), now_s)
         if soa is None:
             for wildcard, owned in wildcards:
-                zone.wildcards[wildcard, owned.rrset.rrtype] = owned, now_s + owned.rrset.ttl_s
-        if zone.size > RECORDS_OF_ZONE_MAX:
+                zone.put_wildcard(wildcard, owned, now_s + min(owned.rrset.ttl_s, self._ttl_max_s))
+        if zone.records > RECORDS_OF_ZONE_MAX or zone.size_octets > self._size_octets_max // 2:
             zone.clear()
         self._zones[apex] = zone
-        self._records += zone.size
-        while self._records > self._records_max:
+        self._size_octets += zone.size_octets
+        while self._size_octets > self._size_octets_max:
             self._pop(next(iter(self._zones)))
 
     def _pop(self, apex: WireName) -> _Zone | None:
         zone = self._zones.pop(apex, None)
         if zone is not None:
-            self._records -= zone.size
+            self._size_octets -= zone.size_octets
         return zone
 
     def _add_proofs(self, zone: _Zone, proofs: Proofs, now_s: float) -> None:
@@ -150,6 +179,8 @@ class AggressiveCache:
         if proofs.nsecs and proofs.nsec3s:
             return
         for record, owned in zip(records, proofs.owned, strict=True):
+            if _is_minimal(record):
+                continue
             kept = _CachedProof(record, owned, now_s + min(owned.rrset.ttl_s, ttl_max_s))
             if isinstance(record, Nsec):
                 if zone.iterations >= 0:
@@ -263,6 +294,19 @@ class AggressiveCache:
                 self._pop(name)
                 removed += 1
         return removed
+
+
+def _size_octets(owned: OwnedRRset) -> int:
+    return _RECORD_OCTETS + len(owned.owner) + owned.data_octets
+
+
+def _is_minimal(record: Nsec | Nsec3) -> bool:
+    """Return whether *record* covers only one name, so that it was made for one reply (RFC 4470,
+    RFC 7129 appendix B). Some online signers list types in it that suit only that question."""
+    if isinstance(record, Nsec):
+        return record.next_name == b"\1\0" + record.owner
+    owner, following = record.owner_hash, record.next_hash
+    return owner != following and following.startswith(owner[: len(owner) // 2])
 
 
 def _up_to(qname: WireName, apex: WireName) -> Iterator[WireName]:

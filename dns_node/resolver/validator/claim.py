@@ -92,8 +92,6 @@ class ValidationResult(msgspec.Struct, frozen=True, gc=False):
     - *rcode*: the rcode of the claim, except that NXDOMAIN becomes NOERROR if the proofs show that
       the name exists.
     - *denial_zone*: the zone whose NSEC or NSEC3 records securely proved a negative answer.
-    - *is_wildcard*: part of the answer was expanded from a wildcard, so the proofs in *authority*
-      belong to it.
     - *errors*: the reasons for a status other than SECURE. *steps*: lines for the `WHY` trace.
     """
 
@@ -103,7 +101,6 @@ class ValidationResult(msgspec.Struct, frozen=True, gc=False):
     errors: tuple[ExtendedError, ...] = ()
     rcode: int = NOERROR
     denial_zone: WireName | None = None
-    is_wildcard: bool = False
     steps: tuple[str, ...] = ()
 
 

@@ -9,7 +9,7 @@ from dns_node.dns.dnssec.records import first_name
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Security
 from dns_node.resolver.validator.chain_of_trust import ChainOfTrust
 from dns_node.resolver.validator.claim import Claim, ValidationResult, Wanted
-from dns_node.resolver.validator.proofs import Proofs, signer_of, signer_of_proofs
+from dns_node.resolver.validator.proofs import Proofs, signer_of, signer_of_proofs, wildcard_proofs
 from dns_node.resolver.validator.signature import describe_error
 from dns_node.resolver.validator.zone_status import ZoneStatus
 from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
@@ -42,7 +42,6 @@ class ClaimValidation:
         self._errors: list[ExtendedError] = []
         self._proofs: dict[WireName, Proofs] = {}
         self._extra_proofs: list[OwnedRRset] = []
-        self._is_wildcard = False
         self.wildcards: list[tuple[WireName, WireName, OwnedRRset]] = []
 
     def result(self) -> Generator[Wanted, Claim | None, ValidationResult]:
@@ -90,7 +89,6 @@ class ClaimValidation:
             tuple(dict.fromkeys(self._errors)),
             rcode,
             denial_zone,
-            self._is_wildcard,
             tuple(self._chain.steps),
         )
 
@@ -113,6 +111,9 @@ class ClaimValidation:
         signer = signer_of(owned, is_of_parent=is_of_parent, preferred=self._claim.zone)
         status = yield from self._status(signer, owned.owner, is_of_parent)
         if status.security is Security.INSECURE:
+            # A client may validate this zone, with other trust anchors or algorithms.
+            for proof in wildcard_proofs(owned, self._claim.authority):
+                self._extra_proofs.append(_with_security(proof, Security.INSECURE))
             return _with_security(owned, Security.INSECURE)
         what = f"{name_text(owned.owner)} {type_text(rrtype)}"
         if signer is None:
@@ -137,7 +138,6 @@ class ClaimValidation:
             # A DNAME cannot be expanded from a wildcard (RFC 4592 section 4.4).
             text = f"the DNAME at {name_text(owned.owner)} comes from a wildcard"
             raise _BogusError(DNSSEC_BOGUS, text)
-        self._is_wildcard = True
         self._extra_proofs.extend(proofs.owned)
         self._note(proof, status)
         if proof.is_opt_out:

@@ -10,7 +10,7 @@ from dns_node.dns.dnssec.records import MalformedRdataError, Nsec, Nsec3, parse_
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import OwnedRRset
 from dns_node.resolver.validator.nsec3_proofs import Nsec3Proofs, is_too_costly
-from dns_node.resolver.validator.signature import parse_signatures
+from dns_node.resolver.validator.signature import is_expanded, parse_signatures
 from dns_node.wire.names import is_subdomain, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NSEC, NSEC3, SOA
@@ -52,6 +52,16 @@ def signer_of_proofs(
             return signer
         found = found or signer
     return found
+
+
+def wildcard_proofs(owned: OwnedRRset, authority: Iterable[OwnedRRset]) -> tuple[OwnedRRset, ...]:
+    """Return the RRsets of *authority* that a validator needs with the answer *owned*: its signer's
+    NSEC or NSEC3 records if it was expanded from a wildcard, and otherwise none."""
+    signer = signer_of(owned) if is_expanded(owned) else None
+    if signer is None:
+        return ()
+    proofs = (each for each in authority if each.rrset.rrtype in (NSEC, NSEC3))
+    return tuple(each for each in proofs if signer_of(each, preferred=signer) == signer)
 
 
 class Proofs(msgspec.Struct, frozen=True, gc=False):

@@ -17,6 +17,7 @@ from dns_node.dns.dnssec.records import MalformedRdataError, Signature, parse_si
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.failure_causes import time_text
 from dns_node.resolver.question import OwnedRRset, Security
+from dns_node.resolver.settings import Limits
 from dns_node.wire.codes import IN
 from dns_node.wire.edns_codes import (
     DNSKEY_MISSING,
@@ -104,7 +105,7 @@ def check_rrset(
     owner_labels = _label_count(owned.owner)
     signatures = parse_signatures(owned)
     possible, error, lacks_key = _select_signatures(
-        signatures, owned, zone, keys, owner_labels, None if ignores_dates else now_s
+        signatures, owned, zone, keys, owner_labels, None if ignores_dates else now_s, limits
     )
     checks = failures = 0
     for signature, candidates in possible[: limits.signatures_per_rrset_max]:
@@ -125,18 +126,20 @@ def check_rrset(
                     signature,
                     *_second_signature(signature, possible, owned, owner_labels, budget),
                 ]
-                return Checked(_secured(owned, kept, now_s), wildcard)
+                return Checked(_secured(owned, kept, now_s, limits), wildcard)
             failures += 1
-    limit_s = _limit_s(signatures, error, now_s)
+    limit_s = _limit_s(signatures, error, now_s, limits)
     return Checked(None, error=error, lacks_key=lacks_key and not possible, limit_s=limit_s)
 
 
-def _limit_s(signatures: Iterable[Signature], error: int, now_s: float) -> int | None:
+def _limit_s(
+    signatures: Iterable[Signature], error: int, now_s: float, limits: Limits
+) -> int | None:
     """Return the Unix time at which a signature expired or becomes valid, if the extended error
     code *error* reports one of these cases; otherwise None."""
     now = int(now_s)
     for signature in signatures:
-        if _validity_error(signature, now_s) != error:
+        if _validity_error(signature, now_s, limits) != error:
             continue
         if error == SIGNATURE_EXPIRED:
             return now - ((now - signature.expiration) & _MASK)
@@ -177,6 +180,7 @@ def _select_signatures(
     keys: Sequence[ZoneKey],
     owner_labels: int,
     now_s: float | None,
+    limits: Limits,
 ) -> tuple[list[tuple[Signature, list[ZoneKey]]], int, bool]:
     """Select the *signatures* that are worth verifying. Return three values: those signatures, each
     with the keys to try; the extended error code to report if none verifies; and whether a
@@ -192,7 +196,7 @@ def _select_signatures(
             if error is RRSIGS_MISSING:
                 error = DNSSEC_BOGUS
             continue
-        wrong_time = None if now_s is None else _validity_error(signature, now_s)
+        wrong_time = None if now_s is None else _validity_error(signature, now_s, limits)
         if wrong_time is not None:
             error = wrong_time
             continue
@@ -211,15 +215,15 @@ def _select_signatures(
     return possible, error, lacks_key
 
 
-def _validity_error(signature: Signature, now_s: float) -> int | None:
+def _validity_error(signature: Signature, now_s: float, limits: Limits) -> int | None:
     """Return the extended error code if *signature* is not valid at *now_s*, otherwise None. Times
     are compared with serial number arithmetic (RFC 4034 section 3.1.5)."""
     now = int(now_s) & _MASK
     if (signature.expiration - signature.inception) & _MASK >= _HALF:
         return SIGNATURE_EXPIRED_BEFORE_VALID
-    if (signature.expiration - now) & _MASK >= _HALF:
+    if (signature.expiration + limits.expiration_skew_s - now) & _MASK >= _HALF:
         return SIGNATURE_EXPIRED
-    if (now - signature.inception) & _MASK >= _HALF:
+    if (now + limits.inception_skew_s - signature.inception) & _MASK >= _HALF:
         return SIGNATURE_NOT_YET_VALID
     return None
 
@@ -245,15 +249,25 @@ def wildcard_owner(owner: WireName, label_count: int) -> WireName:
     return b"\1*" + owner[at:]
 
 
+def is_expanded(owned: OwnedRRset) -> bool:
+    """Return whether the signatures of *owned*, which are not verified here, show that it was
+    expanded from a wildcard (RFC 4035 section 5.3.4)."""
+    return any(each.labels < _label_count(owned.owner) for each in parse_signatures(owned))
+
+
 def _label_count(owner: WireName) -> int:
     """Return the number of labels, not counting the root and an asterisk (RFC 4034 section
     3.1.3)."""
     return len(labels(owner)) - is_wildcard(owner)
 
 
-def _secured(owned: OwnedRRset, signatures: list[Signature], now_s: float) -> OwnedRRset:
+def _secured(
+    owned: OwnedRRset, signatures: list[Signature], now_s: float, limits: Limits
+) -> OwnedRRset:
     rrset = owned.rrset
-    left_s = min((signature.expiration - int(now_s)) & _MASK for signature in signatures)
+    skew_s = limits.expiration_skew_s
+    accepted_s = min((each.expiration + skew_s - int(now_s)) & _MASK for each in signatures)
+    left_s = max(0, accepted_s - skew_s)
     ttl_s = min(rrset.ttl_s, signatures[0].original_ttl_s, left_s)
     rdatas = tuple(sorted(signature.rdata for signature in signatures))
     secured = msgspec.structs.replace(rrset, ttl_s=ttl_s, signatures=rdatas)

@@ -11,13 +11,14 @@ from dns_node.dns.dnssec.records import DsRecord
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.settings import ResolverSettings
-from dns_node.resolver.validator.aggressive_cache import RECORDS_MAX, AggressiveCache
+from dns_node.resolver.table_sizes import table_sizes
+from dns_node.resolver.validator.aggressive_cache import AggressiveCache
 from dns_node.resolver.validator.anchors import ROOT_ANCHORS, Anchors, NegativeAnchors, Row
 from dns_node.resolver.validator.chain_of_trust import ChainOfTrust, ValidatorState
 from dns_node.resolver.validator.claim import Claim, SynthesizedAnswer, ValidationResult, Wanted
 from dns_node.resolver.validator.claim_validation import ClaimValidation
 from dns_node.resolver.validator.proofs import signer_of
-from dns_node.resolver.validator.zone_status import SIZE_OCTETS_MAX, ZoneStatus, ZoneStatusCache
+from dns_node.resolver.validator.zone_status import ZoneStatus, ZoneStatusCache
 from dns_node.wire.names import ROOT, ancestors, name_text
 from dns_node.wire.rrset import WireName
 
@@ -41,12 +42,13 @@ class Validator:
     def __init__(self, settings: ResolverSettings, native: Any = None):
         self.settings = settings
         self.native: Any = None
+        sizes = table_sizes(settings.cache, is_native=native is not None)
         if native is None or not settings.validates:
-            zone_statuses = ZoneStatusCache()
-            self._aggressive_cache = AggressiveCache(settings.limits)
+            zone_statuses = ZoneStatusCache(sizes.zone_statuses)
+            self._aggressive_cache = AggressiveCache(settings, sizes.proofs)
         else:
             encoded = msgspec.json.encode(settings)
-            self.native = native.Validator(encoded, SIZE_OCTETS_MAX, RECORDS_MAX)
+            self.native = native.Validator(encoded, sizes.zone_statuses, sizes.proofs)
             zone_statuses = self.native.zone_statuses(lru_cache(_LOADED_KEYS_MAX)(ZoneKey))
             self._aggressive_cache = self.native.aggressive_cache()
         self.negative_anchors = NegativeAnchors(settings.negative_anchors, self.native)

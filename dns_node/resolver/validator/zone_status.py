@@ -16,9 +16,6 @@ INSECURE_TTL_S_MAX: Final = 3600
 FAILURE_TTL_S_MAX: Final = 300
 """Failures are cached for at least one second and at most five minutes (RFC 9520 section 3.2)."""
 
-SIZE_OCTETS_MAX: Final = 16 << 20
-"""Maximum memory for the zone statuses of one validator."""
-
 _ENTRY_OCTETS: Final = 256
 _KEY_OCTETS: Final = 2048
 """Estimated memory of a loaded public key and its cache of verified signatures."""
@@ -52,7 +49,7 @@ class ZoneStatus(msgspec.Struct, frozen=True, gc=False):
 class ZoneStatusCache:
     """The status of recently used zones; the least recently used is evicted first."""
 
-    def __init__(self, size_octets_max: int = SIZE_OCTETS_MAX):
+    def __init__(self, size_octets_max: int):
         self._size_octets, self._size_octets_max = 0, size_octets_max
         self._held: OrderedDict[WireName, ZoneStatus] = OrderedDict()
 

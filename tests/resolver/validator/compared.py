@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from dns_node.dns.dnssec.keys import ZoneKey
 from dns_node.resolver.budget import BudgetExceeded
-from dns_node.resolver.settings import Limits, ResolverSettings
+from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.validator.aggressive_cache import AggressiveCache
 from dns_node.resolver.validator.claim import Wanted
 from dns_node.resolver.validator.validator import Validator
@@ -35,10 +35,10 @@ def zone_status_cache(is_native: bool, size_octets_max: int):
     return ZoneStatusCache(size_octets_max)
 
 
-def aggressive_cache(is_native: bool, records_max: int):
+def aggressive_cache(is_native: bool, size_octets_max: int):
     if is_native:
-        return native.Validator(_DEFAULTS, 0, records_max).aggressive_cache()
-    return AggressiveCache(Limits(), records_max)
+        return native.Validator(_DEFAULTS, 0, size_octets_max).aggressive_cache()
+    return AggressiveCache(ResolverSettings(), size_octets_max)
 
 
 class Recording:

@@ -1,12 +1,15 @@
 """Answers from proofs that were seen (RFC 8198)."""
 
+from base64 import b32hexdecode
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from dns_node.resolver.question import OwnedRRset, Security
-from dns_node.resolver.settings import Limits
-from dns_node.resolver.validator.aggressive_cache import RECORDS_OF_ZONE_MAX, AggressiveCache
+from dns_node.resolver.settings import CacheSettings
+from dns_node.resolver.validator.aggressive_cache import RECORDS_OF_ZONE_MAX
 from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.names import ROOT, parse_name
 from dns_node.wire.rrset import RRset
@@ -130,7 +133,7 @@ def test_opt_out_proofs_and_insecure_answers_are_not_taken():
 
 
 def test_bogus_answers_are_not_taken():
-    example = SignedZone("example.", LINES, expiration_s=NOW_S - 5)
+    example = SignedZone("example.", LINES, expiration_s=NOW_S - 301)
     world = World(example)
     assert world.security("nx.example.") is Security.BOGUS
     assert synthesis(world, "nx.example.") is None
@@ -154,7 +157,7 @@ def test_it_can_be_switched_off():
 
 @pytest.mark.parametrize("is_native", PATHS)
 def test_what_is_kept_is_bounded(is_native):
-    absences = aggressive_cache(is_native, 50)
+    absences = aggressive_cache(is_native, 20_000)
     for number in range(40):
         zone = SignedZone(f"z{number}.", "b A 192.0.2.1", has_signatures=False)
         claim = zone.claim(f"nx.z{number}.", A)
@@ -173,7 +176,7 @@ def test_what_is_kept_is_bounded(is_native):
 def test_nothing_that_exists_is_ever_denied(kind, data):
     """Whatever was asked before, what is synthesized is what the zone says."""
     zone = data.draw(zones(kind))
-    absences = AggressiveCache(Limits())
+    absences = aggressive_cache(False, 1 << 20)
     asked = st.tuples(OWNER, st.sampled_from([A, TXT, DS, NS]))
     for owner, qtype in data.draw(st.lists(asked, min_size=1, max_size=5)):
         claim = zone.claim(f"{owner}.zone.", qtype)
@@ -199,3 +202,27 @@ def test_the_proofs_of_a_child_zone_deny_nothing_in_its_parent():
     assert world.validate(claim).security is Security.SECURE
     assert synthesis(world, "victor.example.") is None
     assert synthesis(world, "b.example.") is not None
+
+
+@pytest.mark.parametrize("limit", ["negative_ttl_max_s", "ttl_max_s"])
+def test_proofs_obey_the_configured_ttl_limits(limit):
+    world = World(SignedZone("example.", LINES), cache=CacheSettings(**{limit: 10}))
+    world.ask("nx.example.")
+    assert {owned.rrset.ttl_s for owned in synthesis(world, "nx.example.").authority} == {10}
+    world.now_s += 10
+    assert synthesis(world, "nx.example.") is None
+
+
+@pytest.mark.parametrize("denial", ["nsec", "nsec3"])
+def test_the_types_in_a_proof_that_an_online_signer_made_up_deny_nothing_else(denial):
+    zone = SignedZone("example.", LINES, denial=denial)
+    world, claim = World(zone), zone.claim("alfa.example.", TXT)
+    soa, proof = claim.authority
+    start = b"\1\0" + proof.owner
+    if denial == "nsec3":
+        rdata, own_hash = proof.rrset.rdatas[0], b32hexdecode(proof.owner[1:33].upper())
+        start = rdata[: 6 + rdata[4]] + (int.from_bytes(own_hash) + 1).to_bytes(20)
+    rrset = RRset(proof.rrset.rrtype, 300, (start + bitmap([NSEC]),))
+    made_up = signed_by(zone, OwnedRRset(proof.owner, rrset))
+    assert world.validate(replace(claim, authority=(soa, made_up))).security is Security.SECURE
+    assert synthesis(world, "alfa.example.", "A") is None

@@ -98,8 +98,8 @@ def test_a_changed_record_makes_bogus(world):
 @pytest.mark.parametrize(
     ("times", "code"),
     [
-        ((NOW_S - 9 * DAY_S, NOW_S - 1), SIGNATURE_EXPIRED),
-        ((NOW_S + 60, NOW_S + DAY_S), SIGNATURE_NOT_YET_VALID),
+        ((NOW_S - 9 * DAY_S, NOW_S - 301), SIGNATURE_EXPIRED),
+        ((NOW_S + 3601, NOW_S + DAY_S), SIGNATURE_NOT_YET_VALID),
         ((NOW_S + DAY_S, NOW_S - DAY_S), SIGNATURE_EXPIRED_BEFORE_VALID),
     ],
 )
@@ -163,6 +163,16 @@ def test_the_error_says_what_is_wrong_with_a_proof(denial):
     assert code([]) == RRSIGS_MISSING
     old = SignedZone(
         "example.", example.lines, denial=denial, children=example.children,
-        expiration_s=NOW_S - 1,
+        expiration_s=NOW_S - 301,
     )  # fmt: skip
     assert code([soa, *old.claim("nx.example.", 1).authority[1:]]) == SIGNATURE_EXPIRED
+
+
+@pytest.mark.parametrize(
+    ("times", "is_cached"),
+    [({"inception_s": NOW_S + 3600}, True), ({"expiration_s": NOW_S - 300}, False)],
+)
+def test_a_little_clock_skew_is_allowed_but_expired_data_is_not_cached(times, is_cached):
+    validated = World(SignedZone("example.", "www A 192.0.2.1", **times)).ask("www.example.")
+    assert validated.security is Security.SECURE
+    assert bool(validated.answer[0].rrset.ttl_s) is is_cached

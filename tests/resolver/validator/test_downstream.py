@@ -35,7 +35,7 @@ QNAMES = (
 class Downstream:
     """A validator that asks a resolver for everything, with CD."""
 
-    def __init__(self, denial: str):
+    def __init__(self, denial: str, **settings):
         sub = SignedZone("sub.example.", "www A 192.0.2.103\n*.w A 192.0.2.104", denial=denial)
         un = UnsignedZone("un.example.", "www A 192.0.2.105")
         example = SignedZone("example.", LINES, denial=denial, children=(sub, un))
@@ -43,7 +43,7 @@ class Downstream:
         self.world, self.hosts = world_of(root, example, sub, un)
         anchors = root.anchors()
         self.resolver = self.world.resolver(
-            "192.0.2.1", validates=True, trust_anchors=anchors, minimises_qname=False
+            "192.0.2.1", validates=True, trust_anchors=anchors, minimises_qname=False, **settings
         )
         self.validator = new_validator(ResolverSettings(trust_anchors=anchors))
 
@@ -81,3 +81,17 @@ def test_answers_are_as_secure_to_the_next_validator_as_to_us(denial, qtype):
             if outcome.security <= Security.INDETERMINATE or seen is not outcome.security:
                 wrong.append((name, outcome.security.name, seen.name))
     assert not wrong
+
+
+@pytest.mark.usefixtures("both_paths")
+@pytest.mark.parametrize("denial", ["nsec", "nsec3"])
+@pytest.mark.parametrize("filled_by", ["a validator", "another client", "a negative trust anchor"])
+def test_cached_answers_keep_their_proofs_whoever_filled_the_cache(denial, filled_by):
+    negative_anchors = (b"\7example\0",) if filled_by == "a negative trust anchor" else ()
+    downstream = Downstream(denial, negative_anchors=negative_anchors)
+    for name in ("x.w", "wild", "z.v", "q.u", "farther", "www.d", "x.w.d"):
+        downstream.ask(question(f"{name}.example.", "A"), is_cd=filled_by == "a validator")
+        for qtype in ("A", "TXT"):
+            asked = question(f"{name}.example.", qtype)
+            outcome = downstream.ask(asked, is_cd=True)
+            assert downstream.validated(asked, outcome) is Security.SECURE, (name, qtype)

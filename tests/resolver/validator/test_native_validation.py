@@ -99,8 +99,8 @@ FAULTS = {
     "flipped bit": edited(lambda rdata: (rdata[:-1] + bytes([rdata[-1] ^ 1]),)),
     "other data": lambda _, owned, __: with_rrset(owned, rdatas=owned.rrset.rdatas * 2),
     "foreign key": resigned(by=key(13, "foreign")),
-    "expired": resigned(expiration_s=NOW_S - 1),
-    "not yet valid": resigned(inception_s=NOW_S + 1),
+    "expired": resigned(expiration_s=NOW_S - 301),
+    "not yet valid": resigned(inception_s=NOW_S + 3601),
     "reversed times": resigned(
         inception_s=NOW_S - 50 * 365 * DAY_S, expiration_s=NOW_S + 50 * 365 * DAY_S
     ),
@@ -163,7 +163,7 @@ def test_a_harmless_variation_does_not_fall_back(variation):
 def test_a_remembered_signature_is_charged_and_expires():
     zone = SignedZone("example.", LINES)
     world, claim = World(zone), zone.claim("www.example.", A)
-    answer = (signed_by(zone, claim.answer[0], expiration_s=NOW_S + 1),)
+    answer = (signed_by(zone, claim.answer[0], expiration_s=NOW_S - 299),)
     world.lies[claim.question] = replace(claim, answer=answer)
     for expected in ((Security.SECURE, 2), (Security.SECURE, 1), (None, 0)):
         assert (core_security(world, "www.example."), world.validator.core_checks) == expected
@@ -278,7 +278,7 @@ def test_the_core_leaves_python_enough_checks_to_repeat_its_work():
 
 
 def test_a_fallback_caches_the_good_part_of_the_chain_and_nothing_else():
-    world = world_of(SignedZone("example.", LINES, expiration_s=NOW_S - 1))
+    world = world_of(SignedZone("example.", LINES, expiration_s=NOW_S - 301))
     assert run_core_only(world, "www.example.") is None
     assert world.validator.twin.cached_status(ROOT, NOW_S).security is Security.SECURE
     assert world.validator.twin.cached_status(wire("example."), NOW_S) is None

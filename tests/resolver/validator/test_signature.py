@@ -192,7 +192,7 @@ def test_times_wrap_around_in_2106():
     owned = with_signatures(WWW, signature)
     assert check_rrset(owned, APEX, KEYS, Budget(Limits(), after), after).owned is not None
     early = Budget(Limits(), after)
-    assert check_rrset(owned, APEX, KEYS, early, after - 1000).error is (SIGNATURE_NOT_YET_VALID)
+    assert check_rrset(owned, APEX, KEYS, early, after - 5000).error is (SIGNATURE_NOT_YET_VALID)
     assert check_rrset(owned, APEX, KEYS, early, after + 2 * DAY_S).error is (SIGNATURE_EXPIRED)
 
 

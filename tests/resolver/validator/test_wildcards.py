@@ -33,7 +33,7 @@ def test_cve_2026_52686_an_rrset_from_a_wildcard_needs_the_proof_aliases_too(den
     world = World(zone)
     claim = world.said(question(qname, "A"))
     assert world.validate(claim).security is Security.SECURE
-    assert world.validate(claim).is_wildcard
+    assert world.validate(claim).authority
     bare = msgspec.structs.replace(claim, authority=())
     validated = world.validate(bare)
     assert validated.security is Security.BOGUS

@@ -76,9 +76,16 @@ impl RRsetCache {
         credibility: usize,
         now_s: f64,
         until_s: f64,
+        proofs: &Object<'_>,
     ) -> PyResult<bool> {
         let (owned, credibility) = (OwnedRRset::from_python(owned)?, to_credibility(credibility)?);
-        Ok(self.inner.borrow_mut().put(&owned, credibility, now_s, until_s))
+        Ok(self.inner.borrow_mut().put(
+            &owned,
+            &Vec::from_python(proofs)?,
+            credibility,
+            now_s,
+            until_s,
+        ))
     }
 
     fn put_negative(

@@ -33,9 +33,10 @@ pub struct Validator {
 #[pymethods]
 impl Validator {
     #[new]
-    fn new(settings: &[u8], status_octets_max: usize, proofs_max: usize) -> PyResult<Self> {
+    fn new(settings: &[u8], status_octets_max: usize, proof_octets_max: usize) -> PyResult<Self> {
         let settings = from_json(settings)?;
-        let inner = validation::Validator::new(&settings, status_octets_max, proofs_max).into();
+        let inner =
+            validation::Validator::new(&settings, status_octets_max, proof_octets_max).into();
         Ok(Validator { inner })
     }
 
@@ -208,7 +209,6 @@ fn result_to_python<'py>(result: &ValidationResult, py: Python<'py>) -> PyResult
         result.errors.to_python(py)?,
         result.rcode,
         &result.denial_zone,
-        result.is_wildcard,
     );
     construct!(py, CLAIM, "ValidationResult", fields)
 }

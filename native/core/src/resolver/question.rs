@@ -11,6 +11,8 @@ pub const NOERROR: u16 = 0;
 pub const NXDOMAIN: u16 = 3;
 /// The largest TTL (RFC 2181 section 8).
 pub const TTL_S_MAX: u32 = 0x7FFF_FFFF;
+/// The memory that a name or other string of octets takes in addition to its length.
+pub const ALLOCATION_OCTETS: usize = 48;
 
 /// Return *name* without its first label. The parent of the root is the root.
 pub fn parent(name: &[u8]) -> &[u8] {
@@ -98,6 +100,14 @@ pub struct OwnedRRset {
     pub spelled_rdatas: Vec<Vec<u8>>,
     /// The security status.
     pub security: Security,
+}
+
+impl OwnedRRset {
+    /// Return the memory for the owner, the records and the signatures.
+    pub fn data_octets(&self) -> usize {
+        let records = self.rdatas.iter().chain(&self.signatures).chain(&self.spelled_rdatas);
+        records.chain([&self.owner]).map(|part| ALLOCATION_OCTETS + part.len()).sum()
+    }
 }
 
 /// An extended DNS error (RFC 8914).

@@ -25,6 +25,8 @@ pub struct Limits {
     pub nsec3_iterations_max: usize,
     pub nsec3_per_answer_max: usize,
     pub nsec3_hashes_max: usize,
+    pub inception_skew_s: u32,
+    pub expiration_skew_s: u32,
 }
 
 /// The bounds for TTLs and stale data.

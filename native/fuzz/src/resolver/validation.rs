@@ -35,7 +35,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
 }
 
 pub fn checker() -> impl FnMut(&[u8]) -> bool {
-    let validator = Validator::new(&SEEDS.settings, 1 << 20, 1000);
+    let validator = Validator::new(&SEEDS.settings, 1 << 20, 1 << 19);
     let anchor = parse_ds(&SEEDS.signed.anchor).expect("a valid anchor");
     validator.anchors().trusted.insert(ROOT.to_vec(), vec![anchor]);
     let bench = Bench { validator, genuine: genuine_claims() };

@@ -10,10 +10,10 @@ const RRSET_FIELDS: usize = 6;
 const RRSET_FIELDS_MIN: usize = 3;
 const INITIAL_CAPACITY_OCTETS: usize = 512;
 
-/// Serialize *rrset* with the TTL *ttl_s*, without its owner and security status.
-pub fn pack_rrset(rrset: &OwnedRRset, ttl_s: u32) -> Vec<u8> {
+/// Serialize *rrset* and its *proofs* with the TTL *ttl_s*, without its owner and security status.
+pub fn pack_rrset(rrset: &OwnedRRset, proofs: &[OwnedRRset], ttl_s: u32) -> Vec<u8> {
     let mut writer = Writer::new();
-    writer.rrset(rrset, ttl_s);
+    writer.rrset(rrset, proofs, ttl_s);
     writer.0.into_vec()
 }
 
@@ -22,19 +22,22 @@ pub fn pack_negative(authority: &[OwnedRRset], ttl_s: u32) -> Vec<u8> {
     let mut writer = Writer::new();
     writer.array(2);
     writer.number(ttl_s);
-    writer.array(authority.len());
-    for rrset in authority {
-        writer.array(3);
-        writer.octets(&rrset.owner);
-        writer.rrset(rrset, rrset.ttl_s);
-        writer.number(rrset.security as u32);
-    }
+    writer.section(authority);
     writer.0.into_vec()
 }
 
-/// Decode the result of `pack_rrset`; return None if it is malformed.
-pub fn unpack_rrset(packed: &[u8], owner: &[u8], security: Security) -> Option<OwnedRRset> {
-    Some(OwnedRRset { security, ..Reader(packed).rrset(owner)? })
+/// Decode the RRset and the proofs of `pack_rrset`; return None if they are malformed.
+pub fn unpack_rrset(
+    packed: &[u8],
+    owner: &[u8],
+    security: Security,
+) -> Option<(OwnedRRset, Vec<OwnedRRset>)> {
+    let mut reader = Reader(packed);
+    let fields = reader.array()?;
+    let has_proofs = fields == RRSET_FIELDS + 1;
+    let rrset = reader.rrset(owner, fields - usize::from(has_proofs))?;
+    let proofs = if has_proofs { reader.list(Reader::authority_rrset)? } else { Vec::new() };
+    Some((OwnedRRset { security, ..rrset }, proofs))
 }
 
 /// Return the TTL and the authority section of a negative answer, or None if it is malformed.
@@ -69,14 +72,27 @@ impl Writer {
         rdatas.iter().for_each(|rdata| self.octets(rdata));
     }
 
-    fn rrset(&mut self, rrset: &OwnedRRset, ttl_s: u32) {
-        self.array(RRSET_FIELDS);
+    fn rrset(&mut self, rrset: &OwnedRRset, proofs: &[OwnedRRset], ttl_s: u32) {
+        self.array(RRSET_FIELDS + usize::from(!proofs.is_empty()));
         self.number(rrset.rrtype.into());
         self.number(ttl_s);
         self.rdatas(&rrset.rdatas);
         self.rdatas(&rrset.signatures);
         self.octets(b""); // The resolver does not preserve the case of owner names.
         self.rdatas(&rrset.spelled_rdatas);
+        if !proofs.is_empty() {
+            self.section(proofs);
+        }
+    }
+
+    fn section(&mut self, rrsets: &[OwnedRRset]) {
+        self.array(rrsets.len());
+        for rrset in rrsets {
+            self.array(3);
+            self.octets(&rrset.owner);
+            self.rrset(rrset, &[], rrset.ttl_s);
+            self.number(rrset.security as u32);
+        }
     }
 }
 
@@ -107,8 +123,10 @@ impl<'a> Reader<'a> {
         self.list(|reader| reader.octets().map(<[u8]>::to_vec))
     }
 
-    fn rrset(&mut self, owner: &[u8]) -> Option<OwnedRRset> {
-        let fields = self.array().filter(|n| (RRSET_FIELDS_MIN..=RRSET_FIELDS).contains(n))?;
+    fn rrset(&mut self, owner: &[u8], fields: usize) -> Option<OwnedRRset> {
+        if !(RRSET_FIELDS_MIN..=RRSET_FIELDS).contains(&fields) {
+            return None;
+        }
         let mut rrset = OwnedRRset {
             owner: owner.to_vec(),
             rrtype: self.number()?.try_into().ok()?,
@@ -131,7 +149,8 @@ impl<'a> Reader<'a> {
     fn authority_rrset(&mut self) -> Option<OwnedRRset> {
         self.array().filter(|&fields| fields == 3)?;
         let owner = self.octets()?;
-        let rrset = self.rrset(owner)?;
+        let fields = self.array()?;
+        let rrset = self.rrset(owner, fields)?;
         Some(OwnedRRset { security: *Security::ALL.get(self.number()? as usize)?, ..rrset })
     }
 }

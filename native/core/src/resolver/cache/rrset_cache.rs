@@ -94,15 +94,18 @@ impl RRsetCache {
         &self.entries
     }
 
-    /// Store an RRset, expiring no later than *until_s*; return whether it was stored.
+    /// Store an RRset, expiring no later than *until_s*; return whether it was stored. An RRset
+    /// that was expanded from a wildcard expires with its *proofs*.
     pub fn put(
         &mut self,
         rrset: &OwnedRRset,
+        proofs: &[OwnedRRset],
         credibility: Credibility,
         now_s: f64,
         until_s: f64,
     ) -> bool {
-        let mut ttl_s = rrset.ttl_s.min(self.settings.ttl_max_s);
+        let proof_ttls_s = proofs.iter().map(|proof| proof.ttl_s);
+        let mut ttl_s = proof_ttls_s.fold(rrset.ttl_s.min(self.settings.ttl_max_s), u32::min);
         if rrset.security != Security::Secure {
             ttl_s = ttl_s.max(self.settings.ttl_min_s);
         }
@@ -113,7 +116,7 @@ impl RRsetCache {
             return false;
         }
         let state = State { kind: Kind::RRset, credibility, security: rrset.security };
-        let (key, packed) = ((&rrset.owner[..], rrset.rrtype), pack_rrset(rrset, ttl_s));
+        let (key, packed) = ((&rrset.owner[..], rrset.rrtype), pack_rrset(rrset, proofs, ttl_s));
         self.store(RRsetEntry::new(key, &packed, state, ttl_s, now_s + f64::from(ttl_s)), now_s)
     }
 

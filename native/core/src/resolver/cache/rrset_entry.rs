@@ -121,7 +121,7 @@ impl RRsetEntry {
     pub fn parse(key: Key<'_>, packed: &[u8], state: State, expires_s: f64) -> Option<Self> {
         let ttl_s = match state.kind {
             Kind::RRset => {
-                let rrset = unpack_rrset(packed, key.0, state.security)?;
+                let (rrset, _) = unpack_rrset(packed, key.0, state.security)?;
                 let is_name = |rdata: &Vec<u8>| name_size(rdata) == Some(rdata.len());
                 if matches!(key.1, CNAME | DNAME | NS) && !rrset.rdatas.iter().all(is_name) {
                     return None;
@@ -190,7 +190,11 @@ impl RRsetEntry {
         let (packed, security) = (self.packed(), self.state.security);
         let mut result = LookupResult { ttl_s, security, ..LookupResult::default() };
         match self.state.kind {
-            Kind::RRset => result.answer = vec![unpack_rrset(packed, self.owner(), security)?],
+            Kind::RRset => {
+                let (rrset, proofs) = unpack_rrset(packed, self.owner(), security)?;
+                result.answer = vec![rrset];
+                result.authority = proofs;
+            }
             Kind::Negative => result.authority = unpack_negative(packed)?.1,
             Kind::Failure | Kind::Tombstone => return None,
         }

@@ -8,7 +8,7 @@ use crate::resolver::iterator::progress::Progress;
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::iterator::validation::unvalidated;
 use crate::resolver::question::{
-    Credibility, LookupResult, Outcome, Question, Security, TTL_S_MAX,
+    Credibility, LookupResult, Outcome, OwnedRRset, Question, Security, TTL_S_MAX,
 };
 use crate::rrtypes::{DNAME, OPT, RRSIG};
 
@@ -50,15 +50,15 @@ impl ResolutionState {
         self.progress.borrow_mut().descents = descents;
         self.has_outcome.set(true);
         let LookupResult { rcode, mut authority, mut security, mut ttl_s, .. } = last;
-        let (mut answer, mut proofs) = (Vec::new(), Vec::new());
+        let mut answer = Vec::new();
         for (_, alias) in aliases {
             answer.extend(alias.answer);
             // An alias expanded from a wildcard needs its proofs wherever the chain ends.
-            proofs.extend(alias.authority.into_iter().filter(|proof| !authority.contains(proof)));
+            authority.extend(alias.authority);
             (security, ttl_s) = (security.min(alias.security), ttl_s.min(alias.ttl_s));
         }
         answer.extend(last.answer);
-        authority.extend(proofs);
+        remove_duplicates(&mut authority);
         let (ttl_s, errors) = (ttl_s.min(TTL_S_MAX), self.errors.take());
         Outcome { rcode, answer, authority, security, ttl_s, errors, additional: Vec::new() }
     }
@@ -131,5 +131,15 @@ impl ResolutionState {
             self.resolver.note_answer(question, self.now());
         }
         Ok(result)
+    }
+}
+
+/// Keep only the first of the *rrsets* with the same records, which may differ in their TTLs.
+fn remove_duplicates(rrsets: &mut Vec<OwnedRRset>) {
+    for at in (1..rrsets.len()).rev() {
+        let OwnedRRset { owner, rdatas, .. } = &rrsets[at];
+        if rrsets[..at].iter().any(|earlier| earlier.owner == *owner && earlier.rdatas == *rdatas) {
+            rrsets.remove(at);
+        }
     }
 }

@@ -8,8 +8,9 @@ use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::question::{Claim, LookupResult, Question, Security, NOERROR, NXDOMAIN};
 use crate::resolver::upstreams::delegation::Delegation;
 use crate::resolver::upstreams::response_classifier::{Answer, AnswerKind};
+use crate::resolver::validator::proofs::wildcard_proofs;
 use crate::resolver::validator::validation::ValidationResult;
-use crate::rrtypes::{NS, SOA};
+use crate::rrtypes::{AAAA, HTTPS, NS, SOA};
 
 /// The answer at the end of the referrals.
 pub(super) struct ServerAnswer {
@@ -97,9 +98,8 @@ impl ResolutionState {
         for owned in &result.answer {
             keys.push((&owned.owner[..], owned.rrtype));
             let until_s = found.delegation.limit_s(&owned.owner, owned.rrtype);
-            // Validating clients need a wildcard expansion together with its proofs.
-            let stands_alone = owned.security != Security::Secure || !validated.is_wildcard;
-            if !(stands_alone && cache.put(owned, credibility, now_s, until_s)) {
+            let proofs = wildcard_proofs(owned, &result.authority);
+            if !cache.put(owned, &proofs, credibility, now_s, until_s) {
                 cache.put_tombstone(&owned.owner, owned.rrtype, credibility, owned.security, now_s);
             }
         }
@@ -109,11 +109,26 @@ impl ResolutionState {
                 Some(_) => (validated.rcode, Security::Secure),
                 None => (result.rcode, result.security),
             };
-            let rrtype = if rcode == NXDOMAIN { WHOLE_NAME } else { found.asked.qtype };
+            // The name may have an A record nevertheless (RFC 4074 section 4.2).
+            let is_doubtful = rcode == NXDOMAIN
+                && matches!(found.asked.qtype, AAAA | HTTPS)
+                && result.authority.iter().all(|owned| owned.signatures.is_empty());
+            let rrtype =
+                if rcode == NXDOMAIN && !is_doubtful { WHOLE_NAME } else { found.asked.qtype };
             let (owner, ttl_s) = (&found.answer.target[..], found.answer.negative_ttl_s);
             let authority = &result.authority;
             keys.push((owner, rrtype));
-            if !cache.put_negative(owner, rrtype, authority, security, ttl_s, credibility, now_s) {
+            if is_doubtful
+                || !cache.put_negative(
+                    owner,
+                    rrtype,
+                    authority,
+                    security,
+                    ttl_s,
+                    credibility,
+                    now_s,
+                )
+            {
                 cache.put_tombstone(owner, rrtype, credibility, security, now_s);
             }
         }

@@ -12,13 +12,16 @@ use crate::resolver::budget::Budget;
 use crate::resolver::question::{
     ancestors, parent, LookupResult, Name, OwnedRRset, Question, Security, NOERROR, NXDOMAIN,
 };
-use crate::resolver::settings::Limits;
+use crate::resolver::settings::{Limits, ResolverSettings};
 use crate::resolver::validator::denial::{self, Absence, Proof};
 use crate::resolver::validator::names::{canonical_key, wildcard_at};
 use crate::resolver::validator::nsec3_proofs::Nsec3Proofs;
 use crate::resolver::validator::proofs::{nsec3_of, nsec_of};
 use crate::rrtypes::{ANY, CNAME, DS, KEY, RRSIG, SOA};
 
+/// The memory of a zone and of a cached RRset, besides their variable parts.
+const ZONE_OCTETS: usize = 640;
+const RECORD_OCTETS: usize = 240;
 const RECORDS_OF_ZONE_MAX: usize = 4096;
 /// Maximum depth below the closest encloser. For deeper names, hashing costs more than a query.
 const LABELS_HASHED_MAX: usize = 8;
@@ -35,6 +38,10 @@ impl Cached {
     fn new(owned: &OwnedRRset, ttl_max_s: f64, now_s: f64) -> Self {
         Cached { owned: owned.clone(), expires_s: now_s + ttl_max_s.min(owned.ttl_s.into()) }
     }
+
+    fn size_octets(&self) -> usize {
+        RECORD_OCTETS + self.owned.owner.len() + self.owned.data_octets()
+    }
 }
 
 /// The cached records of one zone. They are boxed because most zones fill a fraction of a tree node.
@@ -46,25 +53,34 @@ struct Zone {
     /// The salt and iterations of the NSEC3 records; None for NSEC.
     parameters: Option<(Vec<u8>, u16)>,
     wildcards: BTreeMap<(Name, u16), Box<Cached>>,
+    /// The memory of `proofs` and `wildcards`.
+    records_octets: usize,
 }
 
 /// The cached proofs of all zones. The least recently used zone is evicted first.
 pub struct AggressiveCache {
     limits: Limits,
     zones: LinkedHashMap<Name, Zone, RandomState>,
-    records: usize,
-    records_max: usize,
+    ttl_max_s: u32,
+    size_octets: usize,
+    size_octets_max: usize,
 }
 
 impl AggressiveCache {
     /// Return an empty cache.
-    pub fn new(limits: Limits, records_max: usize) -> Self {
-        AggressiveCache { limits, zones: LinkedHashMap::default(), records: 0, records_max }
+    pub fn new(settings: &ResolverSettings, size_octets_max: usize) -> Self {
+        AggressiveCache {
+            limits: settings.limits,
+            zones: LinkedHashMap::default(),
+            ttl_max_s: settings.cache.ttl_max_s.min(settings.cache.negative_ttl_max_s),
+            size_octets: 0,
+            size_octets_max,
+        }
     }
 
     /// Return the number of cached records.
     pub fn records(&self) -> usize {
-        self.records
+        self.zones.values().map(Zone::records).sum()
     }
 
     /// Cache the SOA and proofs in *authority*, which must be secure and belong to the zone *apex*.
@@ -79,7 +95,7 @@ impl AggressiveCache {
         let mut zone = self.pop(apex);
         if let Some(soa) = authority.iter().find(|owned| owned.rrtype == SOA) {
             let minimum = soa.rdatas.first().and_then(|rdata| rdata.last_chunk().copied());
-            let minimum_s = minimum.map_or(0, u32::from_be_bytes);
+            let minimum_s = minimum.map_or(0, u32::from_be_bytes).min(self.ttl_max_s);
             zone.get_or_insert_default().soa = Cached::new(soa, minimum_s.into(), now_s);
         }
         // Without the SOA, the TTL of negative answers is unknown.
@@ -87,17 +103,19 @@ impl AggressiveCache {
         zone.add_proofs(apex, authority, now_s);
         if authority.iter().all(|owned| owned.rrtype != SOA) {
             for (wildcard, owned) in wildcards {
-                let cached = Cached::new(owned, f64::INFINITY, now_s);
-                zone.wildcards.insert((wildcard.clone(), owned.rrtype), cached.into());
+                let cached = Cached::new(owned, self.ttl_max_s.into(), now_s);
+                zone.records_octets += cached.size_octets();
+                let old = zone.wildcards.insert((wildcard.clone(), owned.rrtype), cached.into());
+                zone.records_octets -= old.map_or(0, |old| old.size_octets());
             }
         }
-        if zone.size() > RECORDS_OF_ZONE_MAX {
+        if zone.records() > RECORDS_OF_ZONE_MAX || zone.size_octets() > self.size_octets_max / 2 {
             zone.clear();
         }
-        self.records += zone.size();
+        self.size_octets += zone.size_octets();
         self.zones.insert(apex.to_vec(), zone);
-        while self.records > self.records_max {
-            self.records -= self.zones.pop_front().map_or(0, |(_, zone)| zone.size());
+        while self.size_octets > self.size_octets_max {
+            self.size_octets -= self.zones.pop_front().map_or(0, |(_, zone)| zone.size_octets());
         }
     }
 
@@ -129,7 +147,7 @@ impl AggressiveCache {
     /// Remove the zones at and below *apex*, and those above, whose proofs may cover its names.
     pub fn flush(&mut self, apex: &[u8]) {
         self.zones.retain(|name, _| !is_at_or_below(name, apex) && !is_at_or_below(apex, name));
-        self.records = self.zones.values().map(Zone::size).sum();
+        self.size_octets = self.zones.values().map(Zone::size_octets).sum();
     }
 
     /// Remove the expired zones among the *zones_max* least recently used; return their number.
@@ -141,18 +159,23 @@ impl AggressiveCache {
     }
 
     fn pop(&mut self, apex: &[u8]) -> Option<Zone> {
-        self.zones.remove(apex).inspect(|zone| self.records -= zone.size())
+        self.zones.remove(apex).inspect(|zone| self.size_octets -= zone.size_octets())
     }
 }
 
 impl Zone {
-    fn size(&self) -> usize {
+    fn size_octets(&self) -> usize {
+        ZONE_OCTETS + self.soa.size_octets() + self.records_octets
+    }
+
+    fn records(&self) -> usize {
         1 + self.proofs.len() + self.wildcards.len()
     }
 
     fn clear(&mut self) {
         self.proofs.clear();
         self.wildcards.clear();
+        self.records_octets = 0;
     }
 
     fn add_proofs(&mut self, apex: &[u8], authority: &[&OwnedRRset], now_s: f64) {
@@ -162,7 +185,7 @@ impl Zone {
         }
         // No proof outlives the negative answers of its zone (RFC 9077).
         let ttl_max_s = (self.soa.expires_s - now_s).max(0.0);
-        for owned in authority {
+        for owned in authority.iter().filter(|owned| !is_minimal(owned, apex)) {
             let (key, parameters) = match (nsec_of(owned), nsec3_of(owned, apex)) {
                 (Some(record), _) => (canonical_key(record.owner).into(), None),
                 (_, Some(record)) if record.iterations <= ITERATIONS_MAX && !record.is_opt_out => {
@@ -174,7 +197,10 @@ impl Zone {
                 self.clear();
                 self.parameters = parameters;
             }
-            self.proofs.insert(key, Cached::new(owned, ttl_max_s, now_s).into());
+            let cached = Cached::new(owned, ttl_max_s, now_s);
+            self.records_octets += cached.size_octets();
+            let old = self.proofs.insert(key, cached.into());
+            self.records_octets -= old.map_or(0, |old| old.size_octets());
         }
     }
 
@@ -249,6 +275,18 @@ impl Zone {
         let rcode = if proof.absence == Absence::Name { NXDOMAIN } else { NOERROR };
         Some(LookupResult { rcode, ..with_authority(&parts, now_s)? })
     }
+}
+
+/// Return whether the proof *owned* covers only one name, so that it was made for one reply (RFC
+/// 4470). Some online signers list types in it that suit only that question.
+fn is_minimal(owned: &OwnedRRset, apex: &[u8]) -> bool {
+    if let Some(record) = nsec_of(owned) {
+        return record.next_name.strip_prefix(b"\x01\0") == Some(record.owner);
+    }
+    nsec3_of(owned, apex).is_some_and(|record| {
+        let (owner, next) = (record.owner_hash, record.next_hash);
+        owner != next && next.starts_with(&owner[..owner.len() / 2])
+    })
 }
 
 /// Return the answer to *question* from the wildcard RRset *source*.

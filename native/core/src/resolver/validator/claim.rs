@@ -26,8 +26,6 @@ pub struct ValidationResult {
     pub rcode: u16,
     /// The zone that securely proved a negative answer.
     pub denial_zone: Option<Name>,
-    /// Whether part of the answer was expanded from a wildcard.
-    pub is_wildcard: bool,
 }
 
 /// Fall back unless *condition* holds.

@@ -11,7 +11,7 @@ use crate::resolver::question::{
 use crate::resolver::validator::chain_of_trust::ChainOfTrust;
 use crate::resolver::validator::claim::{require, ValidationResult};
 use crate::resolver::validator::denial::Absence;
-use crate::resolver::validator::proofs::{signer_of, signer_of_proofs, Proofs};
+use crate::resolver::validator::proofs::{signer_of, signer_of_proofs, wildcard_proofs, Proofs};
 use crate::resolver::validator::records::split_name;
 use crate::resolver::validator::zone_status::ZoneStatus;
 use crate::rrtypes::{ANY, CNAME, DNAME, DS, RRSIG, SOA};
@@ -65,6 +65,10 @@ impl<'a, 'f> ClaimValidation<'a, 'f> {
         let status = self.status(signer, &owned.owner, is_of_parent).await?;
         if status.security == Security::Insecure {
             owned.security = Security::Insecure;
+            // A client may validate this zone, with other trust anchors or algorithms.
+            for proof in wildcard_proofs(owned, &self.claim.authority) {
+                self.result.authority.push(OwnedRRset { security: Security::Insecure, ..proof });
+            }
         } else if let Some(wildcard) = self.chain.check(owned, &status)? {
             self.expanded(owned, wildcard, &status)?;
         }
@@ -85,7 +89,6 @@ impl<'a, 'f> ClaimValidation<'a, 'f> {
         } else {
             self.wildcards.push((status.zone.clone(), wildcard, owned.clone()));
         }
-        self.result.is_wildcard = true;
         self.result.authority.extend_from_slice(&proofs.owned);
         Ok(())
     }

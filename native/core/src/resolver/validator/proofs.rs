@@ -11,7 +11,7 @@ use crate::resolver::validator::denial::{self, Absence, Proof};
 use crate::resolver::validator::names::label_count;
 use crate::resolver::validator::nsec3_proofs::Nsec3Proofs;
 use crate::resolver::validator::records::{parse_nsec, parse_nsec3, Nsec, Nsec3};
-use crate::resolver::validator::signature::parse_signatures;
+use crate::resolver::validator::signature::{is_expanded, parse_signatures};
 use crate::rrtypes::{NSEC, NSEC3, SOA};
 
 /// Return the signer that the RRSIGs of *owned* name: *preferred*, or else the closest. It is at or
@@ -30,6 +30,16 @@ pub fn signer_of<'o>(
 /// Return whether an RRSIG of *owned* names *zone* as its signer.
 pub fn has_signer(owned: &OwnedRRset, zone: &[u8]) -> bool {
     signer_of(owned, false, Some(zone)) == Some(zone)
+}
+
+/// Return the RRsets of *authority* that a validator needs with the answer *owned*: its signer's
+/// NSEC or NSEC3 records if it was expanded from a wildcard, and otherwise none.
+pub fn wildcard_proofs(owned: &OwnedRRset, authority: &[OwnedRRset]) -> Vec<OwnedRRset> {
+    let Some(signer) = is_expanded(owned).then(|| signer_of(owned, false, None)).flatten() else {
+        return Vec::new();
+    };
+    let proofs = authority.iter().filter(|each| matches!(each.rrtype, NSEC | NSEC3));
+    proofs.filter(|each| has_signer(each, signer)).cloned().collect()
 }
 
 /// Return the zone that claims to have signed the proofs about *name*: that of the SOA, or else of

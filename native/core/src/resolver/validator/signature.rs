@@ -13,6 +13,7 @@ use crate::name::is_at_or_below;
 use crate::resolver::budget::Budget;
 use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::question::{ancestors, Name, OwnedRRset, Security};
+use crate::resolver::settings::Limits;
 use crate::resolver::validator::claim::{require, require_headroom};
 use crate::resolver::validator::keys::ZoneKey;
 use crate::resolver::validator::names::{label_count, wildcard_at};
@@ -55,7 +56,7 @@ impl Verifier {
             return Ok(None);
         }
         let now = now_s as u64 as u32;
-        let selected = select_signatures(owned, zone, keys, now)?;
+        let selected = select_signatures(owned, zone, keys, now, &budget.limits)?;
         let first = &selected[0].0;
         let wildcard = wildcard_owner(&owned.owner, first.labels);
         // The second signature is for validating clients. It is verified here only for DNSKEY.
@@ -67,7 +68,8 @@ impl Verifier {
             let data = signed_data(signature, wildcard.as_ref().unwrap_or(&owned.owner), owned);
             self.verify(key, signature.signature, &data)?;
         }
-        let lifetimes_s = selected.iter().map(|(each, _)| each.expiration.wrapping_sub(now));
+        let left_s = |until: u32| (until.wrapping_sub(now) as i32).max(0) as u32;
+        let lifetimes_s = selected.iter().map(|(each, _)| left_s(each.expiration));
         let ttl_s = lifetimes_s.fold(owned.ttl_s.min(first.original_ttl_s), u32::min);
         owned.signatures = selected.into_iter().map(|(each, _)| each.rdata.to_vec()).collect();
         owned.signatures.sort();
@@ -97,13 +99,14 @@ fn select_signatures<'a>(
     zone: &[u8],
     keys: &'a [ZoneKey],
     now: u32,
+    limits: &Limits,
 ) -> Result<Vec<(Signature<'a>, &'a ZoneKey)>> {
     require(is_at_or_below(&owned.owner, zone))?;
     // Fewer labels than the zone has would make a wildcard above it (RFC 4035 section 5.3.1).
     let labels = label_count(zone)..=signed_label_count(&owned.owner);
     let mut possible = Vec::new();
     for each in parse_signatures(owned) {
-        if each.signer == zone && labels.contains(&each.labels) && is_valid_at(&each, now) {
+        if each.signer == zone && labels.contains(&each.labels) && is_valid_at(&each, now, limits) {
             let mut candidates = keys.iter().filter(|key| key.has_id(each.algorithm, each.tag));
             let Some(key) = candidates.next() else { continue };
             require(candidates.next().is_none())?;
@@ -118,11 +121,11 @@ fn select_signatures<'a>(
 }
 
 /// Times are compared with serial number arithmetic (RFC 4034 section 3.1.5).
-fn is_valid_at(signature: &Signature, now: u32) -> bool {
+fn is_valid_at(signature: &Signature, now: u32, limits: &Limits) -> bool {
     let is_ordered = |early: u32, late: u32| late.wrapping_sub(early) < 1 << 31;
     is_ordered(signature.inception, signature.expiration)
-        && is_ordered(signature.inception, now)
-        && is_ordered(now, signature.expiration)
+        && is_ordered(signature.inception, now.wrapping_add(limits.inception_skew_s))
+        && is_ordered(now.wrapping_sub(limits.expiration_skew_s), signature.expiration)
 }
 
 /// Return the octets that *signature* covers (RFC 4034 section 3.1.8.1).
@@ -145,6 +148,11 @@ fn signed_data(signature: &Signature, owner: &[u8], owned: &OwnedRRset) -> Vec<u
 fn wildcard_owner(owner: &[u8], labels: usize) -> Option<Name> {
     let encloser = ancestors(owner).nth(label_count(owner) - labels)?;
     (labels < signed_label_count(owner)).then(|| wildcard_at(encloser))
+}
+
+/// Return whether the unverified signatures of *owned* show that it was expanded from a wildcard.
+pub fn is_expanded(owned: &OwnedRRset) -> bool {
+    parse_signatures(owned).any(|each| each.labels < signed_label_count(&owned.owner))
 }
 
 /// Return the number of labels without the root and an asterisk (RFC 4034 section 3.1.3).

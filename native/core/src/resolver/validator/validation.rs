@@ -24,14 +24,18 @@ pub struct Validator {
 
 impl Validator {
     /// Return a validator without anchors, with these bounds for zone statuses and cached proofs.
-    pub fn new(settings: &ResolverSettings, status_octets_max: usize, proofs_max: usize) -> Self {
+    pub fn new(
+        settings: &ResolverSettings,
+        status_octets_max: usize,
+        proof_octets_max: usize,
+    ) -> Self {
         let state = ValidatorState {
             accepts_sha1: settings.accepts_sha1,
             anchors: RefCell::default(),
             zone_statuses: ZoneStatusCache::new(status_octets_max).into(),
             verifier: Verifier::default(),
         };
-        let aggressive_cache = AggressiveCache::new(settings.limits, proofs_max).into();
+        let aggressive_cache = AggressiveCache::new(settings, proof_octets_max).into();
         Validator { state, synthesizes: settings.synthesizes, aggressive_cache }
     }
 

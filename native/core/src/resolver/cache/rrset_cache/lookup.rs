@@ -5,7 +5,7 @@ use crate::name::NAME_OCTETS_MAX;
 use crate::resolver::cache::rrset_entry::{Kind, RRsetEntry, WHOLE_NAME};
 use crate::resolver::cache::stale_entries::{find_latest, Search, CNAME_EXEMPT_TYPES};
 use crate::resolver::question::{LookupResult, OwnedRRset, Question, Security};
-use crate::rrtypes::{CNAME, DNAME};
+use crate::rrtypes::{CNAME, DNAME, DS};
 
 /// An entry becomes due for prefetch when it is used in the last tenth of its lifetime.
 const DUE_DIVISOR: u32 = 10;
@@ -107,7 +107,11 @@ impl RRsetCache {
     }
 
     fn find_entry_or_alias(&mut self, search: Search<'_>, needs_validated: bool) -> Option<Found> {
-        let found = self.find_entry(search);
+        let found = self.find_entry(search).filter(|found| {
+            // An unproven NXDOMAIN may be from the child zone, which has no authority over its DS.
+            let entry = &self.entries[found.slot];
+            search.rrtype != DS || !entry.hides() || entry.is_secure()
+        });
         let usable = found.filter(|found| self.may_use(found, needs_validated));
         let is_fresh = usable.is_some_and(|found| !found.is_stale);
         if is_fresh || CNAME_EXEMPT_TYPES.contains(&search.rrtype) {
