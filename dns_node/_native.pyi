@@ -13,7 +13,7 @@ from dns_node.resolver.budget import Spent
 from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.resolution import Action
 from dns_node.resolver.question import Ask, Outcome, OwnedRRset, Question
-from dns_node.resolver.upstreams import delegation, name_servers
+from dns_node.resolver.upstreams import address_table, delegation, name_servers
 from dns_node.resolver.validator.claim import Claim, SynthesizedAnswer, ValidationResult
 from dns_node.resolver.validator.zone_status import ZoneStatus
 
@@ -307,6 +307,7 @@ class RRsetCache:
 
 # These classes have the interfaces of their Python references.
 NameServers: type[name_servers.NameServers]
+AddressTable: type[address_table.AddressTable]
 Delegations: type[delegation.Delegations]
 
 def choose_server(
@@ -388,8 +389,9 @@ class Resolver:
         cache: RRsetCache,
         name_servers: name_servers.NameServers,
         delegations: delegation.Delegations,
+        addresses: address_table.AddressTable,
         validator: Validator | None,
-        hints: list[tuple[bytes, list[name_servers.NameServer]]],
+        hints: list[tuple[bytes, tuple[bytes, ...]]],
         local_name_servers: list[str],
         is_own: Callable[[str, int], bool],
         strategy_s: float,

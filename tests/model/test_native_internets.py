@@ -46,7 +46,8 @@ class Run:
     def delegations(self):
         return {
             (number, cut.apex): (
-                cut.names, [each.server for each in cut.servers], sorted(cut.pending),
+                cut.names, cut.glue,
+                [self.resolver.addresses.find(name, self.world.now_s) for name in cut.names],
                 cut.expires_s, cut.ds, cut.failed_until_s,
             )
             for number, cuts in enumerate((self.resolver.delegations, self.resolver.fallback))

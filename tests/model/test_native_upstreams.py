@@ -9,11 +9,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from dns_node.resolver.iterator.addresses import retry_absent
 from dns_node.resolver.question import OwnedRRset, Question, Server, UrlServer
-from dns_node.resolver.upstreams.delegation import DELEGATIONS_COST_MAX, Delegations
+from dns_node.resolver.upstreams.address_table import Addresses, AddressTable
+from dns_node.resolver.upstreams.delegation import Delegations
 from dns_node.resolver.upstreams.ignored_queries import ADDRESS_QUERIES, MINIMISED_NAMES, query_kind
-from dns_node.resolver.upstreams.name_servers import SERVERS_MAX, NameServers, choose
+from dns_node.resolver.upstreams.name_servers import SERVER_OCTETS, NameServers, choose
 from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.names import ROOT, parse_name
 from dns_node.wire.rrset import RRset
@@ -23,7 +23,10 @@ from tests.model.native import native
 
 pytestmark = pytest.mark.skipif(native is None, reason="the native core is not built")
 
+SERVERS_MAX = 20_000
+SIZE_OCTETS = SERVERS_MAX * SERVER_OCTETS
 PYTHON = SimpleNamespace(
+    AddressTable=AddressTable,
     NameServers=NameServers,
     Delegations=Delegations,
     choose_server=lambda servers, apex, now_s, random, kind: choose(
@@ -49,7 +52,7 @@ server_state = attrgetter(
     "capabilities.is_heard",
 )  # fmt: skip
 delegation_fields = attrgetter(
-    "apex", "scope", "names", "pending", "absent", "expires_s", "ds", "transport", "failures",
+    "apex", "scope", "names", "glue", "expires_s", "ds", "transport", "failures",
     "failed_until_s", "load.outstanding",
 )  # fmt: skip
 
@@ -57,9 +60,7 @@ delegation_fields = attrgetter(
 def delegation_state(delegation):
     if delegation is None:
         return None
-    groups = {None: delegation.servers, **delegation.glue}
-    servers = [(name, [each.server for each in group]) for name, group in groups.items()]
-    return delegation_fields(delegation), servers
+    return delegation_fields(delegation), [each.server for each in delegation.servers]
 
 
 def times(rng, count, steps_s):
@@ -84,9 +85,9 @@ def change_server(rng, known, now_s):
         (8, lambda: known.note_reply(rng.random() ** 4, kind)),
         (1, known.forget_failures),
         (1, lambda: known.reopen(kind)),
-        (2, lambda: known.note_lame(rng.choice(NAMES), now_s)),
+        (2, lambda: known.note_lame(rng.choice(NAMES), now_s, kind)),
         (1, lambda: [known.note_lame(b"\1%c\0" % at, now_s) for at in range(15)]),
-        (1, known.forget_lameness),
+        (1, lambda: known.forget_lameness(rng.choice(NAMES))),
         (8, lambda: known.family.note_unreachable(now_s)),
         (2, lambda: setattr(known, "replied_s", now_s)),
         (0.2, lambda: setattr(capabilities, "is_heard", True)),
@@ -97,7 +98,7 @@ def change_server(rng, known, now_s):
 
 
 def server_operations(module, rng):
-    table = module.NameServers()
+    table = module.NameServers(SIZE_OCTETS)
     yield [server_state(table.of(server)) for server in SERVERS]
     yield len(table), len({*table, *table})
     servers = [table.of(server) for server in rng.sample(SERVERS, 4)]
@@ -106,7 +107,7 @@ def server_operations(module, rng):
         yield change_server(rng, table.of(known.server), now_s), server_state(known)
         yield known.timeout_s(rng.randrange(3), is_alone=rng.random() < 0.5)
         yield known.is_paused(now_s), known.is_paused(now_s, kind), known.ignores(kind)
-        yield known.is_lame(name, now_s), known.is_silent(now_s - rng.random(), now_s)
+        yield known.is_lame(name, now_s, kind), known.is_silent(now_s - rng.random(), now_s)
         yield known.capabilities.without(now_s), known.capabilities.is_settled(name, now_s)
         chosen = module.choose_server(servers, name, now_s, rng.getrandbits(32), kind)
         yield chosen and servers.index(chosen)
@@ -120,46 +121,65 @@ def random_delegation(rng, table, servers, now_s):
         apex,
         names,
         some,
-        names[1:],
         now_s + rng.choice((0, 10, 300)),
         ds=rng.choice((None, Claim(Question(apex, DS), 0, (ds,), (), ROOT, said_s=now_s))),
-        glue={names[0]: some},
+        glue={names[0]: (bytes(rng.choice((4, 16))),)},
         is_forwarder=rng.random() < 0.5,
         transport=rng.choice(list(TRANSPORTS.values())),
     )
 
 
 def change_delegations(rng, table, cut, servers, now_s):
-    name = rng.choice(NAMES)
     return run_one(
         rng,
         (10, lambda: table.put(random_delegation(rng, table, servers, now_s))),
         (0.1, lambda: table.configure(cut)),
         (1, lambda: table.flush(rng.choice((None, *NAMES)))),
         (2, lambda: table.sweep(now_s, rng.randrange(5))),
-        (2, lambda: table.add_servers(cut, rng.choices(servers, k=3))),
         (2, lambda: table.add_names(cut, tuple(rng.choices(NAMES, k=3)), rng.randrange(6))),
-        (2, lambda: setattr(cut, "absent", {**cut.absent, name: now_s + 5})),
-        (2, lambda: retry_absent(cut, now_s)),
         (6, lambda: cut.note_failure(now_s)),
         (1, cut.note_answer),
-        (2, lambda: cut.reopen(now_s, rng.choice(KINDS))),
+        (2, cut.reopen),
         (2, lambda: cut.load.begin(now_s)),
         (20, lambda: change_server(rng, rng.choice(servers), now_s)),
     )
 
 
 def delegation_operations(module, rng):
-    table, servers = module.Delegations(), list(map(module.NameServers().of, SERVERS[:3]))
+    table, servers = (
+        module.Delegations(SIZE_OCTETS),
+        list(map(module.NameServers(SIZE_OCTETS).of, SERVERS[:3])),
+    )
     cut = random_delegation(rng, table, servers, 0)
     for now_s in times(rng, 1000, (0.25, 1, 10)):
         name, rrtype = rng.choice(NAMES), rng.choice((A, AAAA, NS, DS))
         cut = table.find(rng.choice(NAMES), now_s) or cut
         yield change_delegations(rng, table, cut, servers, now_s), delegation_state(cut)
-        yield table.is_learnt(cut), cut.is_closed(now_s), cut.limit_s(name, rrtype)
+        yield table.is_learnt(cut), cut.limit_s(name, rrtype)
         yield table.route(Question(name, rrtype)), table.is_parent_side(Question(name, rrtype))
         yield delegation_state(table.deepest(name, now_s)), cut in set(table.configured())
         yield len(table), [(each.apex, each == cut) for each in table]
+
+
+def change_addresses(rng, table, now_s):
+    name, (rrtype, size) = rng.choice(NAMES), rng.choice(((A, 4), (AAAA, 16)))
+    rdatas = tuple(rng.randbytes(size) for _ in range(rng.randrange(3)))
+    found = Addresses(rdatas, now_s + rng.choice((1, 60)), rng.random() < 0.5)
+    run_one(
+        rng,
+        (10, lambda: table.put(name, rrtype, found)),
+        (5, lambda: table.note_asking(name, rng.randbytes(size), now_s)),
+        (1, lambda: table.flush(name)),
+    )
+
+
+def address_operations(module, rng):
+    table = module.AddressTable(1200)
+    for now_s in times(rng, 1000, (0.25, 1, 10)):
+        change_addresses(rng, table, now_s)
+        found = [list(table.find(name, now_s).items()) for name in rng.sample(NAMES, 5)]
+        assert not all(found), "the table has room for four names"
+        yield found, [table.asked(name, now_s) for name in NAMES]
 
 
 def change_load(rng, load, waiting, now_s):
@@ -180,19 +200,21 @@ def change_load(rng, load, waiting, now_s):
 
 def load_operations(module, rng):
     for is_forwarder in (False, True):
-        known, waiting = module.NameServers().of(SERVERS[0]), []
-        cut = module.Delegations().create(ROOT, (), [known], [], 0, is_forwarder=is_forwarder)
+        known, waiting = module.NameServers(SIZE_OCTETS).of(SERVERS[0]), []
+        cut = module.Delegations(SIZE_OCTETS).create(
+            ROOT, (), [known], 0, is_forwarder=is_forwarder
+        )
         for now_s in times(rng, 1000, (1 / 256, 1 / 32, 0.5)):
             client, kind, load = bytes([rng.randrange(13)]), rng.choice(KINDS), cut.load
             change_server(rng, known, now_s)
             change_load(rng, load, waiting, now_s)
             yield load.outstanding, load.answered_s, load.failed_s
             yield load.may_try(client, kind), load.may_probe(client, kind, now_s)
-            yield cut.is_overloaded(now_s, rng.randrange(300), client)
+            yield cut.is_overloaded([known], now_s, rng.randrange(300), client)
 
 
 def server_eviction(module, rng):
-    table = module.NameServers()
+    table = module.NameServers(SIZE_OCTETS)
     for port in range(SERVERS_MAX + 1000):
         known = table.of(Server("192.0.2.1", port))
         known.in_flight += rng.random() < 0.1
@@ -203,9 +225,9 @@ def server_eviction(module, rng):
 
 
 def delegation_eviction(module, rng):
-    table, names = module.Delegations(), (ROOT,) * (DELEGATIONS_COST_MAX // 100 - 1)
+    table, names = module.Delegations(50_000), (ROOT,) * 10
     for number in range(80):
-        cut = table.create(parse_name(f"{number}."), names, [], [], 1)
+        cut = table.create(parse_name(f"{number}."), names, [], 1)
         table.put(cut)
         table.add_names(cut, NAMES, len(names) + rng.randrange(3))
         if number < 40 or rng.random() < 0.5:
@@ -221,7 +243,9 @@ def compare(scenario, seed):
 
 
 @pytest.mark.parametrize("seed", range(4))
-@pytest.mark.parametrize("scenario", [server_operations, delegation_operations, load_operations])
+@pytest.mark.parametrize(
+    "scenario", [server_operations, delegation_operations, address_operations, load_operations]
+)
 def test_random_operations_have_the_same_results(scenario, seed):
     compare(scenario, seed)
 

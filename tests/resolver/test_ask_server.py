@@ -13,7 +13,7 @@ from dns_node.resolver.upstreams.ignored_queries import SILENT_MAX
 from dns_node.resolver.upstreams.message import parse_response
 from dns_node.resolver.upstreams.name_servers import (
     LAME_ZONES_MAX,
-    SERVERS_MAX,
+    SERVER_OCTETS,
     TIMEOUT_MAX_S,
     TIMEOUT_MIN_S,
     NameServer,
@@ -197,15 +197,16 @@ def test_a_server_that_was_silent_several_times_is_left_alone_for_a_while():
     assert not known.is_paused(now_s)
 
 
-def test_a_family_without_a_way_comes_last_until_there_is_one():
-    known = NameServers()
+def test_a_family_without_a_way_waits_for_two_tries_of_the_other_until_there_is_one():
+    known = NameServers(20_000 * SERVER_OCTETS)
     here, there = known.of(Server("192.0.2.1")), known.of(Server("2001:db8::1"))
     for _ in range(3):
         there.family.note_unreachable(NOW_S)
-    assert choose([here, there], {here: 2}, b"\0", NOW_S, lambda bits: 1) is here
+    assert choose([here, there], {here: 1}, b"\0", NOW_S, lambda bits: 1) is here
+    assert choose([here, there], {here: 2}, b"\0", NOW_S, lambda bits: 1) is there
     assert choose([there], {}, b"\0", NOW_S, lambda bits: 1) is there
     there.note_reply(0.01)
-    assert choose([here, there], {here: 2}, b"\0", NOW_S, lambda bits: 1) is there
+    assert choose([here, there], {here: 1}, b"\0", NOW_S, lambda bits: 1) is there
 
 
 def test_what_is_asked_together_fails_together():
@@ -239,10 +240,10 @@ def test_the_quickest_is_asked_mostly_and_the_others_now_and_then():
 
 @pytest.mark.long
 def test_what_is_known_of_servers_is_bounded():
-    known = NameServers()
-    for number in range(SERVERS_MAX + 5000):
+    known = NameServers(20_000 * SERVER_OCTETS)
+    for number in range(20_000 + 5000):
         known.of(Server(f"10.{number >> 16}.{number >> 8 & 255}.{number & 255}"))
-    assert len(known) <= SERVERS_MAX
+    assert len(known) <= 20_000
     lame = known.of(Server("192.0.2.1"))
     for number in range(1000):
         lame.note_lame(b"\x04%04d\0" % number, NOW_S)

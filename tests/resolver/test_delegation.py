@@ -1,7 +1,5 @@
 """The zone cuts that are known, and the names that are asked on the way down."""
 
-from unittest import mock
-
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -11,7 +9,6 @@ from dns_node.resolver.iterator.qname_minimisation import (
     next_name,
 )
 from dns_node.resolver.question import Server
-from dns_node.resolver.upstreams import delegation as room
 from dns_node.resolver.upstreams.delegation import CUT_FAILURE_MAX_S, Delegation, Delegations
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.names import is_subdomain, parse_name
@@ -23,7 +20,7 @@ NAMES = [parse_name(name) for name in (".", "a.", "b.a.", "c.b.a.", "x.a.", "y."
 
 def cut(apex: bytes, *, ttl_s: float = 100, servers: int = 1) -> Delegation:
     known = [NameServer(Server(f"192.0.2.{number}")) for number in range(servers)]
-    return Delegation(apex, (b"\x02ns" + apex,), known, [], NOW_S + ttl_s)
+    return Delegation(apex, (b"\x02ns" + apex,), known, NOW_S + ttl_s)
 
 
 @given(
@@ -35,39 +32,35 @@ def cut(apex: bytes, *, ttl_s: float = 100, servers: int = 1) -> Delegation:
         )
     )
 )
-def test_the_deepest_cut_that_lives_is_found_and_the_cost_is_bounded(steps):
-    with mock.patch.object(room, "DELEGATIONS_COST_MAX", 12):
-        delegations, now_s = Delegations(), NOW_S
-        for step, name, number in steps:
-            if step == "put":
-                made = cut(name, ttl_s=now_s - NOW_S + number, servers=number)
-                delegations.put(made)
-            elif step == "find":
-                found = delegations.find(name, now_s)
-                assert found is None or found.apex == name
-            elif step == "deepest":
-                found = delegations.deepest(name, now_s)
-                living = [each.apex for each in delegations if each.expires_s > now_s]
-                above = [apex for apex in living if is_subdomain(name, apex)]
-                assert (found.apex if found else None) == max(above, key=len, default=None)
-            elif step == "flush":
-                delegations.flush(name)
-                assert not any(is_subdomain(each.apex, name) for each in delegations)
-            elif step == "sweep":
-                delegations.sweep(now_s, 100)
-                assert all(each.expires_s > now_s for each in delegations)
-            elif step == "add" and (found := delegations.find(name, now_s)) is not None:
-                delegations.add_servers(found, [NameServer(Server(f"10.0.0.{number}"))])
-            elif step == "wait":
-                now_s += number
-            cost = sum(each.cost for each in delegations)
-            assert cost == delegations._cost
-            # What is found for a cut that is kept may exceed the bound until the next one comes.
-            assert step != "put" or cost <= 12
+def test_the_deepest_cut_that_lives_is_found_and_the_size_is_bounded(steps):
+    delegations, now_s = Delegations(2000), NOW_S
+    for step, name, number in steps:
+        if step == "put":
+            made = cut(name, ttl_s=now_s - NOW_S + number, servers=number)
+            delegations.put(made)
+        elif step == "find":
+            found = delegations.find(name, now_s)
+            assert found is None or found.apex == name
+        elif step == "deepest":
+            found = delegations.deepest(name, now_s)
+            living = [each.apex for each in delegations if each.expires_s > now_s]
+            above = [apex for apex in living if is_subdomain(name, apex)]
+            assert (found.apex if found else None) == max(above, key=len, default=None)
+        elif step == "flush":
+            delegations.flush(name)
+            assert not any(is_subdomain(each.apex, name) for each in delegations)
+        elif step == "sweep":
+            delegations.sweep(now_s, 100)
+            assert all(each.expires_s > now_s for each in delegations)
+        elif step == "add" and (found := delegations.find(name, now_s)) is not None:
+            delegations.add_names(found, tuple(NAMES[:number]), 13)
+        elif step == "wait":
+            now_s += number
+        assert sum(each.size_octets for each in delegations) <= 2000
 
 
 def test_a_configured_cut_is_never_replaced_nor_forgotten():
-    delegations = Delegations()
+    delegations = Delegations(2000)
     configured = cut(parse_name("corp."), ttl_s=float("inf"))
     delegations.configure(configured)
     delegations.put(cut(parse_name("corp.")))

@@ -16,9 +16,9 @@ from dns_node.dns.zone import find
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.features.zone_checks.findings import UncheckedError, host_text
 from dns_node.features.zone_checks.internet import Internet
-from dns_node.resolver.iterator.addresses import address_text
 from dns_node.resolver.policy.special_names import SpecialNames
 from dns_node.resolver.question import Question
+from dns_node.resolver.upstreams.address_table import address_text
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.known_views import find_visibility
 from dns_node.service.slices import Slices

@@ -9,7 +9,7 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.features.zone_checks.findings import UncheckedError, host_text
 from dns_node.features.zone_checks.internet import Internet, NoReplyError, gather, ip_version
 from dns_node.features.zone_checks.lookups import Lookups
-from dns_node.resolver.iterator.addresses import address_text
+from dns_node.resolver.upstreams.address_table import address_text
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN
 from dns_node.wire.messages import Record
 from dns_node.wire.names import ROOT, ancestors

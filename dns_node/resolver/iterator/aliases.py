@@ -351,7 +351,7 @@ def _ask_and_validate(
         ):
             return _NO_ANSWER
         avoided |= {answered_by}
-        has_others = delegation.pending or not avoided.issuperset(delegation.servers)
+        has_others = resolver.has_other_servers(delegation, avoided, state.now_s)
         if len(avoided) > BOGUS_RETRIES_MAX or not has_others:
             return _NO_ANSWER
         state.step("the response is bogus: trying other servers")

@@ -1,6 +1,6 @@
 """Refreshes the keys of the trust anchors (RFC 5011)."""
 
-from dns_node.resolver.iterator.own_lookups import find_rrset
+from dns_node.resolver.iterator.own_lookups import find_addresses
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.resolver_state import ResolverState
@@ -18,7 +18,9 @@ def refresh_trust_anchors(resolver: ResolverState, now_s: float) -> Resolution |
     due = () if validator is None else validator.anchors.due(now_s)
     if not due:
         return None
-    state = ResolutionState(resolver, Question(due[0], DNSKEY), now_s, find_rrset, is_refresh=True)
+    state = ResolutionState(
+        resolver, Question(due[0], DNSKEY), now_s, find_addresses, is_refresh=True
+    )
     return Resolution(state, _refresh_anchors(state))
 
 

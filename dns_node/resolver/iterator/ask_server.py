@@ -233,6 +233,7 @@ def _handle_failure(
     if state.steps is not None:
         reason = "no reply in time" if event.is_timeout else event.reason or "can't be asked"
         state.step(f"{_server_text(name_server, attempt)}: {reason}")
+    state.timeouts += event.is_timeout
     if not was_sent(event) or attempt.trial is not None:
         return False
     if attempt.transport is UDP and event.near_misses:

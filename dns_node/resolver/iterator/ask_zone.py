@@ -4,11 +4,10 @@ import math
 from functools import partial
 from typing import Final
 
-import msgspec
-
-from dns_node.resolver.iterator import addresses, ask_server, parallel
+from dns_node.resolver.iterator import ask_server, parallel
 from dns_node.resolver.iterator.local_data import is_elsewhere
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.iterator.server_search import Effort, ServerSearch
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.ignored_queries import MINIMISED_NAMES, query_kind
@@ -21,13 +20,13 @@ from dns_node.resolver.upstreams.response_kinds import (
     NoDataResponse,
     NxDomainResponse,
     PositiveAnswer,
-    ReferralResponse,
     UnusableResponse,
 )
-from dns_node.wire.codes import AA, NOTAUTH, RA, REFUSED
+from dns_node.wire.codes import AA, NOTAUTH, REFUSED
 from dns_node.wire.edns_codes import NO_REACHABLE_AUTHORITY, OTHER_ERROR
 from dns_node.wire.messages import Message
 from dns_node.wire.names import ROOT, name_text
+from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS
 
 TRIES_MAX: Final = 4
@@ -36,6 +35,10 @@ TRIES_MAX: Final = 4
 PARTIAL_TRIES_MAX: Final = 2
 """Maximum number of queries to one server for a minimised name. Some servers never answer such
 names, so the full name is tried early."""
+LAME_TRIES_MAX: Final = 3
+"""Maximum number of lame servers that get a question when no other server answers. They may have
+rejected only one name."""
+
 _NEVER: Final = 1 << 20
 
 
@@ -57,10 +60,13 @@ def ask_zone(
     """
     now_s, load, client = state.now_s, delegation.load, state.client
     kind = query_kind(question.qtype, is_partial=is_partial)
+    servers = state.resolver.servers_of(delegation, state.query_time_s(None, question))
     is_probe = False
     if load.may_try(client, kind):
-        delegation.reopen(now_s, kind)
-    elif delegation.is_forwarder and delegation.is_closed(now_s):
+        _reopen(delegation, servers, now_s, kind)
+    elif delegation.is_forwarder and (
+        delegation.failed_until_s > now_s or all(server.is_paused(now_s) for server in servers)
+    ):
         # A few clients whose questions the forwarder ignores must not block it for all.
         is_probe = load.may_probe(client, kind, now_s)
     is_learnt, outage = state.delegations.is_learnt(delegation), state.resolver.outage
@@ -68,10 +74,13 @@ def ask_zone(
         state.explain(NO_REACHABLE_AUTHORITY, EXPLANATION)
         state.step(EXPLANATION)
         return None
-    if delegation.failed_until_s > now_s and not is_probe:
+    has_lame = any(server.is_lame(delegation.apex, now_s) for server in servers)
+    if delegation.failed_until_s > now_s and not is_probe and not has_lame:
         state.explain(NO_REACHABLE_AUTHORITY, "the servers gave no answer just now")
         return None
-    if not is_probe and delegation.is_overloaded(now_s, state.resolver.outstanding_max, client):
+    if not is_probe and delegation.is_overloaded(
+        servers, now_s, state.resolver.outstanding_max, client
+    ):
         state.is_known_failure = True
         state.explain(OTHER_ERROR, "too many questions to these servers are waiting or failing")
         state.step("too many questions to these servers are waiting or failing")
@@ -79,9 +88,12 @@ def ask_zone(
     load.begin(now_s, client)
     classified = None
     try:
-        classified = yield from _ask_servers(
-            state, delegation, question, depth, avoided, kind, is_probe
-        )
+        if delegation.in_parallel > 1:
+            classified = yield from parallel.ask(state, delegation, question, avoided, is_probe)
+        else:
+            search = ServerSearch(state, delegation, depth, servers)
+            inquiry = _ZoneQuery(state, delegation, search, question, kind, avoided, is_probe)
+            classified = yield from inquiry.run()
     finally:
         load.end(client, kind, is_answered=classified is not None)
         if classified is not None:
@@ -91,74 +103,192 @@ def ask_zone(
     return classified
 
 
-def _ask_servers(
-    state: ResolutionState,
-    delegation: Delegation,
-    question: Question,
-    depth: int,
-    avoided: frozenset[NameServer],
-    kind: int,
-    is_probe: bool,
-) -> Subtask[ClassifiedResponse | None]:
-    if delegation.absent:
-        addresses.retry_absent(delegation, state.now_s)
-    if delegation.in_parallel > 1:
-        return (yield from parallel.ask(state, delegation, question, avoided, is_probe))
-    tries: dict[NameServer, int] = dict.fromkeys(avoided, _NEVER)
-    is_partial, rng = kind == MINIMISED_NAMES, state.resolver.rng
-    tries_max = PARTIAL_TRIES_MAX if is_partial else TRIES_MAX
-    has_reply = False
-    spare: ClassifiedResponse | None = None
-    try:
-        while True:
-            at_s = math.inf if is_probe else state.now_s  # A probe ignores backoff.
-            begun = state.asked_by_core(question, delegation.servers, tries)
-            name_server = begun or choose(
-                delegation.servers, tries, delegation.apex, at_s, rng, kind
-            )
-            number = _NEVER if name_server is None else tries.get(name_server, 0)
-            if number and not has_reply and delegation.glue:
-                addresses.discard_external_glue(state, delegation)
-            if number and delegation.pending:
-                is_more = yield from addresses.look_up_pending_servers(state, delegation, depth)
-                if is_more:
-                    continue
-            is_late = begun is None and state.now_s >= state.until_s
-            if name_server is None or number >= tries_max or is_late:
-                break
-            # A minimised question that servers may not understand is not worth a longer timeout.
-            is_alone = not is_partial and len(delegation.servers) == 1 and not delegation.pending
-            classified = yield from _ask_server(
-                state, delegation, name_server, question, number, kind, is_alone
-            )
-            # A kind of question that the server usually ignores is asked once, in case that has
-            # changed.
-            tries[name_server] = _NEVER if name_server.ignores(kind) else number + 1
-            if classified is None:
-                if _check_outage(state, delegation):
+def _reopen(delegation: Delegation, servers: list[NameServer], now_s: float, kind: int) -> None:
+    """End the backoff of the zone, and that of its *servers* if all are in backoff for *kind*."""
+    delegation.reopen()
+    if all(server.is_paused(now_s, kind) for server in servers):
+        for server in servers:
+            server.reopen(kind)
+
+
+class _ZoneQuery:
+    """Asks the servers of a zone one question, one server after the other."""
+
+    def __init__(
+        self,
+        state: ResolutionState,
+        delegation: Delegation,
+        search: ServerSearch,
+        question: Question,
+        kind: int,
+        avoided: frozenset[NameServer],
+        is_probe: bool,
+    ):
+        self._state = state
+        self._delegation = delegation
+        self._search = search
+        self._question = question
+        self._kind = kind
+        self._is_probe = is_probe
+        self._tries: dict[NameServer, int] = dict.fromkeys(avoided, _NEVER)
+        self._tries_max = PARTIAL_TRIES_MAX if kind == MINIMISED_NAMES else TRIES_MAX
+        self._lame_tries = 0
+        self._is_served = False
+        """Whether a reply has shown that some server serves the zone."""
+        self._last_resort: tuple[ClassifiedResponse, NameServer] | None = None
+
+    def run(self) -> Subtask[ClassifiedResponse | None]:
+        """Return the first good response, or else a defective one that can be used, or None."""
+        state, delegation = self._state, self._delegation
+        try:
+            while name_server := (yield from self._next_server()):
+                classified = yield from self._ask(name_server)
+                if isinstance(classified, ErrorResponse | UnusableResponse):
+                    self._note_unusable(name_server, classified)
+                elif classified is not None:
+                    return self._accept(classified, name_server)
+                elif _check_outage(state, delegation):
                     break
-                continue
-            if not isinstance(classified, ErrorResponse | UnusableResponse):
-                if delegation.failures:
-                    delegation.note_answer()
-                state.answered_by = name_server
-                has_reply = True
-                return classified
-            tries[name_server] = _NEVER
-            if isinstance(classified, UnusableResponse) and classified.is_resolver:
-                spare = state.spare or spare
-            has_reply |= _note_unusable(state, delegation, name_server, classified, is_partial)
-    finally:
-        if not has_reply:
-            _note_silence(state, delegation, kind)
-            if any(number < _NEVER for number in tries.values()):
-                # The budget may run out before all servers were asked, so explain it here too.
-                state.explain(NO_REACHABLE_AUTHORITY, _no_answer_from(delegation))
-    if spare is not None:
-        state.step("no authoritative answer: using a non-authoritative one")
-        return spare
-    state.explain(NO_REACHABLE_AUTHORITY, _no_answer_from(delegation))
-    return None
+        finally:
+            if not self._is_served:
+                self._note_silence()
+        if self._last_resort is not None:
+            state.step("no server has a better response: using a defective one")
+            return self._accept(*self._last_resort)
+        state.explain(NO_REACHABLE_AUTHORITY, _no_answer_from(delegation))
+        return None
+
+    def _next_server(self) -> Subtask[NameServer | None]:
+        """Return the server to ask next, or None to give up. Before a server is asked again, more
+        addresses are looked up, and lame servers get a chance."""
+        state, search, apex = self._state, self._search, self._delegation.apex
+        while True:
+            if begun := state.asked_by_core(self._question, search.servers, self._tries):
+                return begun
+            joined = self._untried(search.joined_servers())
+            best = self._choose(joined, apex) or self._choose(search.servers, apex)
+            tries = _NEVER if best is None else self._tries.get(best, 0)
+            if not tries or not (yield from search.find_more(self._effort(tries))):
+                break
+        if state.now_s >= state.until_s or state.timeouts >= state.timeouts_max:
+            return None
+        if tries > 1 and self._lame_tries < LAME_TRIES_MAX:
+            lame = [
+                each
+                for each in search.servers
+                if each.is_lame(apex, state.now_s, self._kind)
+                and (each, apex, self._question) not in state.rejected
+            ]
+            if chosen := self._choose(lame, None):
+                self._lame_tries += 1
+                return chosen
+        return best
+
+    def _effort(self, tries: int) -> Effort:
+        """Return how hard to look for more servers, if the best one has had *tries* queries."""
+        if self._last_resort is not None:
+            return Effort.MISSING
+        if tries == _NEVER:
+            return Effort.POSTPONED
+        return Effort.GLUE if tries == 1 else Effort.OTHER_FAMILY
+
+    def _untried(self, servers: list[NameServer]) -> list[NameServer]:
+        return [each for each in servers if each not in self._tries]
+
+    def _choose(self, servers: list[NameServer], apex: WireName | None) -> NameServer | None:
+        state = self._state
+        left = [each for each in servers if self._tries.get(each, 0) < self._tries_max]
+        at_s = math.inf if self._is_probe else state.now_s  # A probe ignores backoff.
+        return choose(left, self._tries, apex, at_s, state.resolver.rng, self._kind)
+
+    def _ask(self, name_server: NameServer) -> Subtask[ClassifiedResponse | None]:
+        """Return the classified response of one server, None when there is none."""
+        state, delegation, question = self._state, self._delegation, self._question
+        tries = self._tries.get(name_server, 0)
+        # A minimised question that servers may not understand is not worth a longer timeout.
+        is_alone = (
+            self._kind != MINIMISED_NAMES
+            and len(self._search.servers) == 1
+            and not state.resolver.unresolved_names(delegation, state.now_s)
+        )
+        self._search.note_asking(name_server)
+        response = yield from ask_server.ask(
+            state,
+            name_server,
+            question,
+            tries,
+            self._kind,
+            is_rd=delegation.is_forwarder,
+            is_cd=delegation.is_forwarder and state.asks_with_cd,
+            transport=delegation.transport,
+            is_alone=is_alone,
+            scope=delegation.scope,
+        )
+        # A kind of question that the server usually ignores is asked only once.
+        self._tries[name_server] = _NEVER if name_server.ignores(self._kind) else tries + 1
+        if response is None or isinstance(response, UnusableResponse):
+            return response
+        classified = classify_response(
+            response,
+            question,
+            delegation.apex,
+            is_forwarder=delegation.is_forwarder,
+            is_spoof_proof=state.is_spoof_proof,
+            is_elsewhere=partial(is_elsewhere, state, delegation.apex, question.qtype),
+        )
+        is_answer = isinstance(classified, PositiveAnswer | NoDataResponse | NxDomainResponse)
+        if is_answer and response.flags & AA:
+            _add_child_servers(state, delegation, response)
+        return classified
+
+    def _accept(
+        self, classified: ClassifiedResponse, name_server: NameServer
+    ) -> ClassifiedResponse:
+        self._is_served = True
+        self._state.answered_by = name_server
+        self._delegation.note_answer()
+        if self._lame_tries:
+            name_server.forget_lameness(self._delegation.apex)
+        return classified
+
+    def _note_unusable(
+        self, name_server: NameServer, classified: ErrorResponse | UnusableResponse
+    ) -> None:
+        """Exclude the server from this question. If it seems lame, other questions of the same
+        type prefer other servers too."""
+        ask_server.explain_unusable(self._state, name_server, classified)
+        self._tries[name_server] = _NEVER
+        if isinstance(classified, ErrorResponse):
+            is_lame = classified.rcode in (REFUSED, NOTAUTH)
+        elif classified.last_resort is None:
+            is_lame = not classified.serves_zone
+        else:
+            is_lame = False
+            self._last_resort = classified.last_resort, name_server
+            self._tries_max = PARTIAL_TRIES_MAX  # Silent servers must not use up the time.
+        if is_lame and not self._delegation.is_forwarder and self._kind != MINIMISED_NAMES:
+            name_server.note_lame(self._delegation.apex, self._state.now_s, self._kind)
+            self._state.rejected.add((name_server, self._delegation.apex, self._question))
+        else:
+            self._is_served = True
+
+    def _note_silence(self) -> None:
+        """Start the backoff of the zone, but only if all of its servers are lame or in backoff.
+
+        A timeout for one name is not enough, because servers that drop some questions answer
+        others. Lame servers are still asked during the backoff, but the parent zone is not.
+        """
+        state, delegation, now_s = self._state, self._delegation, self._state.now_s
+        servers = self._search.servers
+        if any(server.ignores(self._kind) for server in servers):
+            state.step("the servers only answer questions for other types")
+        if any(number < _NEVER for number in self._tries.values()):
+            # The budget may run out before all servers were asked, so explain it here too.
+            state.explain(NO_REACHABLE_AUTHORITY, _no_answer_from(delegation))
+        if delegation.failed_until_s > now_s or state.resolver.unresolved_names(delegation, now_s):
+            return
+        if all(each.is_paused(now_s) or each.is_lame(delegation.apex, now_s) for each in servers):
+            delegation.note_failure(now_s)
 
 
 def _check_outage(state: ResolutionState, delegation: Delegation) -> bool:
@@ -184,69 +314,6 @@ def _no_answer_from(delegation: Delegation) -> str:
     return f"no {who} gave a usable answer"
 
 
-def _ask_server(
-    state: ResolutionState,
-    delegation: Delegation,
-    name_server: NameServer,
-    question: Question,
-    tries: int,
-    kind: int,
-    is_alone: bool,
-) -> Subtask[ClassifiedResponse | None]:
-    """Return the classified response of one server to *question*, None when there is none."""
-    is_forwarder = delegation.is_forwarder
-    response = yield from ask_server.ask(
-        state,
-        name_server,
-        question,
-        tries,
-        kind,
-        is_rd=is_forwarder,
-        is_cd=is_forwarder and state.asks_with_cd,
-        transport=delegation.transport,
-        is_alone=is_alone,
-        scope=delegation.scope,
-    )
-    if response is None or isinstance(response, UnusableResponse):
-        return response
-    classified = classify_response(
-        response,
-        question,
-        delegation.apex,
-        is_forwarder=is_forwarder,
-        is_spoof_proof=state.is_spoof_proof,
-        is_elsewhere=partial(is_elsewhere, state, delegation.apex, question.qtype),
-    )
-    is_answer = isinstance(classified, PositiveAnswer | NoDataResponse | NxDomainResponse)
-    if is_answer and response.flags & AA:
-        _add_child_servers(state, delegation, response)
-    if isinstance(classified, UnusableResponse) and classified.is_resolver:
-        state.spare = _as_authoritative(state, response, question, delegation)
-        state.answered_by = name_server
-    return classified
-
-
-def _as_authoritative(
-    state: ResolutionState, response: Message, question: Question, delegation: Delegation
-) -> ClassifiedResponse | None:
-    """Classify the *response* of a name server that answered like a recursive resolver, as if it
-    had answered authoritatively. The result is used only as a last resort. Return None if the
-    response is an error, a referral or otherwise unusable."""
-    apex = delegation.apex
-    others = partial(is_elsewhere, state, apex, question.qtype)
-    plain = msgspec.structs.replace(response, flags=response.flags & ~RA)
-    classified = classify_response(plain, question, apex, is_elsewhere=others)
-    if isinstance(classified, UnusableResponse):
-        # An empty response needs AA to count as NODATA.
-        plain = msgspec.structs.replace(plain, flags=plain.flags | AA)
-        classified = classify_response(plain, question, apex, is_elsewhere=others)
-    return (
-        None
-        if isinstance(classified, ErrorResponse | UnusableResponse | ReferralResponse)
-        else classified
-    )
-
-
 def _add_child_servers(state: ResolutionState, delegation: Delegation, response: Message) -> None:
     """Add the name servers that the child zone's NS RRset lists but the parent's does not.
 
@@ -264,39 +331,3 @@ def _add_child_servers(state: ResolutionState, delegation: Delegation, response:
     if any(name not in delegation.names for name in names):
         names_max = state.resolver.settings.limits.name_servers_max
         state.delegations.add_names(delegation, names, names_max)
-
-
-def _note_silence(state: ResolutionState, delegation: Delegation, kind: int) -> None:
-    """Start the backoff of the zone after a question went unanswered, but only if all of its
-    servers are lame or in backoff.
-
-    A timeout for one name is not enough, because servers that drop some questions answer others.
-    """
-    servers, now_s = delegation.servers, state.now_s
-    if any(server.ignores(kind) for server in servers):
-        state.step("the servers only answer questions for other types")
-    is_left = choose(servers, {}, delegation.apex, now_s, state.resolver.rng)
-    if is_left is None and not delegation.pending:
-        delegation.note_failure(now_s)
-
-
-def _note_unusable(
-    state: ResolutionState,
-    delegation: Delegation,
-    name_server: NameServer,
-    classified: ErrorResponse | UnusableResponse,
-    is_partial: bool,
-) -> bool:
-    """Record why a server's response is unusable; return whether the server may be good for other
-    questions."""
-    ask_server.explain_unusable(state, name_server, classified)
-    if delegation.is_forwarder:
-        return True
-    if isinstance(classified, UnusableResponse):
-        is_good = is_partial or classified.serves_zone or classified.is_resolver
-    else:
-        is_good = is_partial or classified.rcode not in (REFUSED, NOTAUTH)
-    if is_good:
-        return True
-    name_server.note_lame(delegation.apex, state.now_s)
-    return False

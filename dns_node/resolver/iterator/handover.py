@@ -49,7 +49,7 @@ class Handover(msgspec.Struct):
     - *lookups*: the address and key lookups that were in progress.
     - *aliases*: the results for the names of the alias chain before the current name.
     - *errors*, *minimised*: as in `ResolutionState`.
-    - *address_lookups*: the apex of a zone for each of its name servers whose address was found.
+    - *address_lookups*: the zone and the name of each name server that was looked up.
     - *validation_s*: the time at which the unfinished validation began, if there is one.
     """
 
@@ -61,7 +61,7 @@ class Handover(msgspec.Struct):
     descents: list[Descent]
     errors: tuple[ExtendedError, ...]
     minimised: int
-    address_lookups: list[WireName]
+    address_lookups: list[tuple[WireName, WireName]]
     validation_s: float | None
 
     def take_descent(self, question: Question) -> Descent | None:

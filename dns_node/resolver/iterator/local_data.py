@@ -1,6 +1,6 @@
 """Looks names up in our own zones, which take precedence, and follows their delegations."""
 
-from dns_node.resolver.iterator.addresses import servers_of
+from dns_node.resolver.iterator.addresses import usable_glue
 from dns_node.resolver.iterator.ask_server import question_text
 from dns_node.resolver.iterator.lookup_result import LookupResult, from_sections
 from dns_node.resolver.iterator.resolution_state import ResolutionState
@@ -54,9 +54,7 @@ def _delegation(
     it."""
     names = name_servers.rrset.rdatas[: state.resolver.settings.limits.name_servers_max]
     owned_rrsets = tuple(owned for owned in glue if owned.owner in names)
-    servers = servers_of(state, owned_rrsets, is_ours=True)
-    known = {owned.owner for owned in owned_rrsets} if servers else set()
-    pending = [name for name in names if name not in known]
+    addresses = usable_glue(state, owned_rrsets, is_ours=True)
     state.step(f"our own zone delegates {name_text(name_servers.owner)}")
     expires_s = state.now_s + name_servers.rrset.ttl_s
-    return state.delegations.create(name_servers.owner, names, servers, pending, expires_s)
+    return state.delegations.create(name_servers.owner, names, (), expires_s, glue=addresses)

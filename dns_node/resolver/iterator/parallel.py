@@ -86,6 +86,8 @@ def ask(
             rcode = NXDOMAIN if isinstance(classified, NxDomainResponse) else NOERROR
             if isinstance(classified, ErrorResponse | UnusableResponse):
                 ask_server.explain_unusable(state, name_server, classified)
+                if isinstance(classified, UnusableResponse) and classified.last_resort:
+                    last_resort, state.answered_by = classified.last_resort, name_server
             elif (
                 rcode in success_rcodes or block_code_of(classified) or type(classified) is Refusal
             ):
@@ -94,7 +96,7 @@ def ask(
                 state.answered_by, state.is_spoof_proof = name_server, is_spoof_proof
                 return classified
             else:
-                last_resort = classified
+                last_resort, state.answered_by = classified, name_server
         _ask_next(state, delegation, question, tries, pending, is_probe)
     return last_resort
 

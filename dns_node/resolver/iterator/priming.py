@@ -56,7 +56,8 @@ def prime(state: ResolutionState) -> Subtask[Delegation]:
             )
             return _store_root(state, rrset.rdatas, glue, state.now_s + rrset.ttl_s)
         break
-    root = state.delegations.create(ROOT, hints.names, hints.servers, [], state.now_s + HINTS_S)
+    hinted = resolver.hint_addresses
+    root = state.delegations.create(ROOT, tuple(hinted), (), state.now_s + HINTS_S, glue=hinted)
     state.delegations.put(root)
     return root
 
@@ -67,23 +68,18 @@ def _store_root(
     glue: tuple[OwnedRRset, ...],
     expires_s: float,
 ) -> Delegation:
-    resolver, hints = state.resolver, state.resolver.hints
+    resolver = state.resolver
     limits, cache = resolver.settings.limits, resolver.settings.cache
     names = names[: limits.name_servers_max]
-    servers: list[NameServer] = []
-    pending: list[WireName] = []
+    received, kept = addresses.usable_glue(state, glue), {}
     for name in names:
-        found = addresses.servers_of(state, tuple(each for each in glue if each.owner == name))
-        if not found:
-            # Not all addresses fit into a small reply: use the hints for the others.
-            found = resolver.hint_addresses.get(name, [])
-        servers += found[: 2 * limits.addresses_per_name_server_max]
-        if not found:
-            pending.append(name)
+        # Not all addresses fit into a small reply: use the hints for the others.
+        if found := received.get(name) or resolver.hint_addresses.get(name):
+            kept[name] = found[: 2 * limits.addresses_per_name_server_max]
     expires_s = min(expires_s, state.now_s + cache.ttl_max_s)
     # Without any root server, no address could ever be looked up.
-    servers = list(dict.fromkeys(servers) or hints.servers)
-    root = state.delegations.create(ROOT, names, servers, pending, expires_s)
+    servers = () if kept else resolver.hints.servers
+    root = state.delegations.create(ROOT, names, servers, expires_s, glue=kept)
     state.delegations.put(root)
     state.step(f"the root has {len(names)} servers")
     return root

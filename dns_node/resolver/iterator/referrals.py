@@ -5,11 +5,12 @@ from typing import Final, TypeGuard
 
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.iterator import priming
-from dns_node.resolver.iterator.addresses import look_up_pending_servers, servers_of
+from dns_node.resolver.iterator.addresses import usable_glue
 from dns_node.resolver.iterator.ask_zone import ask_zone
 from dns_node.resolver.iterator.handover import Descent
 from dns_node.resolver.iterator.qname_minimisation import next_name
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.iterator.server_search import Effort, ServerSearch
 from dns_node.resolver.iterator.upstream_filter import ask_upstreams
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.delegation import Delegation, ds_question
@@ -50,9 +51,9 @@ def follow(
 
     A DS is requested from the parent zone (RFC 4035 section 3.1.4.1). *local* is a delegation from
     one of our own zones at or above the name: no zone above it is queried, although the upstreams
-    may be. With *wants_glue*, a referral with glue for the name counts as the answer. If the
-    servers of a cached delegation fail, the parent zone is asked for a fresh referral, once per
-    client question.
+    may be. With *wants_glue*, a referral with glue for the name counts as the answer, and is
+    returned with the new delegation. If the servers of a cached delegation fail, the parent zone is
+    asked for a fresh referral, once per client question.
     """
     if local is not None and state.delegations.route(question) == ROOT:
         upstreams = state.delegations.find(ROOT, state.now_s)
@@ -76,9 +77,9 @@ def _forward_delegated(
     first if they are private, since an upstream may not reach them, or if fallback to recursion is
     enabled.
     """
-    if not local.servers:
-        yield from look_up_pending_servers(state, local, depth)
-    is_private = any(server.is_private for server in local.servers)
+    search = ServerSearch(state, local, depth, [])
+    yield from search.find_more(Effort.POSTPONED)
+    is_private = any(server.is_private for server in search.servers)
     is_direct = is_private or state.resolver.fallback is not None
     if is_direct:
         until_s = state.until_s
@@ -154,9 +155,9 @@ def _descend(
                 minimises = exists
                 continue
         state.budget.charge_referral()
-        above, delegation = delegation, store_referral(state, delegation, classified)
+        delegation = store_referral(state, delegation, classified)
         if wants_glue and qname in delegation.glue:
-            return classified, above, question
+            return classified, delegation, question
         known = delegation.apex
 
 
@@ -287,20 +288,18 @@ def store_referral(
 ) -> Delegation:
     """Cache and return the delegation in *referral*, which the servers of *above* sent.
 
-    The delegation expires no later than *above*; otherwise a removed domain could live on through
-    the names below it. Referrals from the root are exempt, because the root can't be removed.
+    The delegation expires with its glue, and no later than *above*; otherwise a removed domain
+    could live on through the names below it. Referrals from the root are exempt from the second
+    rule, because the root can't be removed.
     """
     resolver, now_s = state.resolver, state.now_s
     settings = resolver.settings
     limits, cache = settings.limits, settings.cache
     apex = referral.zone
     names = referral.name_servers.rrset.rdatas[: limits.name_servers_max]
-    glue: dict[WireName, list[NameServer]] = {}
-    for owned in referral.glue:
-        if found := servers_of(state, (owned,)):
-            glue.setdefault(owned.owner, []).extend(found)
-    servers = [known for each in glue.values() for known in each]
-    ttl_s: float = min(referral.name_servers.rrset.ttl_s, cache.ttl_max_s)
+    glue = usable_glue(state, referral.glue)
+    ttls_s = (owned.rrset.ttl_s for owned in (referral.name_servers, *referral.glue))
+    ttl_s: float = min(cache.ttl_max_s, *ttls_s)
     if above.apex != ROOT:
         ttl_s = max(0.0, min(ttl_s, above.expires_s - now_s))
     ds = None
@@ -310,15 +309,7 @@ def store_referral(
         ds = Claim(ds_question(apex), 0, answer, proofs, above.apex, said_s=now_s)
         if resolver.validator is not None:
             resolver.validator.forget_bogus(apex, now_s)
-    delegation = state.delegations.create(
-        apex,
-        names,
-        list(dict.fromkeys(servers)),
-        [name for name in names if name not in glue],
-        now_s + ttl_s,
-        ds=ds,
-        glue=glue,
-    )
+    delegation = state.delegations.create(apex, names, (), now_s + ttl_s, ds=ds, glue=glue)
     state.delegations.put(delegation)
     if state.steps is not None:
         state.step(f"referred to {name_text(apex)} ({len(names)} servers, {ttl_s:.0f} s)")

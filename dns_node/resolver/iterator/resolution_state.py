@@ -4,7 +4,7 @@ Subtasks are generators. A subtask sends queries (`send`), yields, and is resume
 one of those queries. The resolution logic therefore reads sequentially and never touches a socket.
 """
 
-from collections import Counter
+import math
 from collections.abc import Callable, Container, Generator, Sequence
 from typing import TypeVar
 
@@ -20,13 +20,12 @@ from dns_node.resolver.question import (
     ExtendedError,
     Forget,
     Outcome,
-    OwnedRRset,
     Question,
     Recall,
     Step,
 )
+from dns_node.resolver.upstreams.address_table import Addresses
 from dns_node.resolver.upstreams.name_servers import NameServer
-from dns_node.resolver.upstreams.response_kinds import ClassifiedResponse
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import Transport
@@ -35,9 +34,8 @@ T = TypeVar("T")
 Subtask = Generator[None, Event, T]
 """A subtask of a resolution that returns a T."""
 
-FindRRset = Callable[["ResolutionState", Question, int], Subtask[tuple[OwnedRRset, ...] | None]]
-"""A function that resolves a name server's address (`own_lookups.find_rrset`). Its last argument is
-the nesting depth, since one such lookup may require another."""
+FindAddresses = Callable[["ResolutionState", Question, int, bool], Subtask[Addresses | None]]
+"""A function that resolves a name server's address (`own_lookups.find_addresses`)."""
 
 
 class ResolutionState:
@@ -49,12 +47,14 @@ class ResolutionState:
     - *errors*: extended errors for the outcome. *steps*: the `WHY` trace, or None if not requested.
     - *in_progress*: the stack of address and key lookups, used to detect loops.
     - *minimised*: number of minimised queries so far (RFC 9156).
-    - *address_lookups*: number of name server address lookups, by zone.
+    - *address_lookups*: the name servers that were looked up, as pairs of zone and name.
+      *failed_lookups*: the lookups that failed. *postponed*: those that were interrupted after too
+      many timeouts. *is_limited*: a lookup was left out because of a limit.
+    - *rejected*: the server, zone and question of each lame response.
+    - *timeouts*: number of queries that timed out. The current lookup ends at *timeouts_max*.
     - *answered_by*: the server that sent the last response. *is_spoof_proof*: that response is
       protected by a handshake or a cookie.
     - *upstream*: the server that gave the last answer about the client's name or its aliases.
-    - *spare*: the last response from a name server that answered like a recursive resolver.
-    - *doubted*: name servers whose glue seems to be wrong.
     - *heard*: the results from servers for the names of the alias chain, cacheable or not.
     - *has_stale*: the cache holds expired data for a name that was queried. *is_renewing*: that
       name is *sought*. *stale_target*: its target, if the expired data is an alias.
@@ -75,9 +75,9 @@ class ResolutionState:
         "budget",
         "client",
         "delegations",
-        "doubted",
         "errors",
-        "find_rrset",
+        "failed_lookups",
+        "find_addresses",
         "handover",
         "has_retried_parent",
         "has_stale",
@@ -86,6 +86,7 @@ class ResolutionState:
         "is_bogus",
         "is_cd",
         "is_known_failure",
+        "is_limited",
         "is_recalling",
         "is_refresh",
         "is_renewing",
@@ -96,12 +97,15 @@ class ResolutionState:
         "next_number",
         "now_s",
         "outstanding",
+        "postponed",
         "question",
+        "rejected",
         "resolver",
         "sought",
-        "spare",
         "stale_target",
         "steps",
+        "timeouts",
+        "timeouts_max",
         "until_s",
         "upstream",
         "validates",
@@ -112,7 +116,7 @@ class ResolutionState:
         resolver: ResolverState,
         question: Question,
         now_s: float,
-        find_rrset: FindRRset,
+        find_addresses: FindAddresses,
         *,
         is_cd: bool = False,
         is_refresh: bool = False,
@@ -122,7 +126,7 @@ class ResolutionState:
         client: bytes = b"",
     ):
         self.resolver = resolver
-        self.find_rrset = find_rrset
+        self.find_addresses = find_addresses
         self.question = self.sought = question
         self.client = client
         self.began_s = self.now_s = now_s
@@ -141,12 +145,16 @@ class ResolutionState:
         self.minimised = 0
         self.next_number = 0
         self.delegations = resolver.delegations
-        self.address_lookups: dict[WireName, int] = {}
+        self.address_lookups: set[tuple[WireName, WireName]] = set()
+        self.failed_lookups: set[Question] = set()
+        self.postponed: set[Question] = set()
+        self.rejected: set[tuple[NameServer, WireName, Question]] = set()
+        self.is_limited = False
+        self.timeouts = 0
+        self.timeouts_max = math.inf
         self.validates = resolver.validator is not None and not is_cd
         self.answered_by: NameServer | None = None
         self.upstream: NameServer | None = None
-        self.doubted: set[WireName] = set()
-        self.spare: ClassifiedResponse | None = None
         self.has_stale = self.is_bogus = self.is_known_failure = self.is_spoof_proof = False
         self.has_retried_parent = self.is_recalling = self.is_renewing = False
         self.handover: Handover | None = None
@@ -161,7 +169,7 @@ class ResolutionState:
             self.resolver,
             self.question,
             self.now_s,
-            self.find_rrset,
+            self.find_addresses,
             is_cd=self.is_cd,
             local=self.local,
             budget=budget,
@@ -227,7 +235,7 @@ class ResolutionState:
         self.handover = replace(handover, exchanges=exchanges, descents=descents)
         self.errors = {error.code: error for error in handover.errors}
         self.minimised = handover.minimised
-        self.address_lookups = Counter(handover.address_lookups)
+        self.address_lookups = set(handover.address_lookups)
 
     def asked_by_core(
         self, question: Question, servers: Sequence[NameServer], tried: Container[NameServer]
@@ -240,11 +248,11 @@ class ResolutionState:
                 return server
         return None
 
-    def query_time_s(self, name_server: NameServer, question: Question) -> float:
-        """Return when the native core has sent this query, or else the current time. A replayed
-        query must get the parameters that were right at that time."""
+    def query_time_s(self, name_server: NameServer | None, question: Question) -> float:
+        """Return when the native core has sent *question* to *name_server* (None: to any server),
+        or else the current time. A replayed query must get the parameters of that time."""
         for each in self.handover.exchanges if self.handover else ():
-            if (each.name_server, each.question) == (name_server, question):
+            if each.question == question and name_server in (None, each.name_server):
                 return each.sent_s
         return self.now_s
 

@@ -4,12 +4,13 @@ from dns_node.resolver.budget import Budget
 from dns_node.resolver.iterator.aliases import resolve
 from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.native_resolution import NativeResolution
-from dns_node.resolver.iterator.own_lookups import find_rrset
+from dns_node.resolver.iterator.own_lookups import find_addresses
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolution_state import ResolutionState
 from dns_node.resolver.iterator.resolver_state import LocalData, ResolverState
 from dns_node.resolver.question import Question
 from dns_node.wire.codes import IN
+from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 
 
@@ -46,7 +47,7 @@ class Resolver(ResolverState):
             self,
             question,
             now_s,
-            find_rrset,
+            find_addresses,
             is_cd=is_cd,
             is_refresh=is_refresh,
             wants_steps=wants_steps,
@@ -79,6 +80,7 @@ class Resolver(ResolverState):
         *apex* is None. Return the number of entries removed."""
         if self.validator is not None:
             self.validator.flush(apex)
+        self.addresses.flush(apex or ROOT)
         removed = self.delegations.flush(apex)
         if self.fallback is not None:
             removed += self.fallback.flush(apex)

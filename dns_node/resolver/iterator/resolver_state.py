@@ -1,7 +1,7 @@
 """The state of one worker's resolver: settings, caches, and what it has learnt about servers."""
 
 import math
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -14,6 +14,8 @@ from dns_node.resolver.cache.native_rrset_cache import NativeRRsetCache
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.question import Question, Server
 from dns_node.resolver.settings import Mode, ResolverSettings
+from dns_node.resolver.table_sizes import table_sizes
+from dns_node.resolver.upstreams.address_table import AddressTable, address_text
 from dns_node.resolver.upstreams.delegation import Delegation, Delegations
 from dns_node.resolver.upstreams.name_servers import NameServer, NameServers
 from dns_node.resolver.upstreams.outage import Outage
@@ -21,7 +23,8 @@ from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
 from dns_node.resolver.upstreams.server_sets import ServerSets
 from dns_node.resolver.validator.validator import Validator
 from dns_node.transports.native_core import plain
-from dns_node.wire.names import ROOT
+from dns_node.wire.names import ROOT, is_subdomain
+from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import Transport
 
@@ -92,17 +95,24 @@ class ResolverState:
         self.overdue: set[tuple[Question, bool]] = set()
         """The (question, CD flag) pairs whose resolution is taking so long that further clients get
         a stale answer immediately (RFC 8767)."""
-        self.name_servers: NameServers = native.NameServers() if native else NameServers()
+        sizes = table_sizes(settings.cache, is_native=native is not None)
+        make_servers = native.NameServers if native else NameServers
+        self.name_servers: NameServers = make_servers(sizes.servers)
+        make_addresses = native.AddressTable if native else AddressTable
+        self.addresses: AddressTable = make_addresses(sizes.addresses)
         is_recursive = settings.mode is Mode.RECURSIVE or not settings.upstreams
         has_root = is_recursive or settings.falls_back
         self.outage = Outage(is_used=has_root)
-        self.delegations: Delegations = native.Delegations() if native else Delegations()
+        make_delegations = native.Delegations if native else Delegations
+        self.delegations: Delegations = make_delegations(sizes.delegations)
         self.fallback: Delegations | None = None
         """The delegations used to fall back to recursion when the forwarders fail, or None if
         fallback is disabled."""
+        if settings.falls_back and not is_recursive:
+            self.fallback = make_delegations(sizes.delegations)
         self.upstream_checks: dict[tuple[WireName, NameServer], UpstreamCheck] = {}
         """Whether each forwarder recently refused or signed a test query, by suffix and server."""
-        self.hint_addresses: dict[WireName, list[NameServer]] = {}
+        self.hint_addresses: dict[WireName, tuple[bytes, ...]] = {}
         self.outstanding_max = OUTSTANDING_MAX
         """Maximum number of questions waiting for the servers of one zone. It is a fraction of the
         overall limit, so that one zone can't block the others."""
@@ -125,6 +135,7 @@ class ResolverState:
             cache=self.cache.native,
             name_servers=self.name_servers,
             delegations=self.delegations,
+            addresses=self.addresses,
             validator=self.validator and self.validator.native,
             hints=list(self.hint_addresses.items()),
             local_name_servers=plain(settings.local_name_servers),
@@ -172,21 +183,51 @@ class ResolverState:
             if self.core is not None:
                 self.core.count_asking(question, -1)
 
+    def server_at(self, rdata: bytes) -> Server:
+        """Return the name server at an address of 4 or 16 octets."""
+        return Server(address_text(rdata), self.settings.server_port)
+
+    def servers_at(self, rdatas: Iterable[bytes]) -> list[NameServer]:
+        """Return the state of the name servers at the addresses *rdatas*, without duplicates."""
+        return [self.name_servers.of(self.server_at(rdata)) for rdata in dict.fromkeys(rdatas)]
+
+    def servers_of(self, delegation: Delegation, now_s: float) -> list[NameServer]:
+        """Return the servers of *delegation* whose addresses are known and have not expired."""
+        glue = delegation.glue
+        rdatas: list[bytes] = []
+        for name in delegation.names:
+            rdatas += glue.get(name, ())
+            # Only the parent zone decides where a name server inside the zone is.
+            if name not in glue or not is_subdomain(name, delegation.apex):
+                for found in self.addresses.find(name, now_s).values():
+                    rdatas += found.rdatas
+        return list(dict.fromkeys((*delegation.servers, *self.servers_at(rdatas))))
+
+    def unresolved_names(self, delegation: Delegation, now_s: float) -> tuple[WireName, ...]:
+        """Return the name servers of *delegation* that have neither glue nor a current lookup."""
+        glue = delegation.glue
+        names = (name for name in delegation.names if name not in glue)
+        return tuple(name for name in names if not self.addresses.find(name, now_s))
+
+    def has_other_servers(
+        self, delegation: Delegation, servers: frozenset[NameServer], now_s: float
+    ) -> bool:
+        """Return whether *delegation* has, or may have, a server that is not among *servers*."""
+        is_complete = not self.unresolved_names(delegation, now_s)
+        return not (is_complete and servers.issuperset(self.servers_of(delegation, now_s)))
+
     def _hints(self) -> Delegation:
         settings, found = self.settings, self.hint_addresses
         for name, address in settings.hints or ROOT_HINTS:
             if settings.does_ipv6 if ":" in address else settings.does_ipv4:
-                server = Server(address, settings.server_port)
-                found.setdefault(name, []).append(self.name_servers.of(server))
-        servers = [known for each in found.values() for known in each]
-        return self.delegations.create(ROOT, tuple(found), servers, [], math.inf)
+                found[name] = (*found.get(name, ()), address_octets(address))
+        servers = self.servers_at(rdata for rdatas in found.values() for rdata in rdatas)
+        return self.delegations.create(ROOT, (), servers, math.inf)
 
     def _configure(self) -> None:
         settings = self.settings
         if settings.mode is not Mode.RECURSIVE and settings.upstreams:
             self.delegations.configure(self._upstreams(settings.upstreams))
-            if settings.falls_back:
-                self.fallback = type(self.delegations)()
         for route in settings.routes:
             made = self._configured(
                 route.suffix,
@@ -234,5 +275,5 @@ class ResolverState:
         # If no server is usable, try them all; the configuration check warns about this.
         known = [self.name_servers.of(server) for server in usable or servers]
         return self.delegations.create(
-            apex, (), known, [], math.inf, is_forwarder=is_forwarder, transport=transport
+            apex, (), known, math.inf, is_forwarder=is_forwarder, transport=transport
         )

@@ -18,7 +18,7 @@ from dns_node.resolver.failure_causes import (
     cause_of_failures,
 )
 from dns_node.resolver.iterator import ask_server
-from dns_node.resolver.iterator.own_lookups import find_rrset
+from dns_node.resolver.iterator.own_lookups import find_addresses
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.resolver_state import ResolverState
@@ -65,7 +65,7 @@ def probe_root_servers(resolver: ResolverState, now_s: float) -> Resolution | No
     if not outage.is_due(now_s) or not resolver.hints.servers:
         return None
     outage.begin_probe()
-    state = ResolutionState(resolver, Question(ROOT, NS), now_s, find_rrset, is_refresh=True)
+    state = ResolutionState(resolver, Question(ROOT, NS), now_s, find_addresses, is_refresh=True)
     return Resolution(state, _probe(state, outage))
 
 
@@ -80,7 +80,7 @@ def probe_lost_servers(resolver: ResolverState, now_s: float) -> Iterator[Resolu
             question = Question(apex, NS if apex == ROOT else SOA)
             budget = Budget(_LIMITS, now_s)
             state = ResolutionState(
-                resolver, question, now_s, find_rrset, is_refresh=True, budget=budget
+                resolver, question, now_s, find_addresses, is_refresh=True, budget=budget
             )
             if server_set.is_root and resolver.fallback is not None:
                 state.delegations = resolver.fallback
@@ -186,8 +186,8 @@ def _forget_failures(state: ResolutionState, server_set: ServerSet) -> None:
     apex = server_set.delegation.apex
     delegation = state.delegations.deepest(apex, state.now_s) or server_set.delegation
     delegation.note_answer()
-    for known in delegation.servers:
-        known.forget_lameness()
+    for known in state.resolver.servers_of(delegation, state.now_s):
+        known.forget_lameness(apex)
     if state.resolver.validator is not None:
         state.resolver.validator.forget_bogus(apex, state.now_s)
 

@@ -146,4 +146,4 @@ def _has_others(state: ResolutionState, question: Question, avoided: frozenset[N
     delegation = state.delegations.deepest(name, state.now_s)
     if delegation is None:
         return False
-    return bool(delegation.pending) or not avoided.issuperset(delegation.servers)
+    return state.resolver.has_other_servers(delegation, avoided, state.now_s)

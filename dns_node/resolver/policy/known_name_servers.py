@@ -24,10 +24,10 @@ def find_name_servers(resolver: Resolver, name: WireName, now_s: float) -> tuple
         addresses: frozenset[bytes] = frozenset()
         if delegation is not None:
             names.update(delegation.names)
-            pending = tuple(delegation.pending)
+            pending = resolver.unresolved_names(delegation, now_s)
             addresses = frozenset(
                 address_octets(known.server.address)
-                for known in delegation.servers
+                for known in resolver.servers_of(delegation, now_s)
                 if not known.server.is_named
             )
         if own is not None and isinstance(own.kept, OwnedRRset):

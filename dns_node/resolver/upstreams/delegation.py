@@ -6,16 +6,15 @@ parent's TTL expires (ghost domains).  A delegation never outlives the delegatio
 sent the referral (phoenix domains).  Glue is only used to reach the servers, never to answer a
 question.
 
-The native core has classes with the same interface. Its objects are handles that return copies of
-their collections. So compare delegations with ``==``, and replace a collection to change it.
+The native core has classes with the same interface. Its objects are handles, so compare delegations
+with ``==``.
 """
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from dns_node.resolver.question import Question
-from dns_node.resolver.upstreams.ignored_queries import ADDRESS_QUERIES
+from dns_node.resolver.question import ALLOCATION_OCTETS, Question
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.resolver.upstreams.zone_load import FORWARDER_CLIENTS_MAX, ZoneLoad
 from dns_node.resolver.validator.claim import Claim
@@ -25,20 +24,19 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, DS, NS, A
 from dns_node.wire.transport import UDP, Transport
 
-DELEGATIONS_COST_MAX: Final = 200_000
-"""Size limit of the delegation cache. Each delegation costs one, plus one for every name and
-address."""
+_ENTRY_OCTETS: Final = 512
+"""The memory of a delegation, besides its names, glue and DS records."""
 
 CUT_FAILURE_S: Final = 5.0
 CUT_FAILURE_MAX_S: Final = 60.0
 
 
 class Delegation:
-    """A zone cut: the name servers of the zone at *apex*, their addresses and their backoff state.
+    """A zone cut: the name servers of the zone at *apex*, its glue and its backoff state.
 
-    - *glue*: the addresses that the parent zone supplied for some of the name server *names*.
-    - *pending*: names of servers whose addresses have not been looked up yet.
-    - *absent*: names with no known address, each with the time of its next lookup.
+    - *glue*: the addresses that the parent zone supplied for some of the name server *names*. Other
+      addresses are in the `AddressTable`.
+    - *servers*: the configured servers; none for a delegation from a referral.
     - *ds*: the DS part of the referral, or None if it is unknown.
     - *is_forwarder*: the servers are resolvers. They are queried with RD for everything below
       *apex*, *in_parallel* of them at once.
@@ -47,7 +45,6 @@ class Delegation:
     """
 
     __slots__ = (
-        "absent",
         "apex",
         "ds",
         "expires_s",
@@ -59,7 +56,6 @@ class Delegation:
         "is_used",
         "load",
         "names",
-        "pending",
         "servers",
         "transport",
     )
@@ -69,34 +65,34 @@ class Delegation:
         apex: WireName,
         names: tuple[WireName, ...],
         servers: Sequence[NameServer],
-        pending: Sequence[WireName],
         expires_s: float,
         *,
         ds: Claim | None = None,
-        glue: dict[WireName, list[NameServer]] | None = None,
+        glue: dict[WireName, tuple[bytes, ...]] | None = None,
         is_forwarder: bool = False,
         transport: Transport = UDP,
     ):
         self.apex = apex
         self.names = names
         self.servers = tuple(servers)
-        self.pending = tuple(pending)
         self.expires_s = expires_s
         self.ds = ds
-        self.glue: Mapping[WireName, Sequence[NameServer]] = glue or {}
+        self.glue: Mapping[WireName, tuple[bytes, ...]] = glue or {}
         self.is_forwarder = is_forwarder
         self.transport = transport
         self.in_parallel = 1
         self.is_used = False
-        self.absent: Mapping[WireName, float] = {}
         self.failures = 0
         self.failed_until_s = 0.0
         self.load = ZoneLoad(FORWARDER_CLIENTS_MAX) if is_forwarder else ZoneLoad()
 
     @property
-    def cost(self) -> int:
-        """The size of this delegation, as counted against `DELEGATIONS_COST_MAX`."""
-        return 1 + len(self.names) + max(len(self.servers), len(self.names))
+    def size_octets(self) -> int:
+        """The memory of this delegation."""
+        names = sum(ALLOCATION_OCTETS + len(name) for name in (self.apex, *self.names, *self.glue))
+        glue = ALLOCATION_OCTETS * sum(map(len, self.glue.values()))
+        rrsets = () if self.ds is None else self.ds.answer + self.ds.authority
+        return _ENTRY_OCTETS + names + glue + sum(owned.data_octets for owned in rrsets)
 
     @property
     def scope(self) -> WireName:
@@ -118,28 +114,19 @@ class Delegation:
         self.failures += 1
         self.failed_until_s = now_s + min(pause_s, CUT_FAILURE_MAX_S)
 
-    def is_closed(self, now_s: float) -> bool:
-        """Return whether the zone or all of its servers are in backoff, so that every question
-        fails immediately."""
-        return self.failed_until_s > now_s or all(
-            server.is_paused(now_s) for server in self.servers
-        )
-
-    def reopen(self, now_s: float, kind: int = ADDRESS_QUERIES) -> None:
-        """End the backoff of the zone. If all servers are in backoff for questions of *kind*, end
-        their backoff too."""
+    def reopen(self) -> None:
+        """End the backoff of the zone, but keep the count of its failures."""
         self.failed_until_s = 0.0
-        if all(server.is_paused(now_s, kind) for server in self.servers):
-            for server in self.servers:
-                server.reopen(kind)
 
-    def is_overloaded(self, now_s: float, outstanding_max: int, client: bytes = b"") -> bool:
+    def is_overloaded(
+        self, servers: Sequence[NameServer], now_s: float, outstanding_max: int, client: bytes
+    ) -> bool:
         """Return whether a new question from *client* must be rejected to limit the load on the
-        servers. *outstanding_max* limits the questions in flight, except to forwarders."""
+        zone's *servers*. *outstanding_max* limits the questions in flight, except to forwarders."""
         if self.is_forwarder:
             # All questions go to a forwarder, and its failures are those of other zones.
-            return self.load.is_overloaded(self.servers, now_s, 1 << 30, client)
-        return self.load.is_overloaded(self.servers, now_s, outstanding_max, client)
+            outstanding_max = 1 << 30
+        return self.load.is_overloaded(servers, now_s, outstanding_max, client)
 
     def note_answer(self) -> None:
         """Reset the failure count and backoff, because a server answered or may be reachable
@@ -154,10 +141,11 @@ class Delegations:
     create = Delegation
     """Constructs a delegation of the class that this table holds, without storing it."""
 
-    def __init__(self) -> None:
+    def __init__(self, size_octets_max: int) -> None:
+        self._size_octets_max = size_octets_max
         self._learnt: dict[WireName, Delegation] = {}
         self._configured: dict[WireName, Delegation] = {}
-        self._cost = 0
+        self._size_octets = 0
 
     def __len__(self) -> int:
         return len(self._learnt)
@@ -247,13 +235,16 @@ class Delegations:
         if old is not None:
             self._forget(old)
             delegation.load = old.load
-            if delegation.names == old.names and set(delegation.servers) <= set(old.servers):
+            if delegation.names == old.names and delegation.glue == old.glue:
                 delegation.failures = old.failures
                 delegation.failed_until_s = old.failed_until_s
         self._learnt[apex] = delegation
-        self._cost += delegation.cost
+        self._size_octets += delegation.size_octets
+        self._evict()
+
+    def _evict(self) -> None:
         skips_left = 32
-        while self._cost > DELEGATIONS_COST_MAX:
+        while self._size_octets > self._size_octets_max:
             oldest = next(iter(self._learnt.values()))
             if oldest.is_used and skips_left:
                 skips_left -= 1
@@ -262,27 +253,18 @@ class Delegations:
             else:
                 self._forget(oldest)
 
-    def add_servers(self, delegation: Delegation, servers: list[NameServer]) -> None:
-        """Add *servers* to *delegation*, after the addresses of its name servers were looked up."""
-        is_kept = self.is_learnt(delegation)
-        cost = delegation.cost
-        new = [server for server in dict.fromkeys(servers) if server not in delegation.servers]
-        delegation.servers += tuple(new)
-        if is_kept:
-            self._cost += delegation.cost - cost
-
     def add_names(
         self, delegation: Delegation, names: tuple[WireName, ...], names_max: int
     ) -> None:
         """Add new *names* of servers, up to *names_max* in total."""
         is_kept = self.is_learnt(delegation)
-        cost = delegation.cost
+        before_octets = delegation.size_octets
         new = [name for name in dict.fromkeys(names) if name not in delegation.names]
         new = new[: max(0, names_max - len(delegation.names))]
         delegation.names += tuple(new)
-        delegation.pending += tuple(new)
         if is_kept:
-            self._cost += delegation.cost - cost
+            self._size_octets += delegation.size_octets - before_octets
+            self._evict()
 
     def flush(self, apex: WireName | None = None) -> int:
         """Remove the delegations learnt from referrals at and below *apex*, or all learnt
@@ -310,7 +292,7 @@ class Delegations:
 
     def _forget(self, delegation: Delegation) -> None:
         del self._learnt[delegation.apex]
-        self._cost -= delegation.cost
+        self._size_octets -= delegation.size_octets
 
 
 def ds_question(apex: WireName) -> Question:

@@ -8,6 +8,7 @@ The native core has classes with the same interface. Its objects are handles, so
 with ``==``, not with ``is``.
 """
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
@@ -22,7 +23,9 @@ from dns_node.resolver.upstreams.ignored_queries import (
 )
 from dns_node.wire.rrset import WireName
 
-SERVERS_MAX: Final = 20_000
+SERVER_OCTETS: Final = 512
+"""The memory of one server with its cookies and a few failures."""
+
 LAME_ZONES_MAX: Final = 16
 
 SILENCE_S: Final = 0.2
@@ -61,8 +64,8 @@ FAMILY_PAUSE_S: Final = 60.0
 class Family:
     """The reachability of one address family, IPv4 or IPv6.
 
-    After FAMILY_FAILURES_MAX consecutive queries that could not be sent, servers of the other
-    family are preferred for FAMILY_PAUSE_S.
+    After FAMILY_FAILURES_MAX consecutive queries that could not be sent or that unknown servers did
+    not answer, servers of the other family are preferred for FAMILY_PAUSE_S.
     """
 
     __slots__ = ("failures", "last_until_s")
@@ -72,7 +75,7 @@ class Family:
         self.last_until_s = 0.0
 
     def note_unreachable(self, now_s: float) -> None:
-        """Record that a query could not be sent."""
+        """Record that a query has probably not reached its server."""
         self.failures += 1
         if self.failures >= FAMILY_FAILURES_MAX:
             self.last_until_s = now_s + FAMILY_PAUSE_S
@@ -126,7 +129,7 @@ class NameServer:
         self.ignored: IgnoredQueries | None = None
         self.failed_s = self.replied_s = 0.0
         self.paused_until_s = self.over_tcp_until_s = 0.0
-        self.lame_until_s: dict[WireName, float] | None = None
+        self.lame_until_s: dict[tuple[WireName, int], float] | None = None
         self.client_cookie = self.server_cookie = b""
         self.capabilities = Capabilities()
         self.is_private = not server.is_named and _PRIVATE.lists(server.address.partition("%")[0])
@@ -176,6 +179,8 @@ class NameServer:
             return
         self.failed_s = now_s
         self.timeouts += 1
+        if self.rtt_s < 0.0 and self.timeouts == 1:
+            self.family.note_unreachable(now_s)  # Some networks silently drop a whole family.
         if self.timeouts >= SILENT_MAX and self.ignored.suggest_outage:
             self.paused_until_s = now_s + pause_s(self.timeouts)
 
@@ -193,25 +198,29 @@ class NameServer:
         self.failed_s = self.paused_until_s = 0.0
         self.ignored = None
 
-    def note_lame(self, apex: WireName, now_s: float) -> None:
-        """Record that the server is lame for the zone at *apex*: the delegation names it, but it
-        does not serve the zone."""
+    def note_lame(self, apex: WireName, now_s: float, kind: int = ADDRESS_QUERIES) -> None:
+        """Record that the server has replied to a query of *kind* as if it did not serve the zone
+        at *apex*."""
         lame = self.lame_until_s
         if lame is None:
             lame = self.lame_until_s = {}
-        lame.pop(apex, None)
-        lame[apex] = now_s + LAME_S
+        lame.pop((apex, kind), None)
+        lame[apex, kind] = now_s + LAME_S
         if len(lame) > LAME_ZONES_MAX:
             del lame[next(iter(lame))]
 
-    def is_lame(self, apex: WireName, now_s: float) -> bool:
-        """Return whether the server was recently found to be lame for the zone at *apex*."""
+    def is_lame(self, apex: WireName, now_s: float, kind: int = ADDRESS_QUERIES) -> bool:
+        """Return whether the server was recently lame for the zone at *apex*, for queries of *kind*
+        or for type A, which every server of the zone answers."""
         lame = self.lame_until_s
-        return lame is not None and lame.get(apex, 0.0) > now_s
+        return lame is not None and any(
+            lame.get((apex, each), 0.0) > now_s for each in (kind, ADDRESS_QUERIES)
+        )
 
-    def forget_lameness(self) -> None:
-        """Forget for which zones the server is lame."""
-        self.lame_until_s = None
+    def forget_lameness(self, apex: WireName) -> None:
+        """Forget that the server was lame for the zone at *apex*."""
+        if lame := self.lame_until_s:
+            self.lame_until_s = {key: until_s for key, until_s in lame.items() if key[0] != apex}
 
     def is_paused(self, now_s: float, kind: int | None = None) -> bool:
         """Return whether the server is in backoff after repeated timeouts, either completely or for
@@ -245,9 +254,10 @@ class NameServer:
 
 
 class NameServers:
-    """All known servers, at most SERVERS_MAX."""
+    """All known servers, in at most *size_octets_max* of memory."""
 
-    def __init__(self) -> None:
+    def __init__(self, size_octets_max: int) -> None:
+        self._servers_max = size_octets_max // SERVER_OCTETS
         self._known: dict[Server, NameServer] = {}
         self._families = Family(), Family()
 
@@ -261,47 +271,51 @@ class NameServers:
         """Return the entry of *server*, a new one if needed."""
         known = self._known.get(server)
         if known is None:
-            if len(self._known) >= SERVERS_MAX:
+            if len(self._known) >= self._servers_max:
                 self._evict()
             family = None if server.is_named else self._families[":" in server.address]
             known = self._known[server] = NameServer(server, family)
         return known
+
+    def is_unreachable(self, is_ipv6: bool, now_s: float) -> bool:
+        """Return whether an address family has recently seemed unreachable."""
+        return self._families[is_ipv6].last_until_s > now_s
 
     def _evict(self) -> None:
         # Evict the oldest, except those with outstanding queries; those that answered get a second
         # chance.
         for number, server in enumerate(list(self._known)):
             known = self._known.pop(server)
-            if known.in_flight or known.answered > 1 and number < SERVERS_MAX // 2:
+            if known.in_flight or known.answered > 1 and number < self._servers_max // 2:
                 known.answered //= 2
                 self._known[server] = known
-            if len(self._known) < SERVERS_MAX - SERVERS_MAX // 64:
+            if len(self._known) < self._servers_max - self._servers_max // 64:
                 return
 
 
 def choose(
     candidates: Sequence[NameServer],
     tries: dict[NameServer, int],
-    apex: WireName,
+    apex: WireName | None,
     now_s: float,
     rng: Callable[[int], int],
-    kind: int | None = None,
+    kind: int = ADDRESS_QUERIES,
 ) -> NameServer | None:
     """Return the server among *candidates* to query next for the zone at *apex*, or None if all are
-    lame or in backoff (completely, or for queries of *kind*).
+    lame or in backoff (completely, or for queries of *kind*). Without *apex*, lameness is ignored.
 
     *tries* counts how often each server was already asked this question. The fastest of the
     least-tried servers is chosen, and *rng* breaks ties. About one time in twenty, speed is
     ignored, so that the measured round-trip times stay current.
     """
     usable: list[NameServer] = []
-    fewest = 1 << 30
+    fewest = math.inf
     for candidate in candidates:
-        if candidate.is_paused(now_s, kind) or candidate.is_lame(apex, now_s):
+        if candidate.is_paused(now_s, kind) or apex and candidate.is_lame(apex, now_s, kind):
             continue
-        number = tries.get(candidate, 0)
+        number: float = tries.get(candidate, 0)
         if candidate.family.last_until_s > now_s:
-            number += 1000
+            number += 1.5  # The other family gets two tries first.
         if number < fewest:
             fewest, usable = number, [candidate]
         elif number == fewest:

@@ -125,7 +125,7 @@ class OutgoingQueries:
     def put(self, ask: Ask, take: Take, client: bytes = b"") -> Ticket:
         """Send the query in *ask* on behalf of *client*, or join an identical outstanding query.
         *take* is called later with the reply or failure, never from within this call."""
-        key = _flight_key(ask)
+        key = flight_key(ask)
         flight = self._flights.get(key)
         if flight is None or len(flight.tickets) >= FLIGHT_JOINERS_MAX:
             flight = _Flight(key, ask.server, client)
@@ -153,7 +153,7 @@ class OutgoingQueries:
     ) -> None:
         """Take over the query *ask*, which the native core sent from the socket *made* at *sent_s*.
         It lingers until `put` is called for the same query."""
-        key, sent = _flight_key(ask), _Transmission(ask.query, sent_s)
+        key, sent = flight_key(ask), _Transmission(ask.query, sent_s)
         flight = self._flights.get(key)
         if flight is None:
             flight = self._flights[key] = _Flight(key, ask.server, client)
@@ -366,7 +366,7 @@ def _detach_tickets(flight: _Flight) -> list[Ticket]:
     return tickets
 
 
-def _flight_key(ask: Ask) -> object:
+def flight_key(ask: Ask) -> object:
     """Return the deduplication key of *ask*. It has the message without its ID, and with the name
     in lower case."""
     query, end = ask.query, _name_end(ask.query)

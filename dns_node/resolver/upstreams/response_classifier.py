@@ -70,6 +70,9 @@ ADDRESSES_MAX: Final = 6
 PROOFS_MAX: Final = 16
 """Maximum number of NSEC and NSEC3 RRsets accepted from one response."""
 
+FOREIGN_SOA_TTL_S_MAX: Final = 60
+"""Maximum TTL of a denial with the SOA of another zone, as load balancers often send it."""
+
 _BLOCK_CODES: Final = (FORGED_ANSWER, BLOCKED, CENSORED, FILTERED)
 _FAILURE_CODES: Final = (NOT_READY, NOT_AUTHORITATIVE, NO_REACHABLE_AUTHORITY, NETWORK_ERROR)
 """Extended errors which show that a REFUSED response is a real failure and not the result of
@@ -132,7 +135,7 @@ class _Classifier:
 
     __slots__ = (
         "aliases", "authority", "trusts_dname", "zone", "groups", "is_elsewhere", "is_forwarder",
-        "leaves_zone", "question", "response",
+        "defect", "leaves_zone", "question", "response",
     )  # fmt: skip
 
     def __init__(
@@ -151,21 +154,26 @@ class _Classifier:
         adopt_signatures(self.groups, response.additional)
         self.authority: Groups = {}
         self.aliases: list[OwnedRRset] = []
+        self.defect = ""
+        """The reason why the response is only a last resort, if it is."""
 
     def result(self) -> ClassifiedResponse:
         """Classify the response."""
+        classified, flags = self._meaning(), self.response.flags
+        if isinstance(classified, ErrorResponse | ReferralResponse | UnusableResponse):
+            return classified
+        if not flags & AA and flags & RA and not self.is_forwarder:
+            self.defect = "it answers as a resolver, not for the zone"
+        return UnusableResponse(self.defect, last_resort=classified) if self.defect else classified
+
+    def _meaning(self) -> ClassifiedResponse:
         response = self.response
         target = self._follow_aliases()
         if isinstance(target, UnusableResponse | NameTooLong):
             return target
         found = () if self.leaves_zone else self._find(target)
-        if found or self.aliases:
-            if not response.flags & AA and response.flags & RA and not self.is_forwarder:
-                return UnusableResponse(
-                    "it answers as a resolver, not for the zone", is_resolver=bool(found)
-                )
-            if response.rcode == YXDOMAIN:
-                return ErrorResponse(YXDOMAIN)
+        if response.rcode == YXDOMAIN:
+            return ErrorResponse(YXDOMAIN)
         if found:
             is_of_dname = self.aliases and self.question.qtype in (CNAME, ANY)
             if response.rcode == NXDOMAIN and not is_of_dname:
@@ -235,9 +243,10 @@ class _Classifier:
                     return name
                 self.aliases.append(OwnedRRset(name, cname))
             elif (group := groups.get((name, CNAME))) is not None and group.rdatas:
+                if len(set(group.rdatas)) > 1:
+                    self.defect = "a name has several CNAMEs"
+                    del group.rdatas[1:]
                 owned = owned_rrset(name, CNAME, group)
-                if len(owned.rrset.rdatas) > 1:
-                    return UnusableResponse("a name has several CNAMEs", serves_zone=True)
                 self.aliases.append(owned)
                 target = owned.rrset.rdatas[0]
             else:
@@ -275,29 +284,24 @@ class _Classifier:
             # Signed proofs count as authoritative, even without AA and SOA.
             is_credible = response.flags & AA or self._proofs()
             if not self.is_forwarder and (not is_credible or self._refers_upwards()):
+                self.defect = "it sends neither an answer nor a referral below the zone"
                 is_empty = not any(record.rrtype in (NS, SOA) for record in response.authority)
-                return UnusableResponse(
-                    "it sends neither an answer nor a referral below the zone",
-                    # With AA, the server serves the zone but mishandles the type (RFC 4074).
-                    serves_zone=bool(response.flags & AA),
-                    is_resolver=is_empty,
-                )
+                # With AA, the server serves the zone but mishandles the type (RFC 4074).
+                if not is_empty:
+                    return UnusableResponse(self.defect, serves_zone=bool(response.flags & AA))
         if soa is None and self.aliases:
             return self._alias(target)
-        # A filter may send the SOA of its policy zone with a denial.
-        has_soa = any(record.rrtype == SOA for record in response.authority)
-        if soa is None and has_soa and not self.is_forwarder:
-            return UnusableResponse("its SOA belongs to another zone")
-        if response.rcode == YXDOMAIN:
-            return ErrorResponse(YXDOMAIN)
-        if not response.flags & AA and response.flags & RA and not self.is_forwarder:
-            is_full = soa is not None
-            return UnusableResponse(
-                "it answers as a resolver, not for the zone", is_resolver=is_full
-            )
+        ttl_s = 0 if soa is None else negative_ttl_s(soa.rrset)
+        # A filter may send the SOA of its policy zone with a denial, but that is no defect.
+        if soa is None and not self.is_forwarder:
+            if other := next((each for each in response.authority if each.rrtype == SOA), None):
+                self.defect = "its SOA belongs to another zone"
+                ttl_s = min(other.ttl_s, int.from_bytes(other.rdata[-4:]), FOREIGN_SOA_TTL_S_MAX)
+            is_from_resolver = response.flags & RA and response.rcode == NXDOMAIN
+            if not response.flags & AA and (other or is_from_resolver):
+                return UnusableResponse("its denial has neither AA nor the SOA of the zone")
         is_authoritative = bool(response.flags & AA) and not self.is_forwarder and not self.aliases
         credibility = Credibility.AUTHORITY if is_authoritative else Credibility.ANSWER
-        ttl_s = 0 if soa is None else negative_ttl_s(soa.rrset)
         if soa is not None and not soa.rrset.signatures and not is_subdomain(soa.owner, self.zone):
             soa = None
         kind = NxDomainResponse if response.rcode == NXDOMAIN else NoDataResponse

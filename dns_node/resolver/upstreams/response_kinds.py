@@ -115,14 +115,14 @@ class Refusal(msgspec.Struct, frozen=True, gc=False):
 class UnusableResponse(msgspec.Struct, frozen=True, gc=False):
     """The response can't be used, for the given *reason*.
 
-    *serves_zone*: the server is not lame and may answer for other names in the zone. *is_resolver*:
-    the response came from a recursive resolver instead of an authoritative server, and may be used
-    as a last resort.
+    *serves_zone*: the server is not lame and may answer for other names in the zone. *last_resort*:
+    the meaning of a response with a small, well-known defect, for use if no server sends a better
+    one.
     """
 
     reason: str
     serves_zone: bool = False
-    is_resolver: bool = False
+    last_resort: "ClassifiedResponse | None" = None
 
 
 ClassifiedResponse = (

@@ -13,11 +13,11 @@ from tests.resolver.wire import question, response
 
 
 def test_a_server_that_knows_nothing_is_lame():
-    assert told("www.example.com A", flags="").is_resolver
-    assert told("www.example.com AAAA", WWW, flags="").is_resolver
+    assert told("www.example.com A", flags="").last_resort
+    assert told("www.example.com AAAA", WWW, flags="").last_resort
     for elsewhere in ("net", "com"):
         refers = f"authority {elsewhere} 900 NS ns.net"
-        assert not told("www.example.com AAAA", WWW, refers, flags="").is_resolver
+        assert not told("www.example.com AAAA", WWW, refers, flags="").last_resort
     assert isinstance(
         told("www.example.com A", "authority example.com 900 NS .", flags="", zone="com"),
         UnusableResponse,
@@ -35,9 +35,9 @@ def test_a_server_that_refers_upwards_speaks_for_nothing_whatever_it_says_of_its
 def test_the_denial_of_a_resolver_may_do_when_it_is_whole():
     for rcode in ("NOERROR", "NXDOMAIN"):
         whole = told("www.example.com A", SOA, flags="RA", rcode=rcode)
-        assert isinstance(whole, UnusableResponse) and whole.is_resolver
+        assert isinstance(whole, UnusableResponse) and whole.last_resort
     bare = told("www.example.com A", flags="RA", rcode="NXDOMAIN")
-    assert isinstance(bare, UnusableResponse) and not bare.is_resolver
+    assert isinstance(bare, UnusableResponse) and not bare.last_resort
 
 
 @pytest.mark.parametrize("rcode", ["SERVFAIL", "REFUSED", "FORMERR", "NOTIMP", "NOTAUTH"])

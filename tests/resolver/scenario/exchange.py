@@ -1,11 +1,12 @@
 """What is on its way in a scenario: the client's questions, the resolver's asks, and their cost."""
 
-from collections import deque
+from collections import Counter, deque
 from dataclasses import dataclass, field
 
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.pipeline.admission import Admitted
 from dns_node.resolver.question import Ask, Outcome
+from dns_node.resolver.upstreams.outgoing_queries import flight_key
 from tests.resolver.scenario.meter import Meter
 
 
@@ -57,27 +58,36 @@ class Exchange:
 
 class Traffic:
     """What all questions together send to each server: how many asks are outstanding at once, and
-    how many are sent within one second."""
+    how many are sent within one second.
+
+    A worker sends no query while an identical one is outstanding, so the rate leaves those out.
+    """
 
     def __init__(self) -> None:
         self.open: dict[str, int] = {}
         self.open_most: dict[str, int] = {}
         self.sent_s: dict[str, deque[float]] = {}
         self.rate_most: dict[str, int] = {}
+        self._flights: Counter[object] = Counter()
 
-    def begin(self, address: str, now_s: float) -> None:
+    def begin(self, ask: Ask, now_s: float) -> None:
         """An ask is sent."""
+        address = ask.server.address
         self.open[address] = self.open.get(address, 0) + 1
         self.open_most[address] = max(self.open_most.get(address, 0), self.open[address])
+        self._flights[flight_key(ask)] += 1
+        if self._flights[flight_key(ask)] > 1:
+            return
         sent_s = self.sent_s.setdefault(address, deque())
         sent_s.append(now_s)
         while sent_s[0] <= now_s - 1.0:
             sent_s.popleft()
         self.rate_most[address] = max(self.rate_most.get(address, 0), len(sent_s))
 
-    def end(self, address: str) -> None:
+    def end(self, ask: Ask) -> None:
         """An ask is over."""
-        self.open[address] -= 1
+        self.open[ask.server.address] -= 1
+        self._flights[flight_key(ask)] -= 1
 
     def measure(self, name: str) -> float | None:
         """Return what the word of a `limit` line stands for, None when it is none of ours."""

@@ -269,7 +269,7 @@ class Player:
                 case Forget(number):
                     asked = exchange.outstanding.pop(number, None)
                     if asked is not None:
-                        self.traffic.end(asked.ask.server.address)
+                        self.traffic.end(asked.ask)
                 case Outcome():
                     assert exchange.outcome is None, "there are two outcomes"
                     exchange.outcome = action
@@ -308,7 +308,7 @@ class Player:
                 dns.rdatatype.to_text(question.rdtype),
             )
         )
-        self.traffic.begin(ask.server.address, self.now_s)
+        self.traffic.begin(ask, self.now_s)
         cost = exchange.cost
         cost.queries += 1
         cost.to[ask.server.address] = cost.to.get(ask.server.address, 0) + 1
@@ -344,7 +344,7 @@ class Player:
             exchange.cost.near_misses += 1
             return
         del exchange.outstanding[number]
-        self.traffic.end(asked.ask.server.address)
+        self.traffic.end(asked.ask)
         self._drive(exchange, lambda: exchange.resolution.feed(event, self.now_s))
 
 

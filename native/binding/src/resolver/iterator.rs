@@ -20,7 +20,7 @@ use pyo3::types::PyDict;
 
 use crate::parts::networks;
 use crate::resolver::cache::RRsetCache;
-use crate::resolver::upstreams::{delegations_of, name_servers_of};
+use crate::resolver::upstreams::{delegations_of, name_servers_of, AddressTable};
 use crate::resolver::validator::Validator;
 use crate::resolver::values::{construct, from_json, Object, Value, QUESTION};
 
@@ -41,6 +41,7 @@ impl Resolver {
         cache: &RRsetCache,
         name_servers: &Object<'_>,
         delegations: &Object<'_>,
+        addresses: &AddressTable,
         validator: Option<&Validator>,
         hints: Vec<(Name, Object<'_>)>,
         local_name_servers: Vec<String>,
@@ -59,6 +60,7 @@ impl Resolver {
             cache: cache.inner.clone(),
             name_servers: name_servers_of(name_servers)?,
             delegations: delegations_of(delegations)?,
+            addresses: addresses.0.clone(),
             validator: validator.map(|validator| validator.inner.clone()),
             hints: hints.collect::<PyResult<_>>()?,
             local_name_servers: networks(&local_name_servers)?,

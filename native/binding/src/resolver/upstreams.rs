@@ -27,6 +27,7 @@ macro_rules! methods_with_cells {
     };
 }
 
+mod address_table;
 mod delegation;
 mod name_servers;
 
@@ -36,6 +37,7 @@ use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 
 use crate::resolver::values::{field, Object, Value};
+pub use address_table::AddressTable;
 pub use delegation::delegations_of;
 pub use name_servers::name_servers_of;
 
@@ -68,6 +70,7 @@ impl Value for Transport {
 /// Add the classes and functions of this file to *module*.
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(name_servers::choose_server, module)?)?;
+    module.add_class::<AddressTable>()?;
     module.add_class::<name_servers::NameServers>()?;
     module.add_class::<delegation::Delegations>()
 }

@@ -39,13 +39,13 @@ pub fn delegations_of(object: &Object<'_>) -> PyResult<Rc<native::Delegations>> 
 #[pymethods]
 impl Delegations {
     #[new]
-    fn new() -> Self {
-        Delegations(Rc::default())
+    fn new(size_octets_max: usize) -> Self {
+        Delegations(Rc::new(native::Delegations::new(size_octets_max)))
     }
 
     #[staticmethod]
     #[pyo3(signature = (
-        apex, names, servers, pending, expires_s,
+        apex, names, servers, expires_s,
         *, ds=None, glue=None, is_forwarder=false, transport=None,
     ))]
     #[allow(clippy::too_many_arguments)] // The signature is that of Python's `Delegation`.
@@ -53,7 +53,6 @@ impl Delegations {
         apex: Name,
         names: Vec<Name>,
         servers: &Object<'_>,
-        pending: Vec<Name>,
         expires_s: f64,
         ds: Option<&Object<'_>>,
         glue: Option<&Dict<'_>>,
@@ -64,7 +63,7 @@ impl Delegations {
         let ds = ds.map(Value::from_python).transpose()?;
         let glue = glue.map_or(Ok(Vec::new()), from_dict)?;
         let transport = transport.map_or(Ok(Transport::Udp), Value::from_python)?;
-        let made = native::Delegation::new(apex, names, servers, pending, expires_s, ds, glue);
+        let made = native::Delegation::new(apex, names, servers, expires_s, ds, glue);
         Ok(Delegation(Rc::new(made.with_options(is_forwarder, transport))))
     }
 
@@ -106,11 +105,6 @@ impl Delegations {
 
     fn put(&self, delegation: &Delegation) {
         self.0.put(delegation.0.clone());
-    }
-
-    fn add_servers(&self, delegation: &Delegation, servers: &Object<'_>) -> PyResult<()> {
-        self.0.add_servers(&delegation.0, &Vec::from_python(servers)?);
-        Ok(())
     }
 
     fn add_names(&self, delegation: &Delegation, names: Vec<Name>, names_max: usize) {
@@ -204,39 +198,12 @@ methods_with_cells! {
 
     #[getter]
     fn servers<'py>(&self, py: Python<'py>) -> PyResult<Object<'py>> {
-        self.0.servers.borrow().to_python(py)
-    }
-
-    #[getter]
-    fn pending<'py>(&self, py: Python<'py>) -> PyResult<Object<'py>> {
-        self.0.pending.borrow().to_python(py)
-    }
-
-    #[setter]
-    fn set_pending(&self, names: Vec<Name>) {
-        self.0.pending.replace(names);
+        self.0.servers.to_python(py)
     }
 
     #[getter]
     fn glue<'py>(&self, py: Python<'py>) -> PyResult<Dict<'py>> {
-        to_dict(py, &self.0.glue.borrow())
-    }
-
-    #[setter]
-    fn set_glue(&self, glue: &Dict<'_>) -> PyResult<()> {
-        self.0.glue.replace(from_dict(glue)?);
-        Ok(())
-    }
-
-    #[getter]
-    fn absent<'py>(&self, py: Python<'py>) -> PyResult<Dict<'py>> {
-        to_dict(py, &self.0.absent.borrow())
-    }
-
-    #[setter]
-    fn set_absent(&self, absent: &Dict<'_>) -> PyResult<()> {
-        self.0.absent.replace(from_dict(absent)?);
-        Ok(())
+        to_dict(py, &self.0.glue)
     }
 
     fn limit_s(&self, owner: &[u8], rrtype: u16) -> f64 {
@@ -251,18 +218,18 @@ methods_with_cells! {
         self.0.note_answer();
     }
 
-    fn is_closed(&self, now_s: f64) -> bool {
-        self.0.is_closed(now_s)
+    fn reopen(&self) {
+        self.0.failed_until_s.set(0.0);
     }
 
-    #[pyo3(signature = (now_s, kind=ADDRESS_QUERIES))]
-    fn reopen(&self, now_s: f64, kind: u8) {
-        self.0.reopen(now_s, kind);
-    }
-
-    #[pyo3(signature = (now_s, outstanding_max, client=NO_CLIENT))]
-    fn is_overloaded(&self, now_s: f64, outstanding_max: usize, client: &[u8]) -> bool {
-        self.0.is_overloaded(now_s, outstanding_max, client)
+    fn is_overloaded(
+        &self,
+        servers: &Object<'_>,
+        now_s: f64,
+        outstanding_max: usize,
+        client: &[u8],
+    ) -> PyResult<bool> {
+        Ok(self.0.is_overloaded(&Vec::from_python(servers)?, now_s, outstanding_max, client))
     }
 }
 

@@ -25,8 +25,8 @@ pub fn name_servers_of(object: &Object<'_>) -> PyResult<Rc<native::NameServers>>
 #[pymethods]
 impl NameServers {
     #[new]
-    fn new() -> Self {
-        NameServers(Rc::default())
+    fn new(size_octets_max: usize) -> Self {
+        NameServers(Rc::new(native::NameServers::new(size_octets_max)))
     }
 
     fn __len__(&self) -> usize {
@@ -35,6 +35,10 @@ impl NameServers {
 
     fn __iter__<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyIterator>> {
         self.0.all().to_python(py)?.try_iter()
+    }
+
+    fn is_unreachable(&self, is_ipv6: bool, now_s: f64) -> bool {
+        self.0.is_unreachable(is_ipv6, now_s)
     }
 
     fn of(&self, server: &Object<'_>) -> PyResult<NameServer> {
@@ -174,16 +178,18 @@ methods_with_cells! {
         self.0.forget_failures();
     }
 
-    fn note_lame(&self, apex: &[u8], now_s: f64) {
-        self.0.note_lame(apex, now_s);
+    #[pyo3(signature = (apex, now_s, kind=ADDRESS_QUERIES))]
+    fn note_lame(&self, apex: &[u8], now_s: f64, kind: u8) {
+        self.0.note_lame(apex, now_s, kind);
     }
 
-    fn is_lame(&self, apex: &[u8], now_s: f64) -> bool {
-        self.0.is_lame(apex, now_s)
+    #[pyo3(signature = (apex, now_s, kind=ADDRESS_QUERIES))]
+    fn is_lame(&self, apex: &[u8], now_s: f64, kind: u8) -> bool {
+        self.0.is_lame(apex, now_s, kind)
     }
 
-    fn forget_lameness(&self) {
-        self.0.forget_lameness();
+    fn forget_lameness(&self, apex: &[u8]) {
+        self.0.forget_lameness(apex);
     }
 
     #[pyo3(signature = (now_s, kind=None))]

@@ -1,12 +1,17 @@
 //! Finds the addresses of name servers that came without glue (RFC 1034 section 5.3.3, RFC 9471).
+//!
+//! The core finds the first address of a zone. `dns_node.resolver.iterator.server_search` finds
+//! the others, and explains how questions join a lookup that is under way.
 
 use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 
+use crate::name::is_at_or_below;
 use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::iterator::validation::unvalidated;
-use crate::resolver::question::{OwnedRRset, Question};
+use crate::resolver::question::{Name, OwnedRRset, Question};
+use crate::resolver::upstreams::address_table::{parse_address, Addresses};
 use crate::resolver::upstreams::delegation::Delegation;
 use crate::resolver::upstreams::name_servers::NameServer;
 use crate::resolver::upstreams::response_classifier::is_host_address;
@@ -14,64 +19,146 @@ use crate::rrtypes::{A, AAAA};
 
 type Servers = Vec<Rc<NameServer>>;
 
+/// Minimum lifetime of an address, so that the question that needs it can use it.
+const TTL_S_MIN: f64 = 1.0;
+
 impl ResolutionState {
-    /// Look up one name server of *delegation* that has no address yet. If that fails, Python
-    /// continues with the same name, so the limit on lookups per zone holds for both together.
-    pub(super) async fn look_up_pending_server(
+    /// Return the servers of *delegation* whose addresses are known and have not expired.
+    pub(super) fn servers_of(&self, delegation: &Delegation) -> Servers {
+        let mut table = self.resolver.addresses.borrow_mut();
+        let mut servers = delegation.servers.clone();
+        for name in delegation.names.borrow().iter() {
+            let glue = delegation.glue_of(name);
+            self.add_servers(&mut servers, glue);
+            // Only the parent zone decides where a name server inside the zone is.
+            if glue.is_empty() || !is_at_or_below(name, &delegation.apex) {
+                for (_, found) in table.find(name, self.now()) {
+                    self.add_servers(&mut servers, &found.ips);
+                }
+            }
+        }
+        servers
+    }
+
+    /// Add the servers at *ips* to *servers*, unless it has them already.
+    pub(super) fn add_servers(&self, servers: &mut Servers, ips: &[IpAddr]) {
+        for &ip in ips {
+            let address = SocketAddr::new(ip, self.resolver.settings.server_port);
+            let server = self.resolver.name_servers.of(address);
+            if !servers.contains(&server) {
+                servers.push(server);
+            }
+        }
+    }
+
+    /// Whether the name server *name* of *delegation* has neither glue nor a current lookup.
+    pub(super) fn is_unresolved(&self, delegation: &Delegation, name: &[u8]) -> bool {
+        delegation.glue_of(name).is_empty()
+            && self.resolver.addresses.borrow_mut().find(name, self.now()).next().is_none()
+    }
+
+    /// Choose the server for a step of an address lookup: the one that another question is asking
+    /// for the same lookup, or else the best one. Later questions can join this lookup in turn.
+    pub(super) fn choose_for_lookup(
         &self,
-        delegation: &Rc<Delegation>,
+        servers: &[Rc<NameServer>],
+        apex: &[u8],
+        kind: u8,
         depth: usize,
-    ) -> Result<()> {
-        let (resolver, limits, start) = (&self.resolver, &self.budget.limits, self.checkpoint());
-        let apex = delegation.apex.to_vec();
-        let looked_up =
-            self.progress.borrow().address_lookups.iter().filter(|each| **each == apex).count();
-        if depth >= limits.depth_max || looked_up >= limits.address_lookups_per_cut_max {
+    ) -> Option<Rc<NameServer>> {
+        let (mut table, lookups) =
+            (self.resolver.addresses.borrow_mut(), self.in_progress.borrow());
+        let asked = table.asked(&lookups.last()?.qname, self.now());
+        let mut joined = servers.to_vec();
+        joined.retain(|server| server.address().map(|address| address.ip()) == asked);
+        let server =
+            self.choose(&joined, apex, kind).or_else(|| self.choose(servers, apex, kind))?;
+        for question in &lookups[lookups.len() - depth..] {
+            table.note_asking(&question.qname, server.address()?.ip(), self.now());
+        }
+        Some(server)
+    }
+
+    /// Look up one name server of *delegation*, which has no address yet. If that fails, Python
+    /// continues with the same name, so the limit on lookups per zone holds for both together.
+    pub(super) async fn look_up_server(&self, delegation: &Delegation, depth: usize) -> Result<()> {
+        let start = self.checkpoint();
+        if depth >= self.budget.limits.depth_max {
             return Err(Fallback::Limit);
         }
-        let at = (resolver.rng.bits() as usize).checked_rem(delegation.pending.borrow().len());
-        let name = delegation.pending.borrow()[at.ok_or(Fallback::Server)?].clone();
-        let enclosing = resolver.delegations.deepest(&name, self.now());
-        let mut servers = enclosing.map(|zone| zone.glue_of(&name)).unwrap_or_default();
-        if servers.is_empty() {
-            let question = Question::new(&name, if resolver.settings.does_ipv4 { A } else { AAAA });
-            if self.in_progress.borrow().contains(&question) {
-                return Err(Fallback::Server);
-            }
-            self.budget.address_lookups.charge(1)?;
-            self.in_progress.borrow_mut().push(question.clone());
-            servers = self.find_servers(&question, depth + 1).await?;
-            if servers.is_empty() {
-                return Err(Fallback::Server);
-            }
-            self.in_progress.borrow_mut().pop();
+        let question = self.first_lookup(delegation).ok_or(Fallback::Server)?;
+        self.budget.address_lookups.charge(1)?;
+        let lookup = (delegation.apex.clone(), question.qname.clone());
+        self.progress.borrow_mut().address_lookups.push(lookup);
+        self.in_progress.borrow_mut().push(question.clone());
+        let found = self.find_addresses(&question, depth + 1).await?;
+        if found.ips.is_empty() {
+            return Err(Fallback::Server);
         }
-        delegation.pending.borrow_mut().retain(|other| *other != name);
-        resolver.delegations.add_servers(delegation, &servers);
-        self.progress.borrow_mut().address_lookups.push(apex);
+        self.in_progress.borrow_mut().pop();
+        let expires_s = found.expires_s.max(self.now() + TTL_S_MIN);
+        for rrtype in [A, AAAA].into_iter().filter(|&each| found.is_glue || each == question.qtype)
+        {
+            let mut ips = found.ips.clone();
+            ips.retain(|ip| ip.is_ipv6() == (rrtype == AAAA));
+            let addresses = Addresses { ips, expires_s, is_glue: found.is_glue };
+            self.resolver.addresses.borrow_mut().put(&question.qname, rrtype, addresses);
+        }
         self.finish_step(start);
         Ok(())
     }
 
-    /// Resolve the address *question* without following aliases and without validation.
-    async fn find_servers(&self, question: &Question, depth: usize) -> Result<Servers> {
+    /// Return the lookup to begin with; None after an earlier lookup or in a delegation loop.
+    fn first_lookup(&self, delegation: &Delegation) -> Option<Question> {
+        let (resolver, names) = (&self.resolver, delegation.names.borrow());
+        let is_begun =
+            self.progress.borrow().address_lookups.iter().any(|(apex, _)| *apex == delegation.apex);
+        let is_loop = self.in_progress.borrow().iter().any(|each| names.contains(&each.qname));
+        if is_begun || is_loop || !names.iter().all(|name| self.is_unresolved(delegation, name)) {
+            return None;
+        }
+        let is_under_way =
+            |name: &&Name| resolver.addresses.borrow().asked(name, self.now()).is_some();
+        let mut best: Vec<_> = names.iter().collect();
+        if best.iter().any(is_under_way) {
+            best.retain(is_under_way);
+        }
+        let name = best[(resolver.rng.bits() as usize).checked_rem(best.len())?];
+        let (qtype, _) = [(A, resolver.settings.does_ipv4), (AAAA, resolver.settings.does_ipv6)]
+            .into_iter()
+            .filter(|&(_, is_enabled)| is_enabled)
+            .min_by_key(|&(qtype, _)| {
+                resolver.name_servers.is_unreachable(qtype == AAAA, self.now())
+            })?;
+        Some(Question::new(name, qtype))
+    }
+
+    /// Resolve the address *question* without following aliases and without validation. The glue of
+    /// both families may stand in for the answer.
+    async fn find_addresses(&self, question: &Question, depth: usize) -> Result<Addresses> {
         self.require_external(&question.qname).await;
+        let addresses = |rrsets, ttl_s: u32| Addresses {
+            ips: self.usable_addresses(rrsets),
+            expires_s: self.now() + f64::from(ttl_s),
+            is_glue: false,
+        };
         let (cache, route) = (&self.resolver.cache, self.resolver.delegations.route(question));
         let cached = cache.borrow_mut().look_up(question, self.now(), false, route);
-        if let Some(cached) = cached {
-            return Ok(self.servers_of(&cached.answer));
-        }
-        if cache.borrow().has_failure(question, self.now(), true) {
-            return Err(Fallback::CachedFailure);
+        if let Some(cached) = &cached {
+            return Ok(addresses(&cached.answer, cached.ttl_s));
         }
         let mut descent = self.begin_descent(question).await?;
         let mut found = loop {
+            let ips = descent.delegation.glue_of(&question.qname).to_vec();
+            if !ips.is_empty() {
+                return Ok(Addresses {
+                    ips,
+                    expires_s: descent.delegation.expires_s,
+                    is_glue: true,
+                });
+            }
             if let Some(found) = self.descend(&mut descent, question, depth).await? {
                 break found;
-            }
-            let glue = descent.delegation.glue_of(&question.qname);
-            if !glue.is_empty() {
-                return Ok(glue);
             }
         };
         if !found.answer.aliases.is_empty() {
@@ -80,12 +167,13 @@ impl ResolutionState {
         let mut records = unvalidated(found.take_claim());
         let result = self.to_result(&found, &mut records);
         self.cache_result(&found, &result, &records);
-        Ok(self.servers_of(&result.answer))
+        let left_s = found.delegation.limit_s(&question.qname, question.qtype) - self.now();
+        Ok(addresses(&result.answer, result.ttl_s.min(left_s as u32)))
     }
 
-    /// Return the servers at the addresses in *rrsets*, for the address families in use. Addresses
-    /// of this host are left out unless the setting `local_name_servers` allows them.
-    pub(super) fn servers_of(&self, rrsets: &[OwnedRRset]) -> Servers {
+    /// Return the addresses in *rrsets*, for the address families in use. Addresses of this host
+    /// are left out unless the setting `local_name_servers` allows them.
+    pub(super) fn usable_addresses(&self, rrsets: &[OwnedRRset]) -> Vec<IpAddr> {
         let (resolver, settings) = (&self.resolver, &self.resolver.settings);
         let may_ask = |address: &SocketAddr| {
             resolver.local_name_servers.lists(address.ip())
@@ -104,25 +192,9 @@ impl ResolutionState {
             .filter(|rdata| is_host_address(rdata))
             .filter_map(|rdata| Some(SocketAddr::new(parse_address(rdata)?, settings.server_port)))
             .filter(may_ask)
-            .map(|address| resolver.name_servers.of(address))
+            .map(|address| address.ip())
             .collect()
     }
-}
-
-/// Return *servers* in their order, without duplicates.
-pub(super) fn distinct<'a>(servers: impl IntoIterator<Item = &'a Rc<NameServer>>) -> Servers {
-    let mut found = Servers::new();
-    for server in servers {
-        if !found.iter().any(|known| Rc::ptr_eq(known, server)) {
-            found.push(server.clone());
-        }
-    }
-    found
-}
-
-fn parse_address(rdata: &[u8]) -> Option<IpAddr> {
-    let ipv4 = <[u8; 4]>::try_from(rdata).map(IpAddr::from);
-    ipv4.or_else(|_| <[u8; 16]>::try_from(rdata).map(IpAddr::from)).ok()
 }
 
 /// Return whether *address* always leads to this host or its link. That includes all of ::/64.

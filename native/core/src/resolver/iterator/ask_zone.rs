@@ -36,17 +36,23 @@ impl ResolutionState {
         is_partial: bool,
     ) -> Result<Classified> {
         let kind = query_kind(question.qtype, is_partial);
-        let _outstanding = self.admit(delegation, kind)?;
-        if delegation.servers.borrow().is_empty() {
-            Box::pin(self.look_up_pending_server(delegation, depth)).await?;
+        let mut known = self.servers_of(delegation);
+        let _outstanding = self.admit(delegation, &known, kind)?;
+        if known.is_empty() {
+            Box::pin(self.look_up_server(delegation, depth)).await?;
+            known = self.servers_of(delegation);
         }
-        let servers = self.best_servers(delegation, kind);
         let (is_forwarder, is_parallel) =
             (delegation.is_forwarder, delegation.in_parallel.get() > 1);
         let is_alone = !is_partial
             && !is_parallel
-            && delegation.servers.borrow().len() == 1
-            && delegation.pending.borrow().is_empty();
+            && known.len() == 1
+            && !delegation.names.borrow().iter().any(|name| self.is_unresolved(delegation, name));
+        let servers = if depth > 0 && delegation.servers.is_empty() {
+            Vec::from_iter(self.choose_for_lookup(&known, &delegation.apex, kind, depth))
+        } else {
+            self.best_servers(delegation, known, kind)
+        };
         let (transport, scope) = (delegation.transport, Some(delegation.scope()));
         let attempt = Attempt { kind, transport, is_forwarder, is_alone, scope };
         let first = self.next_number();
@@ -76,12 +82,17 @@ impl ResolutionState {
         Ok(classified)
     }
 
-    fn admit<'a>(&'a self, delegation: &'a Delegation, kind: u8) -> Result<Outstanding<'a>> {
+    fn admit<'a>(
+        &'a self,
+        delegation: &'a Delegation,
+        servers: &[Rc<NameServer>],
+        kind: u8,
+    ) -> Result<Outstanding<'a>> {
         let (now_s, client) = (self.now(), &self.client[..]);
-        if delegation.is_failing(now_s) {
+        if delegation.failed_until_s.get() > now_s {
             return Err(Fallback::Server);
         }
-        if delegation.is_overloaded(now_s, self.resolver.outstanding_max.get(), client) {
+        if delegation.is_overloaded(servers, now_s, self.resolver.outstanding_max.get(), client) {
             return Err(Fallback::Limit);
         }
         delegation.load.begin(now_s, client);
@@ -89,8 +100,12 @@ impl ResolutionState {
     }
 
     /// Return the servers to ask at once: one, except for forwarders in parallel mode.
-    fn best_servers(&self, delegation: &Delegation, kind: u8) -> Vec<Rc<NameServer>> {
-        let mut free = delegation.servers.borrow().clone();
+    fn best_servers(
+        &self,
+        delegation: &Delegation,
+        mut free: Vec<Rc<NameServer>>,
+        kind: u8,
+    ) -> Vec<Rc<NameServer>> {
         let next = || {
             let server = self.choose(&free, &delegation.apex, kind)?;
             free.retain(|other| !Rc::ptr_eq(other, &server));

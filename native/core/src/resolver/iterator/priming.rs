@@ -3,7 +3,6 @@
 use std::rc::Rc;
 
 use crate::resolver::fallback::{Fallback, Result};
-use crate::resolver::iterator::addresses::distinct;
 use crate::resolver::iterator::ask_server::Attempt;
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::question::{Question, ROOT};
@@ -18,7 +17,8 @@ impl ResolutionState {
     pub(super) async fn prime(&self) -> Result<Rc<Delegation>> {
         let (resolver, limits) = (&self.resolver, &self.budget.limits);
         let (question, kind) = (Question::new(ROOT, NS), query_kind(NS, false));
-        let hints = distinct(resolver.hints.iter().flat_map(|(_, servers)| servers));
+        let mut hints = Vec::new();
+        resolver.hints.iter().for_each(|(_, ips)| self.add_servers(&mut hints, ips));
         let server = self.choose(&hints, ROOT, kind).ok_or(Fallback::Server)?;
         let attempt = Attempt {
             kind,
@@ -34,30 +34,23 @@ impl ResolutionState {
             _ => None,
         };
         let rrset = rrset.ok_or(Fallback::Server)?;
-        let (mut names, mut servers, mut pending) = (rrset.rdatas, Vec::new(), Vec::new());
+        let (mut names, mut glue) = (rrset.rdatas, Vec::new());
         names.truncate(limits.name_servers_max);
         for name in &names {
-            let mut found = self.servers_of(&response.addresses_of(name));
+            let mut found = self.usable_addresses(&response.addresses_of(name));
             if found.is_empty() {
                 // Not all addresses fit into a small reply: use the hints for the others.
-                match resolver.hints.iter().find(|(hint, _)| hint == name) {
-                    Some((_, hinted)) => found.clone_from(hinted),
-                    None => pending.push(name.clone()),
-                }
+                let Some((_, hinted)) = resolver.hints.iter().find(|(hint, _)| hint == name) else {
+                    continue;
+                };
+                found.clone_from(hinted);
             }
-            servers.extend(found.into_iter().take(2 * limits.addresses_per_name_server_max));
+            found.truncate(2 * limits.addresses_per_name_server_max);
+            glue.push((name.clone(), found));
         }
-        let servers = if servers.is_empty() { hints } else { distinct(&servers) };
+        let servers = if glue.is_empty() { hints } else { Vec::new() };
         let expires_s = self.now() + f64::from(rrset.ttl_s.min(resolver.settings.cache.ttl_max_s));
-        let root = Rc::new(Delegation::new(
-            ROOT.to_vec(),
-            names,
-            servers,
-            pending,
-            expires_s,
-            None,
-            Vec::new(),
-        ));
+        let root = Rc::new(Delegation::new(ROOT.to_vec(), names, servers, expires_s, None, glue));
         resolver.delegations.put(root.clone());
         self.finish_step(start);
         Ok(root)

@@ -30,8 +30,8 @@ pub struct Progress {
     pub current_name: Checkpoint,
     /// The number of minimised queries (RFC 9156).
     pub minimised: usize,
-    /// The apex of a zone for each of its name servers whose address was found.
-    pub address_lookups: Vec<Name>,
+    /// The zone and the name of each name server that was looked up.
+    pub address_lookups: Vec<(Name, Name)>,
     /// The time at which the running validation began.
     pub validation_s: Option<f64>,
 }

@@ -3,14 +3,12 @@
 use std::rc::Rc;
 
 use crate::resolver::fallback::{Fallback, Result};
-use crate::resolver::iterator::addresses::distinct;
 use crate::resolver::iterator::lookup_result::ServerAnswer;
 use crate::resolver::iterator::progress::Descent;
 use crate::resolver::iterator::qname_minimisation::next_name;
 use crate::resolver::iterator::resolution_state::ResolutionState;
-use crate::resolver::question::{parent, Claim, Name, Question, NOERROR, ROOT};
-use crate::resolver::upstreams::delegation::Delegation;
-use crate::resolver::upstreams::name_servers::NameServer;
+use crate::resolver::question::{parent, Claim, Question, NOERROR, ROOT};
+use crate::resolver::upstreams::delegation::{Delegation, Glue};
 use crate::resolver::upstreams::response_classifier::{Answer, AnswerKind, Classified, Referral};
 use crate::rrtypes::{DS, SOA};
 
@@ -99,20 +97,18 @@ impl ResolutionState {
         let (resolver, now_s, apex) = (&self.resolver, self.now(), referral.zone);
         let mut names = referral.name_servers.rdatas;
         names.truncate(self.budget.limits.name_servers_max);
-        let mut glue: Vec<(Name, Vec<Rc<NameServer>>)> = Vec::new();
-        for owned in referral.glue {
-            let servers = self.servers_of(std::slice::from_ref(&owned));
-            match glue.iter_mut().find(|(name, _)| *name == owned.owner) {
-                Some((_, known)) => known.extend(servers),
-                None if servers.is_empty() => (),
-                None => glue.push((owned.owner, servers)),
-            }
-        }
-        let servers = distinct(glue.iter().flat_map(|(_, servers)| servers));
-        let lacks_glue = |name: &&Name| glue.iter().all(|(known, _)| known != *name);
-        let pending = names.iter().filter(lacks_glue).cloned().collect();
+        let mut glue = Glue::new();
         let mut ttl_s =
             f64::from(referral.name_servers.ttl_s.min(resolver.settings.cache.ttl_max_s));
+        for owned in referral.glue {
+            ttl_s = ttl_s.min(owned.ttl_s.into());
+            let ips = self.usable_addresses(std::slice::from_ref(&owned));
+            match glue.iter_mut().find(|(name, _)| *name == owned.owner) {
+                Some((_, known)) => known.extend(ips),
+                None if ips.is_empty() => (),
+                None => glue.push((owned.owner, ips)),
+            }
+        }
         if *above.apex != *ROOT {
             ttl_s = ttl_s.min(above.expires_s - now_s).max(0.0);
         }
@@ -124,8 +120,7 @@ impl ResolutionState {
             let said_s = Some(now_s);
             Claim { question, rcode: NOERROR, answer, authority, zone, is_open: false, said_s }
         });
-        let delegation =
-            Rc::new(Delegation::new(apex, names, servers, pending, now_s + ttl_s, ds, glue));
+        let delegation = Rc::new(Delegation::new(apex, names, Vec::new(), now_s + ttl_s, ds, glue));
         resolver.delegations.put(delegation.clone());
         delegation
     }

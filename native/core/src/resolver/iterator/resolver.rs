@@ -8,10 +8,11 @@ use std::rc::Rc;
 use crate::access::Networks;
 use crate::resolver::cache::rrset_cache::RRsetCache;
 use crate::resolver::fallback::Fallback;
-use crate::resolver::question::{Name, Question};
+use crate::resolver::question::Question;
 use crate::resolver::settings::ResolverSettings;
-use crate::resolver::upstreams::delegation::Delegations;
-use crate::resolver::upstreams::name_servers::{NameServer, NameServers};
+use crate::resolver::upstreams::address_table::AddressTable;
+use crate::resolver::upstreams::delegation::{Delegations, Glue};
+use crate::resolver::upstreams::name_servers::NameServers;
 use crate::resolver::upstreams::random_numbers::Rng;
 use crate::resolver::validator::validation::Validator;
 
@@ -31,10 +32,12 @@ pub struct Resolver {
     pub name_servers: Rc<NameServers>,
     /// The configured and the cached delegations.
     pub delegations: Rc<Delegations>,
+    /// The addresses of name servers.
+    pub addresses: Rc<RefCell<AddressTable>>,
     /// The validator; None if validation is off.
     pub validator: Option<Rc<Validator>>,
     /// The root hints: the name of each root server, with its addresses.
-    pub hints: Vec<(Name, Vec<Rc<NameServer>>)>,
+    pub hints: Glue,
     /// The networks of this host that delegations may point to.
     pub local_name_servers: Networks,
     /// The addresses at which this node listens.

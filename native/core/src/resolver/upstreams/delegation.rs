@@ -5,28 +5,71 @@ mod zone_load;
 
 use std::cell::{Cell, RefCell};
 use std::collections::hash_map::RandomState;
+use std::net::IpAddr;
 use std::rc::Rc;
 
 use hashlink::LinkedHashMap;
 
 use crate::name::is_at_or_below;
-use crate::resolver::question::{ancestors, parent, Claim, Name, Question, ROOT};
+use crate::resolver::cache::packing::{pack_negative, unpack_negative};
+use crate::resolver::question::{
+    ancestors, parent, Claim, Name, OwnedRRset, Question, ALLOCATION_OCTETS, NOERROR, ROOT,
+};
 use crate::resolver::upstreams::name_servers::NameServer;
 use crate::rrtypes::{A, AAAA, DS, NS};
 use crate::transport::Transport;
 pub use zone_load::ZoneLoad;
 
-/// Size limit of the cache. Each delegation costs one, plus one for every name and address.
-const DELEGATIONS_COST_MAX: usize = 200_000;
+/// The memory of a delegation, besides its names, glue and DS records.
+const ENTRY_OCTETS: usize = 512;
 /// Maximum number of recently used delegations that one eviction skips.
 const SKIPS_MAX: usize = 32;
 const CUT_FAILURE_S: f64 = 5.0;
 const CUT_FAILURE_MAX_S: f64 = 60.0;
 
 /// Names of servers, each with the addresses that the parent zone supplied.
-pub type Glue = Vec<(Name, Vec<Rc<NameServer>>)>;
+pub type Glue = Vec<(Name, Vec<IpAddr>)>;
 
-/// A zone cut: the name servers of a zone, their addresses and their backoff state.
+/// The DS part of a referral. It is rarely read twice, so it is packed to save memory.
+#[derive(Debug)]
+struct PackedDs {
+    rrsets: Box<[u8]>,
+    /// The length of the name of the zone that sent the referral.
+    zone_octets: Option<u8>,
+    said_s: Option<f64>,
+    /// The memory that the records count for.
+    size_octets: usize,
+}
+
+impl PackedDs {
+    fn new(claim: Claim) -> Self {
+        let mut rrsets = claim.answer;
+        rrsets.extend(claim.authority);
+        PackedDs {
+            rrsets: pack_negative(&rrsets, 0).as_slice().into(),
+            zone_octets: claim.zone.map(|zone| zone.len() as u8),
+            said_s: claim.said_s,
+            size_octets: rrsets.iter().map(OwnedRRset::data_octets).sum(),
+        }
+    }
+
+    fn unpack(&self, apex: &[u8]) -> Option<Claim> {
+        let (_, rrsets) = unpack_negative(&self.rrsets)?;
+        let (answer, authority) = rrsets.into_iter().partition(|owned| owned.rrtype == DS);
+        let zone = ancestors(apex).find(|name| Some(name.len() as u8) == self.zone_octets);
+        Some(Claim {
+            question: Question::new(apex, DS),
+            rcode: NOERROR,
+            answer,
+            authority,
+            zone: zone.map(Name::from),
+            is_open: false,
+            said_s: self.said_s,
+        })
+    }
+}
+
+/// A zone cut: the name servers of a zone, its glue and its backoff state.
 #[derive(Debug)]
 pub struct Delegation {
     /// The name of the zone.
@@ -41,21 +84,17 @@ pub struct Delegation {
     pub in_parallel: Cell<usize>,
     /// The names of the servers. Only `Delegations::add_names` may change them.
     pub names: RefCell<Vec<Name>>,
-    /// The servers with known addresses. Only `Delegations::add_servers` may change them.
-    pub servers: RefCell<Vec<Rc<NameServer>>>,
-    /// The names whose addresses have not been looked up yet.
-    pub pending: RefCell<Vec<Name>>,
-    /// The names with no known address, each with the time of its next lookup.
-    pub absent: RefCell<Vec<(Name, f64)>>,
+    /// The configured servers; none for a delegation from a referral.
+    pub servers: Vec<Rc<NameServer>>,
     /// The glue of the referral.
-    pub glue: RefCell<Glue>,
+    pub glue: Glue,
     /// The number of consecutive questions that no server answered.
     pub failures: Cell<u32>,
     /// The end of the zone's backoff.
     pub failed_until_s: Cell<f64>,
     /// The load on the servers.
     pub load: ZoneLoad,
-    ds: Option<Box<Claim>>,
+    ds: Option<PackedDs>,
     is_used: Cell<bool>,
 }
 
@@ -71,14 +110,10 @@ impl Delegation {
         apex: Name,
         names: Vec<Name>,
         servers: Vec<Rc<NameServer>>,
-        pending: Vec<Name>,
         expires_s: f64,
         ds: Option<Claim>,
         glue: Glue,
     ) -> Self {
-        let ds = ds.map(|ds| {
-            Box::new(Claim { answer: compact(ds.answer), authority: compact(ds.authority), ..ds })
-        });
         Delegation {
             apex,
             expires_s,
@@ -86,14 +121,12 @@ impl Delegation {
             transport: Transport::Udp,
             in_parallel: Cell::new(1),
             names: RefCell::new(compact(names)),
-            servers: RefCell::new(compact(servers)),
-            pending: RefCell::new(compact(pending)),
-            absent: RefCell::default(),
-            glue: RefCell::new(compact(glue)),
+            servers,
+            glue: compact(glue.into_iter().map(|(name, ips)| (name, compact(ips))).collect()),
             failures: Cell::new(0),
             failed_until_s: Cell::new(0.0),
             load: ZoneLoad::new(false),
-            ds,
+            ds: ds.map(PackedDs::new),
             is_used: Cell::new(false),
         }
     }
@@ -105,14 +138,12 @@ impl Delegation {
 
     /// Return the DS part of the referral, or None if it is unknown.
     pub fn ds(&self) -> Option<Claim> {
-        self.ds.as_deref().cloned()
+        self.ds.as_ref()?.unpack(&self.apex)
     }
 
-    /// Return the servers at the glue addresses of *name*.
-    pub fn glue_of(&self, name: &[u8]) -> Vec<Rc<NameServer>> {
-        let glue = self.glue.borrow();
-        let found = glue.iter().find(|(owner, _)| owner == name);
-        found.map(|(_, servers)| servers.clone()).unwrap_or_default()
+    /// Return the glue addresses of *name*.
+    pub fn glue_of(&self, name: &[u8]) -> &[IpAddr] {
+        self.glue.iter().find(|(owner, _)| owner == name).map_or(&[], |(_, ips)| ips)
     }
 
     /// Return the key under which the servers' capabilities are tracked: the forwarded suffix, or
@@ -137,13 +168,6 @@ impl Delegation {
         }
     }
 
-    /// Whether the zone is in backoff, or a failed address lookup is due to be repeated. The core
-    /// leaves such a zone to Python.
-    pub fn is_failing(&self, now_s: f64) -> bool {
-        self.failed_until_s.get() > now_s
-            || self.absent.borrow().iter().any(|&(_, until_s)| until_s <= now_s)
-    }
-
     /// Record that no server answered, and back off exponentially (RFC 9520 section 3.2).
     pub fn note_failure(&self, now_s: f64) {
         let pause_s = CUT_FAILURE_S * f64::from(1 << self.failures.get().min(8));
@@ -157,40 +181,33 @@ impl Delegation {
         self.failed_until_s.set(0.0);
     }
 
-    /// Whether the zone or all of its servers are in backoff.
-    pub fn is_closed(&self, now_s: f64) -> bool {
-        self.failed_until_s.get() > now_s || self.are_all_paused(now_s, None)
-    }
-
-    /// End the backoff of the zone, and that of its servers if all are in backoff for *kind*.
-    pub fn reopen(&self, now_s: f64, kind: u8) {
-        self.failed_until_s.set(0.0);
-        if self.are_all_paused(now_s, Some(kind)) {
-            self.servers.borrow().iter().for_each(|server| server.reopen(kind));
-        }
-    }
-
     /// Whether a new question from *client* must be rejected to limit the load on the servers.
     /// *outstanding_max* limits the questions in flight, except to forwarders.
-    pub fn is_overloaded(&self, now_s: f64, outstanding_max: usize, client: &[u8]) -> bool {
+    pub fn is_overloaded(
+        &self,
+        servers: &[Rc<NameServer>],
+        now_s: f64,
+        outstanding_max: usize,
+        client: &[u8],
+    ) -> bool {
         let outstanding_max = if self.is_forwarder { usize::MAX } else { outstanding_max };
-        self.load.is_overloaded(&self.servers.borrow(), now_s, outstanding_max, client)
+        self.load.is_overloaded(servers, now_s, outstanding_max, client)
     }
 
-    fn are_all_paused(&self, now_s: f64, kind: Option<u8>) -> bool {
-        self.servers.borrow().iter().all(|server| server.is_paused(now_s, kind))
-    }
-
-    fn cost(&self) -> usize {
-        let names = self.names.borrow().len();
-        1 + names + names.max(self.servers.borrow().len())
+    fn size_octets(&self) -> usize {
+        let names = self.names.borrow();
+        let names = names.iter().chain(self.glue.iter().map(|(name, _)| name)).chain([&self.apex]);
+        let names: usize = names.map(|name| ALLOCATION_OCTETS + name.len()).sum();
+        let glue: usize = self.glue.iter().map(|(_, ips)| ALLOCATION_OCTETS * ips.len()).sum();
+        ENTRY_OCTETS + names + glue + self.ds.as_ref().map_or(0, |ds| ds.size_octets)
     }
 
     /// Take over the load of the *old* delegation, and its failures unless there are new servers.
     fn inherit(&self, old: &Delegation) {
         self.load.share(&old.load);
-        let (servers, old_servers) = (self.servers.borrow(), old.servers.borrow());
-        if self.names == old.names && servers.iter().all(|server| old_servers.contains(server)) {
+        let has_same_glue = self.glue.len() == old.glue.len()
+            && self.glue.iter().all(|each| old.glue.contains(each));
+        if self.names == old.names && has_same_glue {
             self.failures.set(old.failures.get());
             self.failed_until_s.set(old.failed_until_s.get());
         }
@@ -204,10 +221,16 @@ type ByApex = RefCell<LinkedHashMap<Name, Rc<Delegation>, RandomState>>;
 pub struct Delegations {
     learnt: ByApex,
     configured: ByApex,
-    cost: Cell<usize>,
+    size_octets: Cell<usize>,
+    size_octets_max: usize,
 }
 
 impl Delegations {
+    /// Return an empty table.
+    pub fn new(size_octets_max: usize) -> Self {
+        Delegations { size_octets_max, ..Self::default() }
+    }
+
     /// Return the number of learnt delegations.
     pub fn count(&self) -> usize {
         self.learnt.borrow().len()
@@ -275,34 +298,25 @@ impl Delegations {
         if let Some(old) = self.forget(&delegation.apex) {
             delegation.inherit(&old);
         }
-        self.cost.set(self.cost.get() + delegation.cost());
+        self.size_octets.set(self.size_octets.get() + delegation.size_octets());
         self.learnt.borrow_mut().insert(delegation.apex.clone(), delegation);
         self.evict();
     }
 
-    /// Add *servers* to *delegation*, unless it has them already.
-    pub fn add_servers(&self, delegation: &Rc<Delegation>, servers: &[Rc<NameServer>]) {
-        let cost = delegation.cost();
-        for server in servers {
-            let mut known = delegation.servers.borrow_mut();
-            if !known.contains(server) {
-                known.push(server.clone());
-            }
-        }
-        self.charge_growth(delegation, cost);
-    }
-
     /// Add new *names* of servers to *delegation*, up to *names_max* in total.
     pub fn add_names(&self, delegation: &Rc<Delegation>, names: &[Name], names_max: usize) {
-        let cost = delegation.cost();
+        let before_octets = delegation.size_octets();
         for name in names {
             let mut known = delegation.names.borrow_mut();
             if known.len() < names_max && !known.contains(name) {
                 known.push(name.clone());
-                delegation.pending.borrow_mut().push(name.clone());
             }
         }
-        self.charge_growth(delegation, cost);
+        let growth = delegation.size_octets() - before_octets;
+        if growth > 0 && self.is_learnt(delegation) {
+            self.size_octets.set(self.size_octets.get() + growth);
+            self.evict();
+        }
     }
 
     /// Remove the learnt delegations at and below *apex*; return their number.
@@ -332,23 +346,16 @@ impl Delegations {
         Some(found)
     }
 
-    fn charge_growth(&self, delegation: &Rc<Delegation>, old_cost: usize) {
-        let growth = delegation.cost() - old_cost;
-        if growth > 0 && self.is_learnt(delegation) {
-            self.cost.set(self.cost.get() + growth);
-        }
-    }
-
     fn evict(&self) {
         let mut learnt = self.learnt.borrow_mut();
         let mut skips = 0;
-        while self.cost.get() > DELEGATIONS_COST_MAX {
+        while self.size_octets.get() > self.size_octets_max {
             let Some((apex, oldest)) = learnt.pop_front() else { return };
             if skips < SKIPS_MAX && oldest.is_used.take() {
                 skips += 1;
                 learnt.insert(apex, oldest);
             } else {
-                self.cost.set(self.cost.get() - oldest.cost());
+                self.size_octets.set(self.size_octets.get() - oldest.size_octets());
             }
         }
     }
@@ -366,7 +373,7 @@ impl Delegations {
 
     fn forget(&self, apex: &[u8]) -> Option<Rc<Delegation>> {
         let old = self.learnt.borrow_mut().remove(apex)?;
-        self.cost.set(self.cost.get() - old.cost());
+        self.size_octets.set(self.size_octets.get() - old.size_octets());
         Some(old)
     }
 }

@@ -1,5 +1,6 @@
 //! The servers that the resolver asks (`dns_node.resolver.upstreams`).
 
+pub mod address_table;
 pub mod datagrams;
 pub mod delegation;
 pub mod message;

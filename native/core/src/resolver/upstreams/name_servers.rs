@@ -9,19 +9,18 @@ use std::any::Any;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::hash_map::RandomState;
 use std::fmt;
-use std::hash::{Hash, Hasher};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 
 use hashlink::LinkedHashMap;
 
-use crate::resolver::question::Name;
 use crate::transport::Transport;
 pub use capabilities::{Capabilities, CASE, COOKIE, EDNS};
 use ignored_queries::{pause_s, IgnoredQueries, SILENT_MAX};
 pub use ignored_queries::{query_kind, ADDRESS_QUERIES};
 
-const SERVERS_MAX: usize = 20_000;
+const SERVER_OCTETS: usize = 512;
 const LAME_ZONES_MAX: usize = 16;
 const SILENCE_S: f64 = 0.2;
 const FIRST_TIMEOUT_S: f64 = 0.4;
@@ -44,7 +43,7 @@ pub struct Family {
 }
 
 impl Family {
-    /// Record that a query could not be sent.
+    /// Record that a query has probably not reached its server.
     pub fn note_unreachable(&self, now_s: f64) {
         self.failures.set(self.failures.get().saturating_add(1));
         if self.failures.get() >= FAMILY_FAILURES_MAX {
@@ -107,7 +106,8 @@ pub struct NameServer {
     failed_s: Cell<f64>,
     paused_until_s: Cell<f64>,
     ignored: RefCell<IgnoredQueries>,
-    lame_until_s: RefCell<Vec<(Name, f64)>>,
+    /// The hash of a zone, a kind of query, and the time until which the server is lame for them.
+    lame_until_s: RefCell<Vec<(u64, u8, f64)>>,
 }
 
 impl fmt::Display for NameServer {
@@ -195,6 +195,9 @@ impl NameServer {
         let timeouts = self.timeouts.get().saturating_add(1);
         self.failed_s.set(now_s);
         self.timeouts.set(timeouts);
+        if self.known_rtt_s().is_none() && timeouts == 1 {
+            self.family.note_unreachable(now_s); // Some networks silently drop a whole family.
+        }
         if timeouts >= SILENT_MAX && ignored.suggest_outage() {
             self.paused_until_s.set(now_s + pause_s(timeouts));
         }
@@ -213,24 +216,26 @@ impl NameServer {
         self.ignored.take();
     }
 
-    /// Record that the server does not serve the zone at *apex*.
-    pub fn note_lame(&self, apex: &[u8], now_s: f64) {
+    /// Record that the server does not serve the zone at *apex* for queries of *kind*.
+    pub fn note_lame(&self, apex: &[u8], now_s: f64, kind: u8) {
         let mut lame = self.lame_until_s.borrow_mut();
-        lame.retain(|(zone, _)| zone != apex);
+        lame.retain(|&(zone, other, _)| (zone, other) != (hash_of(apex), kind));
         if lame.len() == LAME_ZONES_MAX {
             lame.remove(0);
         }
-        lame.push((apex.to_vec(), now_s + LAME_S));
+        lame.push((hash_of(apex), kind, now_s + LAME_S));
     }
 
-    /// Whether the server was recently found to be lame for the zone at *apex*.
-    pub fn is_lame(&self, apex: &[u8], now_s: f64) -> bool {
-        self.lame_until_s.borrow().iter().any(|(zone, until_s)| *until_s > now_s && zone == apex)
+    /// Whether the server was recently lame for the zone at *apex*, for *kind* or for type A.
+    pub fn is_lame(&self, apex: &[u8], now_s: f64, kind: u8) -> bool {
+        self.lame_until_s.borrow().iter().any(|&(zone, other, until_s)| {
+            until_s > now_s && [kind, ADDRESS_QUERIES].contains(&other) && zone == hash_of(apex)
+        })
     }
 
-    /// Forget for which zones the server is lame.
-    pub fn forget_lameness(&self) {
-        self.lame_until_s.take();
+    /// Forget that the server was lame for the zone at *apex*.
+    pub fn forget_lameness(&self, apex: &[u8]) {
+        self.lame_until_s.borrow_mut().retain(|&(zone, ..)| zone != hash_of(apex));
     }
 
     /// Whether the server is in backoff, either completely or for queries of *kind*.
@@ -267,6 +272,12 @@ impl NameServer {
     }
 }
 
+fn hash_of(name: &[u8]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(name);
+    hasher.finish()
+}
+
 fn is_private(ip: IpAddr) -> bool {
     match ip.to_canonical() {
         IpAddr::V4(ip) => {
@@ -292,9 +303,20 @@ type Known = LinkedHashMap<Key, Rc<NameServer>, RandomState>;
 pub struct NameServers {
     known: RefCell<Known>,
     families: [Rc<Family>; 2],
+    servers_max: usize,
 }
 
 impl NameServers {
+    /// Return an empty table.
+    pub fn new(size_octets_max: usize) -> Self {
+        NameServers { servers_max: size_octets_max / SERVER_OCTETS, ..Self::default() }
+    }
+
+    /// Whether an address family has recently seemed unreachable.
+    pub fn is_unreachable(&self, is_ipv6: bool, now_s: f64) -> bool {
+        self.families[usize::from(is_ipv6)].last_until_s.get() > now_s
+    }
+
     /// Return the number of entries.
     pub fn count(&self) -> usize {
         self.known.borrow().len()
@@ -327,8 +349,8 @@ impl NameServers {
         if let Some(server) = known.get(&key) {
             return server.clone();
         }
-        if known.len() >= SERVERS_MAX {
-            evict(&mut known);
+        if known.len() >= self.servers_max {
+            evict(&mut known, self.servers_max);
         }
         let family = ip.map(|ip| self.families[usize::from(ip.is_ipv6())].clone());
         let server = Rc::new(NameServer {
@@ -345,14 +367,14 @@ impl NameServers {
 }
 
 /// Evict the oldest servers that have no outstanding query. Those that answered get a second chance.
-fn evict(known: &mut Known) {
+fn evict(known: &mut Known, servers_max: usize) {
     for number in 0..known.len() {
         let Some((key, server)) = known.pop_front() else { return };
-        if server.in_flight.get() != 0 || server.answered.get() > 1 && number < SERVERS_MAX / 2 {
+        if server.in_flight.get() != 0 || server.answered.get() > 1 && number < servers_max / 2 {
             server.answered.set(server.answered.get() / 2);
             known.insert(key, server);
         }
-        if known.len() < SERVERS_MAX - SERVERS_MAX / 64 {
+        if known.len() < servers_max - servers_max / 64 {
             return;
         }
     }
@@ -371,7 +393,9 @@ pub fn choose(
     kind: u8,
 ) -> Option<Rc<NameServer>> {
     let mut usable: Vec<_> = candidates.iter().collect();
-    usable.retain(|server| !server.is_paused(now_s, Some(kind)) && !server.is_lame(apex, now_s));
+    usable.retain(|server| {
+        !server.is_paused(now_s, Some(kind)) && !server.is_lame(apex, now_s, kind)
+    });
     let is_reachable = |server: &&Rc<NameServer>| server.family.last_until_s.get() <= now_s;
     if usable.iter().any(is_reachable) {
         usable.retain(is_reachable);

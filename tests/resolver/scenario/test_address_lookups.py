@@ -1,0 +1,29 @@
+"""Questions share the lookups of name server addresses."""
+
+import pytest
+
+from tests.resolver.scenario.player import Player
+from tests.resolver.scenario.script import parse
+
+BURST = """# Twenty questions arrive before the hoster answers.
+zone . at 198.41.0.4
+zone com. at 192.0.2.1
+  site NS a.hoster.
+  site NS b.hoster.
+  site NS c.hoster.
+zone hoster. at 198.18.0.1,198.18.0.2,198.18.0.3
+  * A 192.0.2.9
+zone site.com. at 192.0.2.9 undelegated
+  * A 192.0.2.80
+server 198.18.*: slow 0.3 zone
+flood 20 n{i}.site.com. A 0.2
+"""
+
+
+@pytest.mark.usefixtures("both_paths")
+def test_a_burst_of_questions_asks_one_server_for_one_address():
+    player = Player(parse("burst", BURST))
+    player.play()
+    assert all(exchange.outcome.answer for exchange in player.exchanges)
+    queries = {query for exchange in player.exchanges for query in exchange.log}
+    assert len([query for query in queries if query[0].startswith("198.18.")]) == 1
