@@ -19,7 +19,7 @@ from dns_node.cluster.operations.settings import zone_limits
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.store.transaction import WriteTransaction
 
-FAST_PATH_SCHEMAS: Final = (4, 5, 6, 7, 8, 9)
+FAST_PATH_SCHEMAS: Final = (4, 5, 6, 7, 8, 9, 10)
 """The schemas that the native fast path implements."""
 
 _NATIVE_OPERATIONS: Final = frozenset((PutKey, DeleteKey, Add, Remove, Replace, PutSigned))
