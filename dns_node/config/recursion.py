@@ -368,6 +368,14 @@ class RecursionSection:
     validation: bool = setting(
         boolean(), "Whether answers are validated (DNSSEC).", True, is_live=True
     )
+    aggressive_nsec: bool = setting(
+        boolean(),
+        "Whether validated NSEC and NSEC3 records in the cache are used to answer other questions "
+        "that they cover, without asking a server (RFC 8198).",
+        True,
+        is_live=True,
+        since=10,
+    )
     trust_anchors: tuple[Anchor, ...] | None = setting(
         optional(anchors_file()),
         "The trust anchors for validation; null: those of the DNS root zone.",

@@ -196,6 +196,14 @@ class General:
             "that type yet.", 3600,
         is_live=True,
     )  # fmt: skip
+    round_robin: bool = setting(
+        boolean(),
+        "Whether the A and AAAA records in answers from the cluster's zones vary in order. "
+        "Resolved addresses always do.",
+        False,
+        is_live=True,
+        since=10,
+    )
     views: tuple[ViewSection, ...] = setting(
         view_list(),
         "Groups of clients that get their own answers. The first matching view applies.",

@@ -17,7 +17,10 @@ class Topic:
 
 
 TOPICS: Final = (
-    Topic("Create zones and records", "default_ttl_s auto_zones zone_templates reverse_records"),
+    Topic(
+        "Create zones and records",
+        "default_ttl_s auto_zones zone_templates reverse_records round_robin",
+    ),
     Topic("Choose who gets answers", "access views devices"),
     Topic("Resolve other names", "recursion local_names encrypted_dns"),
     Topic("Block and filter names", "recursion.policy"),
@@ -53,6 +56,7 @@ SCREENS: Final = {
 TITLES: Final = {
     "default_ttl_s": "TTL of new records",
     "reverse_records": "Zones whose addresses get PTR records",
+    "round_robin": "Vary the order of addresses",
     "auto_zones.enabled": "Create missing zones",
     "auto_zones.name_servers": "Name servers of new zones",
     "auto_zones.rname": "Contact of new zones",
@@ -81,6 +85,7 @@ TITLES: Final = {
     "recursion.mixed_case": "Randomise upper and lower case",
     "recursion.cookies": "Send cookies to servers",
     "recursion.validation": "Validate DNSSEC",
+    "recursion.aggressive_nsec": "Answer from cached NSEC records",
     "recursion.negative_trust_anchors": "Domains that are not validated",
     "encrypted_dns.name": "Name for encrypted DNS",
     "recursion.policy.special_names": "Answer special-use names locally",

@@ -237,6 +237,7 @@ class WorkerSettings:
     views: Annotated[tuple[ViewSection, ...], "Views"] = ()
     devices: Annotated[tuple[DeviceSection, ...], "Devices"] = ()
     local_names: tuple[LocalNameSection, ...] = ()
+    round_robin: bool = False
     geo_database: str | None = None
     http_proxies: tuple[str, ...] = ()
     ports: dict[str, tuple[tuple[str, int], ...]] = field(default_factory=dict)

@@ -62,6 +62,7 @@ def resolver_settings(section: RecursionSection) -> ResolverSettings:
         mixes_case=section.mixed_case,
         has_cookies=section.cookies,
         validates=section.validation,
+        synthesizes=section.aggressive_nsec,
         trust_anchors=tuple(
             (wire_name(anchor.owner), anchor.rrtype, bytes.fromhex(anchor.rdata))
             for anchor in section.trust_anchors or ()

@@ -32,6 +32,8 @@ pub struct WorkerSettings {
     pub views: Views,
     /// `devices`.
     pub devices: Devices,
+    /// `round_robin`.
+    pub round_robin: bool,
     /// `geo_database`.
     pub geo_database: Option<String>,
 }
@@ -49,6 +51,7 @@ impl Default for WorkerSettings {
             identity: Identity::default(),
             views: Views::of(&[]),
             devices: Devices::of(&[]),
+            round_robin: false,
             geo_database: None,
         }
     }
@@ -223,6 +226,9 @@ pub struct RecursionSection {
     pub cookies: bool,
     /// Whether answers are validated (DNSSEC).
     pub validation: bool,
+    /// Whether validated NSEC and NSEC3 records in the cache are used to answer other questions
+    /// that they cover, without asking a server (RFC 8198).
+    pub aggressive_nsec: bool,
     /// How much the questions of clients may cost.
     pub limits: QuestionLimitsSection,
     /// The caches of each worker.
@@ -246,6 +252,7 @@ impl Default for RecursionSection {
             mixed_case: true,
             cookies: true,
             validation: true,
+            aggressive_nsec: true,
             limits: QuestionLimitsSection::default(),
             cache: Cache::default(),
             shared_cache: SharedCacheSection::default(),

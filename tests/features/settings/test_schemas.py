@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import dataclass
+from pathlib import Path
 
 import pytest
 
@@ -46,4 +47,14 @@ def test_the_query_log_is_set_for_the_cluster_from_schema_7_on(tmp_path, schema,
         "ignored_clients add 192.0.2.7", "ignored_names add bank.example",
     ):  # fmt: skip
         assert ask(session_at(node), f"SETTINGS logging.{line}").exit_status == status
+    node.close()
+
+
+@pytest.mark.parametrize("line", ["round_robin true", "recursion.aggressive_nsec false"])
+@pytest.mark.parametrize("schema, status", [(9, 1), (10, 0)])
+def test_round_robin_and_aggressive_nsec_are_set_from_schema_10_on(
+    tmp_path: Path, line: str, schema: int, status: int
+) -> None:
+    node = FakeNode(tmp_path, schema)
+    assert ask(session_at(node), f"SETTINGS {line}").exit_status == status
     node.close()
