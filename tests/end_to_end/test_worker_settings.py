@@ -123,3 +123,24 @@ def test_resolver_mode_cache_size_and_number_of_workers_change_without_a_lost_qu
             assert cluster.done(0, "STATUS").lines[0] == "healthy"
         finally:
             cluster.stop()
+
+
+def test_round_robin_is_switched_at_run_time(tmp_path: Path) -> None:
+    cluster = Cluster(tmp_path, nodes=1)
+    query = dns.message.make_query("many.example.com.", "A", flags=0)
+
+    def count_first_addresses() -> int:
+        replies = (dns.query.tcp(query, "127.0.0.1", ANSWER_S, cluster.ports[0]) for _ in range(40))
+        return len({reply.answer[0][0] for reply in replies})
+
+    try:
+        cluster.start_all()
+        for number in (1, 2, 3):
+            cluster.done(0, "ADD:", "many.example.com", "A", f"192.0.2.{number}")
+        assert count_first_addresses() == 1
+        cluster.done(0, "SETTINGS", "round_robin", "true")
+        eventually(lambda: count_first_addresses() == 3, 30, "each address to come first")
+        cluster.done(0, "SETTINGS", "round_robin", "default")
+        eventually(lambda: count_first_addresses() == 1, 30, "one order")
+    finally:
+        cluster.stop()

@@ -1,6 +1,7 @@
 """Views, private zones and pools: the native core against the definition, octet for octet."""
 
 from random import Random
+from typing import Any
 
 import dns.message
 import dns.rcode
@@ -36,22 +37,23 @@ def geo(tmp_path_factory):
     return geo_in(tmp_path_factory.mktemp("geo"))
 
 
-def settings_with(private, geo):
+def settings_with(private, geo, round_robin=False):
     """Return settings in which each view has the *private* zones that are listed for it."""
     views = tuple(
         ViewSection(name=name, networks=(network,), zones=tuple(private.get(name, ())))
         for name, network in NETWORKS.items()
     )
-    config = WorkerSettings(views=views, access=Access(recursion=("10.3.0.1",)))
+    access = Access(recursion=("10.3.0.1",))
+    config = WorkerSettings(views=views, access=access, round_robin=round_robin)
     return answer_settings(config, find_place=geo.find_place)
 
 
-def ask_around(random, geo, queries):
+def ask_around(random, geo, queries, round_robin=False):
     """Compare *queries* queries about zones that are made by chance."""
     zones = [with_overlays(random, zone) for zone in some_zones(random)]
     apexes = [name_text(zone.apex) for zone in zones]
     private = {name: [a for a in apexes if not random.randrange(8)] for name in NETWORKS}
-    known = settings_with(private, geo)
+    known = settings_with(private, geo, round_robin)
     asked = [all_names(zone) for zone in zones]
     pools = [(zone.apex, owner) for zone in zones for owner in zone.overlays[POOLS]]
     with stores(*zones) as (view, core):
@@ -90,6 +92,11 @@ def test_each_view_gets_the_definitions_reply(geo, random):
 @pytest.mark.parametrize("seed", range(40))
 def test_each_view_gets_the_definitions_reply_for_zones_and_queries_of_a_seed(geo, seed):
     ask_around(Random(seed), geo, 200)
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_the_core_rotates_addresses_as_python_does(geo: Any, seed: int) -> None:
+    ask_around(Random(seed), geo, 200, round_robin=True)
 
 
 @pytest.mark.parametrize(("hidden", "is_handed_up"), [(500, False), (600, True)])

@@ -1,6 +1,9 @@
 """The native message cache against its definition: the same operations, the same answers."""
 
+from collections.abc import Callable
 from functools import partial
+from random import Random
+from typing import Any
 
 import dns.edns
 import dns.message
@@ -10,9 +13,11 @@ from hypothesis import strategies as st
 
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.query import parse
+from dns_node.dns.answer.round_robin import rotate_addresses
 from dns_node.resolver.cache.message_cache import MessageCache, MessageKey, Prefetch
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache
 from dns_node.store.generation import current_generation, generation_path
+from tests.dns.answer.test_round_robin import reply_with
 from tests.model.native import native
 from tests.resolver.messages import ask, reply_to
 from tests.transports.worker_process import fill
@@ -135,6 +140,21 @@ def test_who_may_have_questions_resolved_gets_what_is_kept_and_nobody_else(opene
     assert rcode(core.respond(query, "198.51.100.1", 5, "udp", 1010.0)) == 5
     without_rd = ask(KEY, 77, 0)
     assert rcode(core.respond(without_rd, "192.0.2.1", 5, "udp", 1010.0)) == 5
+
+
+def test_cached_addresses_are_rotated_as_in_python(opened: Callable[..., Any]) -> None:
+    core, native_cache = opened(["any"])
+    cache, key, rng = MessageCache(100_000), MessageKey(b"\1a\0", 1, 1), Random(1)
+    for _ in range(300):
+        owners = rng.sample(["a.", "b.a.", "other.", "."], rng.randint(1, 2))
+        message = reply_with(*((owner, rng.choice([1, 2, 3, 8, 40])) for owner in owners))
+        port, now_s = rng.randint(1, 65535), rng.uniform(0, 2e9)
+        assert cache.put(key, message, 60, now_s) and native_cache.put(key, message, 60, now_s)
+        query = ask(key, rng.randrange(65536))
+        for transport, size_octets_max in (("udp", 512), ("tcp", 65535)):
+            composed = cache.find(key, now_s).compose(parse(query), b"", size_octets_max)
+            expected = rotate_addresses(composed, port, now_s)
+            assert core.respond(query, "192.0.2.1", port, transport, now_s) == expected
 
 
 def test_what_is_not_kept_is_handed_up_for_who_may_have_it_resolved(opened):

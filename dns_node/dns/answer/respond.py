@@ -31,6 +31,7 @@ from dns_node.dns.answer.neighbours import NO_NEIGHBOURS, Neighbours
 from dns_node.dns.answer.pool_answer import PoolClient
 from dns_node.dns.answer.query import Query, parse
 from dns_node.dns.answer.rate_limit import Kind
+from dns_node.dns.answer.round_robin import rotate_addresses
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections, compose
 from dns_node.dns.answer.signatures import BadSignature, check_signature
 from dns_node.dns.answer.views import NO_VIEWS, FindPlace, Views, unknown_place
@@ -120,7 +121,7 @@ class Client(msgspec.Struct, frozen=True, gc=False):
     - *may_update*: the key may update the queried zone, so it reads the same records that it writes
       (`Views.records_for`).
     - *claimed_id*: the device id in the DoH path or the TLS server name. Anybody can send any id.
-    - *is_own*: the node asks for itself, so the reply is neither counted nor logged.
+    - *is_own*: the node asks for itself, so the reply is not counted, logged or rotated.
 
     `respond` and `identify` also set these fields, which are '' if they don't apply:
 
@@ -336,7 +337,7 @@ def respond(
 
     *snapshot* is None while there is no store yet.  Malformed input never raises.  Exceptions from
     the snapshot propagate, and the caller should then answer with `respond_servfail`.  *now_s* is
-    the Unix time, used for cookies.
+    the Unix time, used for cookies and round robin.
     """
     exchange = _begin(octets, client, now_s, settings)
     if not isinstance(exchange, _Exchange):
@@ -600,7 +601,7 @@ class _Exchange:
 
     __slots__ = (
         "client", "cookie", "has_bad_cookie", "has_bad_subnet", "has_good_cookie", "may_recurse",
-        "nsid", "query", "records_of", "settings", "subnet", "view_prefix",
+        "now_s", "nsid", "query", "records_of", "settings", "subnet", "view_prefix",
     )  # fmt: skip
 
     def __init__(self, query: Query, client: Client, now_s: float, settings: AnswerSettings):
@@ -612,6 +613,7 @@ class _Exchange:
         ):
             client = _identify(client, query.edns, settings)
         self.query, self.client, self.settings = query, client, settings
+        self.now_s = now_s
         self.records_of, self.view_prefix = client.view_name, 0
         if client.may_update:
             self.records_of = settings.views.records_for(
@@ -686,6 +688,8 @@ class _Exchange:
         if is_truncated:
             flags |= TC
         octets = message.finish(query.message_id, flags, opt)
+        if self.settings.config.round_robin and not client.is_own:
+            octets = rotate_addresses(octets, client.port, self.now_s)
         kind, subject, view_number = _kind(sections), b"\0", 0
         if kind is not Kind.ERROR:
             assert sections.subject is not None, "an answer is about a name"

@@ -8,9 +8,12 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 
+import msgspec
+
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient
 from dns_node.dns.answer.respond import Client, Recurse, Reply, respond_limited, respond_servfail
+from dns_node.dns.answer.round_robin import rotate_addresses
 from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.cache.cached_replies import Messages, find_cached_reply, query_of
@@ -407,6 +410,9 @@ class Pipeline:
     def _finish_reply(self, pending: PendingQuestion, reply: Reply | None) -> bytes | None:
         client, took_s = pending.recurse.client, time.perf_counter() - pending.began_s
         upstream = pending.upstream.server.endpoint if pending.upstream else None
+        if reply is not None and not client.is_own:
+            octets = rotate_addresses(reply.octets, client.port, self._clock.seconds())
+            reply = msgspec.structs.replace(reply, octets=octets)
         return self._answering.finish_reply(
             pending.octets, client, pending.local, reply, took_s, pending.source, upstream
         )

@@ -281,7 +281,7 @@ fn lay_out(key: &Key, message: &[u8]) -> Option<Layout> {
     Some(Layout { ttl_offsets, required_size_octets: required_size_octets as u16, ttl_s_min })
 }
 
-fn name_end_in(message: &[u8], start: usize) -> Option<usize> {
+pub(crate) fn name_end_in(message: &[u8], start: usize) -> Option<usize> {
     let mut offset = start;
     loop {
         let length = *message.get(offset)?;

@@ -54,6 +54,7 @@ pub mod refused_clients;
 pub mod resolver;
 pub mod respond;
 pub mod return_address;
+pub mod round_robin;
 pub mod router_options;
 pub mod rows;
 pub mod rrtypes;

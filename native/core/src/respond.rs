@@ -16,6 +16,7 @@ use crate::overlay::Overlay;
 use crate::pool_answer::Asker;
 use crate::query::{FORMERR, HEADER_SIZE_OCTETS, NOERROR, QUERY};
 use crate::rate::Kind;
+use crate::round_robin::rotate_addresses;
 use crate::rrtypes::{ANY, AXFR, IXFR, TXT};
 use crate::scratch::Scratch;
 use crate::sections::{recycle, Entry, Names, Sections, ANSWER, AUTHORITY};
@@ -48,7 +49,11 @@ pub fn respond(
         Ok(exchange) => exchange,
         Err(decision) => return decision,
     };
-    exchange.answer(view, scratch, out).unwrap_or(Decision::Punt)
+    let decision = exchange.answer(view, scratch, out).unwrap_or(Decision::Punt);
+    if let (true, Decision::Reply(size)) = (settings.config.round_robin, decision) {
+        rotate_addresses(&mut out[..size], client.port, now_s);
+    }
+    decision
 }
 
 /// Return the reply to a query that could not be answered because of an internal fault.

@@ -24,6 +24,7 @@ use crate::resolver::pipeline::questions::Questions;
 use crate::resolver::pipeline::task::{Scope, TaskKey, Waiter, IN};
 use crate::respond::respond_limited;
 use crate::return_address::ReturnAddress;
+use crate::round_robin::rotate_addresses;
 use crate::rrtypes::{PTR, SVCB};
 use crate::sampler::Samples;
 use crate::scratch::Scratch;
@@ -366,7 +367,9 @@ fn compose_found(
         is_do: parsed.edns.is_some_and(|edns| edns.is_do),
     };
     let size_octets_max = reply_size_octets_max(parsed.edns.as_ref(), client.transport);
-    found.compose(&client_query, opt.octets(), size_octets_max, room)
+    let size = found.compose(&client_query, opt.octets(), size_octets_max, room);
+    rotate_addresses(&mut room[..size], client.port, now_s);
+    size
 }
 
 /// The parts of *query* and what its answer is kept under, with the name in *lower*; None when it

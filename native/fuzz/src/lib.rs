@@ -54,7 +54,8 @@ impl Bench {
             Identity { server_id: Some("node-0".to_owned()), version: Some("v".repeat(300)) };
         plain.config.views = serde_json::from_str(include_str!("../views.json")).expect("views");
         let secrets = CookieSecrets::new([7; 16], &[[8; 16]]);
-        let with_cookies = Settings { cookie_secrets: secrets, ..plain.clone() };
+        let mut with_cookies = Settings { cookie_secrets: secrets, ..plain.clone() };
+        with_cookies.config.round_robin = true;
         let mut closed = with_cookies.clone();
         closed.config.access.query = Networks::of(&["192.0.2.0/24", "2001:db8::/32"]);
         Bench {
