@@ -32,8 +32,8 @@ class SwitchTask(enum.Enum):
         "Set transfers.secondaries as shown above. Otherwise, the secondary zones are not served."
     )
     SETTINGS = (
-        "Add the settings above to the configuration of the node. Otherwise, it does not listen "
-        "and resolve as the old server does."
+        "Add the settings above to the configuration of the node. Otherwise, it does not listen, "
+        "answer and resolve as the old server does."
     )
     TRANSFERS = (
         "If other servers copy your zones, allow them in transfers.rules. Otherwise, their copies "

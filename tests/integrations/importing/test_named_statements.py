@@ -85,7 +85,8 @@ def test_options_become_valid_settings():
 
 @pytest.mark.parametrize("option", COUNTERPARTS)
 def test_each_counterpart_is_a_setting(option):
-    value = '"/etc/dns.keytab"' if "keytab" in option else 1 if "cookie" in option else 100
+    values = dict.fromkeys(("answer-cookie", "send-cookie", "synth-from-dnssec"), "1")
+    value = '"/etc/dns.keytab"' if "keytab" in option else values.get(option, "100")
     found = main(f"options {{ recursion no; {option} {value}; }};")
     assert not with_valid_settings(found, "0").left
 
@@ -101,3 +102,33 @@ def test_formats_are_recognized_with_any_line_ends(tmp_path, text, line_end):
     path.write_text(text, newline=line_end)
     (zone,) = open_configuration(str(path), str(tmp_path), None).configuration.zones
     assert zone.apex == b"\1a\7example\0"
+
+
+def test_synth_from_dnssec_sets_aggressive_nsec() -> None:
+    found = main("options { synth-from-dnssec no; };")
+    assert found.settings["recursion"] == {"aggressive_nsec": False}
+
+
+@pytest.mark.parametrize(("rules", "is_on", "is_reported"), [
+    (None, True, False),
+    ("order cyclic;", True, False),
+    ('class IN type ANY name "*" order RANDOM; order fixed;', True, False),
+    ("type A order random; type AAAA order cyclic; order none;", True, False),
+    ("order none;", False, False),
+    ("class CH order random;", False, False),
+    ("order fixed;", False, True),
+    ("type MX order random;", False, True),
+    ("type A order random;", True, True),
+    ('name "www.a.example" order none; order random;', True, True),
+])  # fmt: skip
+def test_rrset_order_sets_round_robin(rules: str | None, is_on: bool, is_reported: bool) -> None:
+    option = f"rrset-order {{ {rules} }};" if rules else ""
+    found = with_valid_settings(main(f"options {{ recursion no; {option} }}; {ZONE % ''}"), "0")
+    assert found.settings.get("round_robin", False) is is_on
+    assert bool(found.left) is is_reported
+
+
+@pytest.mark.parametrize(("own", "is_on"), [("", False), ("rrset-order { order cyclic; };", True)])
+def test_a_view_inherits_or_replaces_rrset_order(own: str, is_on: bool) -> None:
+    found = main(f"options {{ rrset-order {{ order none; }}; }}; view v {{ {own} {ZONE % ''} }};")
+    assert found.settings.get("round_robin", False) is is_on

@@ -249,6 +249,11 @@ def test_an_odd_value_is_adjusted_and_reported(tmp_path: Path, line, name, value
     assert done.settings[name] == value and name in done.report
 
 
+def test_aggressive_nsec_of_unbound_is_imported(tmp_path: Path) -> None:
+    done = Imported(tmp_path, "unbound.conf", f"{UNBOUND}aggressive-nsec: no")
+    assert done.settings["recursion.aggressive_nsec"] is False
+
+
 def test_a_route_or_a_blocked_name_is_exempt_from_a_wider_wildcard(tmp_path: Path) -> None:
     text = f"{DNSMASQ}server=/a.apps.lan/192.0.2.1\naddress=/b.apps.lan/0.0.0.0"
     exempt = {f"{name}.apps.lan PASS" for name in ("a", "*.a", "b", "*.b")}

@@ -21,6 +21,7 @@ from dns_node.integrations.importing.bind.named_settings import NamedSettings
 from dns_node.integrations.importing.bind.named_statements import check_statements
 from dns_node.integrations.importing.bind.named_syntax import Statement, read_statements
 from dns_node.integrations.importing.bind.named_views import NamedView, join_views
+from dns_node.integrations.importing.bind.rrset_order import has_round_robin
 from dns_node.integrations.importing.checklist import (
     SwitchTask,
     with_task,
@@ -103,6 +104,8 @@ def read_named_conf(
     else:
         found = join_views(whole.read_view(whole.choose(view, lists), lists), (), lists)
     settings = merged(found.settings, read_node_settings(chosen, whole.leave))
+    if has_round_robin(chosen, whole.leave) and found.zones:
+        settings["round_robin"] = True
     return replace(found, settings=settings, left=tuple(dict.fromkeys(left)))
 
 

@@ -52,6 +52,7 @@ COUNTERPARTS: Final[Mapping[str, tuple[str, Callable[[str], object]]]] = {
     "send-cookie": ("recursion.cookies", _boolean),
     "server-id": ("identity.server_id", _identity),
     "servfail-ttl": ("recursion.cache.failure_ttl_s", _seconds),
+    "synth-from-dnssec": ("recursion.aggressive_nsec", _boolean),
     "tcp-clients": ("limits.tcp_connections", int),
     "tcp-idle-timeout": ("limits.tcp_idle_s", lambda tenths: max(1, int(tenths) // 10)),
     "tkey-gssapi-keytab": ("kerberos.keytab", _keytab),

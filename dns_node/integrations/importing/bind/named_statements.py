@@ -115,7 +115,7 @@ _VIEW_OPTIONS: Final[StatementTable] = {
     **_SERVER_OPTIONS,
     **_imported("""
         allow-new-zones allow-query-cache allow-query-cache-on allow-recursion allow-recursion-on
-        dnssec-validation new-zones-directory recursion response-policy validate-except
+        dnssec-validation new-zones-directory recursion response-policy rrset-order validate-except
     """),
     # Tuning, obsolete options, and details of features that are reported themselves.
     **_irrelevant("""
@@ -127,7 +127,7 @@ _VIEW_OPTIONS: Final[StatementTable] = {
         preferred-glue queryport-pool-ports queryport-pool-updateinterval resolver-nonbackoff-tries
         resolver-retry-interval rfc2308-type1 root-key-sentinel sig0key-checks-limit
         sig0message-checks-limit stale-answer-client-timeout stale-answer-ttl stale-refresh-time
-        suppress-initial-notify synth-from-dnssec topology trust-anchor-telemetry
+        suppress-initial-notify topology trust-anchor-telemetry
         use-queryport-pool v6-bias zero-no-soa-ttl-cache
     """),
     **_reported(
@@ -182,7 +182,7 @@ _VIEW_OPTIONS: Final[StatementTable] = {
     **_reported("rate-limit", "the default limits apply.", "rate_limit"),
     **_reported("response-padding", "these clients may get other padding, or none."),
     **_reported("root-delegation-only", "all answers of top-level domains are accepted."),
-    **_reported("rrset-order sortlist", "records may be answered in another order."),
+    **_reported("sortlist", "records may be answered in another order."),
     **_reported(
         "stale-answer-enable stale-cache-enable",
         "expired answers are served during outages.", "recursion.cache.stale_max_s", YES,

@@ -22,7 +22,7 @@ IDENTITY: Final = Reported(
 )
 PROXY: Final = Reported("PROXY headers are refused.", "Set access.proxy.")
 RATE_LIMIT: Final = Reported("the node's own rate limits apply.", "See rate_limit.")
-ROTATION: Final = Reported("the order of records in answers may differ.", "", OFF)
+ROTATION: Final = Reported("the order of records in answers may differ.", "See round_robin.", OFF)
 STATISTICS: Final = Reported("these statistics are not produced.", "See nodes.ID.metrics_loc.", OFF)
 TCP_LIMITS: Final = Reported(
     "the node's own TCP limits apply.", "See limits.tcp_connections and limits.tcp_idle_s."

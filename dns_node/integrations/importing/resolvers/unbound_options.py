@@ -13,6 +13,7 @@ _NO: Final = ("no",)
 _YES: Final = ("yes",)
 
 SWITCHES: Final = {
+    "aggressive-nsec": "recursion.aggressive_nsec",
     "do-ip4": "recursion.ipv4",
     "do-ip6": "recursion.ipv6",
     "prefetch": "recursion.cache.prefetch",
@@ -31,7 +32,7 @@ _IMPORTED: Final = """
     private-address private-domain serve-expired serve-expired-ttl ssl-upstream tls-upstream
     val-permissive-mode"""
 _IRRELEVANT: Final = """
-    add-holddown aggressive-nsec answer-cookie auto-trust-anchor-file caps-exempt caps-whitelist
+    add-holddown answer-cookie auto-trust-anchor-file caps-exempt caps-whitelist
     chroot cookie-secret cookie-secret-file define-tag del-holddown delay-close deny-any directory
     disable-dnssec-lame-check disable-edns-do discard-timeout dns-error-reporting do-daemonize
     do-not-query-localhost ede ede-serve-expired edns-buffer-size edns-client-string-opcode
