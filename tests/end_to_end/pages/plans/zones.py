@@ -26,7 +26,10 @@ PLANS = {
             "$ dnssec-signzone": "make_a_zone_to_sign",
             "$ ctl LOAD /etc/zones/example.net": "make_a_wrong_digest",
         },
-        after={"dig @192.0.2.53": "systemctl stop named"},
+        after={
+            "dig @192.0.2.53": "systemctl stop named",
+            "ctl SETTINGS round_robin": "ctl SETTINGS round_robin default",
+        },
         configured=('"zone_files"',),
         left_out={"$ ctl CHECK": "test_zone_checks.py has an Internet for it"},
     ),
