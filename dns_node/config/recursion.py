@@ -199,6 +199,14 @@ class QuestionLimitsSection:
         is_live=True,
     )
     queries: int = setting(whole(4, 200), "Queries to servers for one question.", 50, is_live=True)
+    queries_per_alias: int | None = setting(
+        optional(whole(0, 20)),
+        "Additional queries for each alias (CNAME) that a question follows; null: 6, or 0 if "
+        "`queries` differs from its default.",
+        None,
+        is_live=True,
+        since=10,
+    )
     received_kib: int = setting(
         whole(4, 1024, "KiB"),
         "Total size of all replies to the queries for one question.",

@@ -64,11 +64,16 @@ class Budget:
         self.queries = self.octets = self.restarts = self.referrals = 0
         self.checks = self.hashes = self.address_lookups = 0
 
+    @property
+    def _alias_allowance(self) -> int:
+        """The additional queries for the targets of aliases. The native core falls back instead."""
+        return self.restarts * self.limits.queries_per_alias
+
     def charge_query(self, now_s: float) -> None:
         """Charge one query to a server, sent at *now_s*."""
         if now_s >= self.deadline_s:
             raise BudgetExceeded("time_max_s")
-        if self.queries >= self.limits.queries_max:
+        if self.queries >= self.limits.queries_max + self._alias_allowance:
             raise BudgetExceeded("queries_max")
         self.queries += 1
 
@@ -86,7 +91,7 @@ class Budget:
 
     def charge_referral(self) -> None:
         """Charge one referral."""
-        if self.referrals >= self.limits.referrals_max:
+        if self.referrals >= self.limits.referrals_max + self._alias_allowance:
             raise BudgetExceeded("referrals_max")
         self.referrals += 1
 

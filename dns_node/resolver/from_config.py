@@ -5,7 +5,7 @@ from typing import Any, Final
 
 import dns.name
 
-from dns_node.config.recursion import Cache, RecursionSection
+from dns_node.config.recursion import Cache, QuestionLimitsSection, RecursionSection
 from dns_node.config.section import read_section
 from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import DNS_PORT as DNS_PORT
@@ -70,6 +70,7 @@ def resolver_settings(section: RecursionSection) -> ResolverSettings:
         negative_anchors=tuple(map(wire_name, section.negative_trust_anchors)),
         limits=Limits(
             queries_max=limits.queries,
+            queries_per_alias=_queries_per_alias(limits),
             octets_max=limits.received_kib << 10,
             time_max_s=limits.time_ms / 1000,
         ),
@@ -77,6 +78,14 @@ def resolver_settings(section: RecursionSection) -> ResolverSettings:
             **{name: getattr(cache, name) for name in _CACHE_KEYS},
         ),
     )
+
+
+def _queries_per_alias(limits: QuestionLimitsSection) -> int:
+    if limits.queries_per_alias is not None:
+        return limits.queries_per_alias
+    # A limit that an operator has chosen holds for the whole question.
+    default = Limits()
+    return default.queries_per_alias if limits.queries == default.queries_max else 0
 
 
 def bootstrap_settings(section: RecursionSection) -> ResolverSettings:

@@ -41,23 +41,26 @@ class Limits(msgspec.Struct, frozen=True):
     queries_max: int = 50
     octets_max: int = 65_536
     time_max_s: float = 6.0
-    restarts_max: int = 11
+    restarts_max: int = 17
     depth_max: int = 7
-    aliases_max: int = 10
+    aliases_max: int = 16
     name_servers_max: int = 13
-    addresses_per_name_server_max: int = 6
+    addresses_per_name_server_max: int = 12
     address_lookups_per_cut_max: int = 4
+    """Name servers of one zone whose lookups find nothing. Twice as many are looked up in all."""
     referrals_max: int = 30
     checks_max: int = 64
     checks_per_rrset_max: int = 16
     failures_per_rrset_max: int = 2
     signatures_per_rrset_max: int = 2
-    ds_max: int = 8
+    ds_max: int = 16
     keys_of_one_tag_max: int = 2
     nsec3_iterations_max: int = 50
     nsec3_per_answer_max: int = 8
     nsec3_hashes_max: int = 4000
     """Enough for two proofs about a reverse name of IPv6 with `nsec3_iterations_max`."""
+    queries_per_alias: int = 6
+    """Each restart raises `queries_max` and `referrals_max` by this number."""
     inception_skew_s: int = 3600
     """How long before its inception a signature is accepted, because clocks differ."""
     expiration_skew_s: int = 300
@@ -126,9 +129,16 @@ _NOT_IN_DIGEST: Final = (
     "ignores_dates",
     "inception_skew_s",
     "expiration_skew_s",
+    "queries_per_alias",
 )
 _DIGEST_VALUES: Final = {UDP: False, TLS: True}
-_DIGEST_LIMITS: Final = {"nsec3_hashes_max": 150}
+_DIGEST_LIMITS: Final = {
+    "restarts_max": 11,
+    "aliases_max": 10,
+    "addresses_per_name_server_max": 6,
+    "ds_max": 8,
+    "nsec3_hashes_max": 150,
+}
 """The values under which fixed limits are hashed, whatever their current values are."""
 
 

@@ -44,7 +44,7 @@ class MessageLimits(msgspec.Struct, frozen=True):
     names_size_octets_max: int
 
 
-RESPONSE_LIMITS: Final = MessageLimits(256, 100, 65_536)
+RESPONSE_LIMITS: Final = MessageLimits(2304, 2048, 65_536)
 """Limits for responses from untrusted servers on the internet."""
 
 BULK_LIMITS: Final = MessageLimits(65_535, 65_535, 1 << 20)
@@ -97,12 +97,17 @@ class Message(msgspec.Struct, frozen=True, gc=False):
     tsig: Tsig | None = None
 
 
-def parse(octets: bytes, limits: MessageLimits = RESPONSE_LIMITS) -> Message:
+def parse(
+    octets: bytes, limits: MessageLimits = RESPONSE_LIMITS, *, is_lenient: bool = False
+) -> Message:
     """Parse a message; raises WireError if it is malformed or exceeds *limits*.
 
     A TTL with the highest bit set is read as 0 (RFC 2181 section 8), except in an UPDATE, where 0
     has a special meaning.  In a response, names that are compressed against the question get that
     part in lower case, because the client chose its case and may have randomized it.
+
+    *is_lenient* accepts three defects of real servers: octets after the last record, additional
+    records that are counted but missing, and a repeated OPT record.
     """
     try:
         message_id, word, questions, answers, authorities, additionals = _HEADER.unpack_from(octets)
@@ -111,7 +116,7 @@ def parse(octets: bytes, limits: MessageLimits = RESPONSE_LIMITS) -> Message:
         if max(answers, authorities, additionals) > limits.section_records_max:
             raise WireError(f"a section has more than {limits.section_records_max} records")
         opcode = (word & OPCODE_MASK) >> 11
-        reader = _Reader(octets, limits, opcode == UPDATE)
+        reader = _Reader(octets, limits, opcode == UPDATE, is_lenient)
         offset = HEADER_SIZE_OCTETS
         question = None
         if questions:
@@ -124,7 +129,7 @@ def parse(octets: bytes, limits: MessageLimits = RESPONSE_LIMITS) -> Message:
         additional, offset = reader.read_records(offset, additionals, is_additional=True)
     except (IndexError, struct.error):
         raise WireError("the message is cut short") from None
-    if offset != len(octets):
+    if offset != len(octets) and not is_lenient:
         raise WireError("trailing data after the last record")
     rcode = word & RCODE_MASK | reader.rcode_high << 4
     return Message(
@@ -136,12 +141,13 @@ def parse(octets: bytes, limits: MessageLimits = RESPONSE_LIMITS) -> Message:
 class _Reader(NameReader):
     """Reads the records of one message, and collects its OPT and TSIG data."""
 
-    __slots__ = ("edns", "is_update", "limits", "rcode_high", "tsig")
+    __slots__ = ("edns", "is_lenient", "is_update", "limits", "rcode_high", "tsig")
 
-    def __init__(self, octets: bytes, limits: MessageLimits, is_update: bool):
+    def __init__(self, octets: bytes, limits: MessageLimits, is_update: bool, is_lenient: bool):
         super().__init__(octets, limits.names_size_octets_max)
         self.limits = limits
         self.is_update = is_update
+        self.is_lenient = is_lenient
         self.edns: Edns | None = None
         self.tsig: Tsig | None = None
         self.rcode_high = 0
@@ -164,6 +170,8 @@ class _Reader(NameReader):
         octets, names, size = self.octets, self._known, len(self.octets)
         found = []
         for _ in range(number):
+            if offset == size and is_additional and self.is_lenient:
+                break
             start = offset
             written = None
             if octets[offset] >= 0xC0:
@@ -216,6 +224,8 @@ class _Reader(NameReader):
             if not is_additional or end != len(octets):
                 raise WireError("TSIG is not the last record (RFC 8945 section 5.1)")
             self.tsig = parse_tsig(owner, octets[offset:end])
+            return
+        if self.edns is not None and self.is_lenient:
             return
         if self.edns is not None or not is_additional or owner != b"\0":
             raise WireError("duplicate or misplaced OPT record (RFC 6891 section 6.1.1)")

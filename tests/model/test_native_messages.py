@@ -22,6 +22,7 @@ from dns_node.resolver.upstreams.section_rrsets import group_records, owned_rrse
 from dns_node.wire.codes import AA, AD, IN, NOERROR, NXDOMAIN, QR, REFUSED, TC
 from dns_node.wire.edns import UDP_SIZE_OCTETS, Edns
 from dns_node.wire.edns_codes import COOKIE, PADDING
+from dns_node.wire.messages import MessageLimits, parse
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import AAAA, CNAME, DNAME, NS, SOA, TXT, A
@@ -50,6 +51,7 @@ from tests.model.upstream_responses import (
 
 pytestmark = pytest.mark.needs("native")
 
+CORE_LIMITS = MessageLimits(256, 256, 65_536)
 MALFORMED = "Fallback", "Response"
 UNUSABLE = "Fallback", "Server"
 ANSWER_KINDS = {
@@ -63,6 +65,7 @@ ANSWER_KINDS = {
 def parse_in_python(octets, question):
     """Return the message, or None if it is one that the core's parser leaves to Python."""
     try:
+        parse(octets, CORE_LIMITS)
         message = parse_response(octets)
     except WireError:
         return None
@@ -110,7 +113,9 @@ def test_queries_equal_pythons_for_all_options_and_name_sizes():
 
 def test_rfc5452_replies_are_matched_as_in_python():
     query = compose_query(Question(ASKED, A), 7, payload=UDP_SIZE_OCTETS)
-    without_question = [struct.pack(">6H", 7, QR | rcode, 0, 0, 0, 0) for rcode in (1, 4)]
+    without_question = [struct.pack(">6H", 7, QR | rcode, 0, 0, 0, 0) for rcode in (1, 2, 4, 5)]
+    badvers = b"\0" + struct.pack(">HHIH", 41, 1232, 1 << 24, 0)
+    without_question.append(struct.pack(">6H", 7, QR, 0, 0, 0, 1) + badvers)
     for reply in RawResponse().compose(), *without_question:
         assert native.is_upstream_reply(query, reply)
         for at, octet in product(range(len(reply)), range(256)):
@@ -186,7 +191,6 @@ def with_long_names(count):
 
 
 LIMITS = {
-    "RRset": (100, lambda count: RawResponse((ADDRESS,) * count + GLUE).compose()),
     "section": (256, lambda count: RawResponse([record(n, A) for n in hosts(count)]).compose()),
     "options": (32, lambda count: RawResponse((), (), [opt(*[(PADDING, b"")] * count)]).compose()),
     "name": (255, lambda size: RawResponse([record(long_name(size), A)]).compose()),

@@ -93,6 +93,7 @@ def change_server(rng, known, now_s):
         (0.2, lambda: setattr(capabilities, "is_heard", True)),
         (1, lambda: capabilities.remember(rng.randrange(8), now_s, was_silent=rng.random() < 0.3)),
         (2, lambda: capabilities.settle(rng.choice(NAMES), now_s)),
+        (8, lambda: capabilities.note_failed_trial(rng.choice(NAMES), now_s)),
         (5, lambda: capabilities.begins_silent_trial(known.timeouts, now_s)),
     )
 

@@ -120,7 +120,7 @@ def test_rfc5452_ids_and_letters_differ_from_query_to_query():
     world = small_world()
     queries = []
     for number in range(40):
-        asked = question(f"aname-{number:02}-of-letters.example.")
+        asked = question(f"aname-{number:02}-of-letters.wild.zone.test.")
         queries.append(world.play(world.resolver("192.0.2.1"), asked).asks[-1].query)
     assert len({query[:2] for query in queries}) > 35
     assert len({bytes(octet & 0x20 for octet in query[22:32]) for query in queries}) > 35

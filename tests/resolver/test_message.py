@@ -1,5 +1,7 @@
 """Queries to servers, and which octets are the reply."""
 
+import struct
+
 import dns.edns
 import dns.message
 import dns.name
@@ -7,11 +9,14 @@ import dns.rdata
 import dns.rdataclass
 import dns.rdatatype
 import dns.rrset
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.diagnostics.errors import WireError
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.message import compose_query, is_reply, parse_response
+from dns_node.wire.rrtypes import DNSKEY, TXT
 from tests.resolver.wire import TYPES, names, question
 
 WWW = b"\3www\7example\3com\0"
@@ -108,3 +113,14 @@ def test_a_server_that_could_not_read_the_query_may_leave_the_question_out():
 def test_is_reply_takes_any_octets(octets):
     query = compose_query(question("www.example.com A"), 7)
     assert not is_reply(query, octets) or octets[:2] == b"\0\7"
+
+
+def test_a_section_has_fewer_dnssec_records_than_others():
+    def with_records(rrtype, count):
+        record = b"\0" + struct.pack(">HHIH", rrtype, 1, 300, 4) + bytes(4)
+        return struct.pack(">6H", 1, 0x8000, 0, count, 0, 0) + count * record
+
+    assert len(parse_response(with_records(TXT, 1000)).answer) == 1000
+    assert len(parse_response(with_records(DNSKEY, 256)).answer) == 256
+    with pytest.raises(WireError):
+        parse_response(with_records(DNSKEY, 257))

@@ -288,19 +288,19 @@ def test_the_names_of_a_message_have_a_budget_together():
     assert parse(header(91) + ASKED + first + mixed)
 
 
-def test_a_section_has_at_most_256_records_and_an_rrset_100():
+def test_a_section_has_at_most_2304_records_and_an_rrset_2048():
     def addresses(number: int, step: int) -> bytes:
         return b"".join(
             record(bytes([1, 97 + at // step]) + b"\xc0\x0c", 1, at.to_bytes(4, "big"))
             for at in range(number)
         )
 
-    assert len(parse(header(256) + ASKED + addresses(256, 100)).answer) == 256
+    assert len(parse(header(2304) + ASKED + addresses(2304, 100)).answer) == 2304
     with pytest.raises(WireError, match="section"):
-        parse(header(257) + ASKED + addresses(257, 50))
-    assert parse(header(100) + ASKED + addresses(100, 100))
+        parse(header(2305) + ASKED + addresses(2305, 100))
+    assert parse(header(2048) + ASKED + addresses(2048, 2048))
     with pytest.raises(WireError, match="RRset"):
-        parse(header(101) + ASKED + addresses(101, 101))
+        parse(header(2049) + ASKED + addresses(2049, 2049))
 
 
 def test_rfc2181_8_a_ttl_with_the_highest_bit_set_is_0():
@@ -371,3 +371,19 @@ def test_names_come_in_lower_case():
     parsed = parse(octets)
     assert parsed.question == question("www.example.com A")
     assert parsed.answer[0].owner == name("www.example.com")
+
+
+@pytest.mark.parametrize(
+    ("counted", "sent", "trailing"), [(1, 1, bytes(8)), (1, 0, b""), (2, 2, b"")]
+)
+def test_defects_at_the_end_of_a_message_are_accepted_only_on_request(counted, sent, trailing):
+    start = header(1)[:-2] + counted.to_bytes(2) + ASKED + record(b"\xc0\x0c", 1, bytes(4))
+    octets = start + sent * (b"\0\0\x29\x10\0" + bytes(6)) + trailing
+    assert len(parse(octets, is_lenient=True).answer) == 1
+    with pytest.raises(WireError):
+        parse(octets)
+
+
+def test_a_missing_answer_record_is_never_accepted():
+    with pytest.raises(WireError):
+        parse(header(2) + ASKED + record(b"\xc0\x0c", 1, bytes(4)), is_lenient=True)

@@ -23,11 +23,11 @@ from dns_node.resolver.cache.rrset_entry import (
 )
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import ANY, CNAME, DNAME, DS, KEY, NSEC, RRSIG
+from dns_node.wire.rrtypes import ANY, CNAME, DNAME, DNSKEY, DS, KEY, NSEC, RRSIG
 
-CNAME_EXEMPT_TYPES: Final = frozenset((CNAME, KEY, RRSIG, NSEC, DS, ANY))
-"""Types for which a cached alias is not followed. Some zones have a CNAME at their apex, but their
-DS is in the parent zone."""
+CNAME_EXEMPT_TYPES: Final = frozenset((CNAME, KEY, RRSIG, NSEC, DS, DNSKEY, ANY))
+"""Types for which a cached alias is not followed. Some zones have a CNAME at their apex, and
+validators still need their DS and DNSKEY records."""
 
 TOMBSTONE: Final = KIND_BITS
 """The kind bits that mark a tombstone. A tombstone has no data, and its expiry time is the time at

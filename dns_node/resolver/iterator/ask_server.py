@@ -3,7 +3,7 @@
 The query is retried over TCP when the reply is truncated (RFC 7766) or spoofing is suspected (RFC
 5452 section 9.2), without a cookie or EDNS when the server rejects them (RFC 6891 section 7), with
 a new cookie when the server asks for one (RFC 7873 section 5.3), and with fewer optional features
-when a server at a private address may not have understood the query (`capabilities`).
+when a server may not have understood the query (`capabilities`).
 """
 
 from typing import Final
@@ -32,12 +32,17 @@ from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import TCP, UDP, Transport
 
-ATTEMPTS_MAX: Final = 6 + capabilities.TRIAL_QUERIES_MAX
+ATTEMPTS_MAX: Final = 8 + capabilities.TRIAL_QUERIES_MAX
 """Maximum number of query variants sent to one server for one question."""
+
+MISMATCH_TIMEOUT_S: Final = 1.0
+"""Timeout over TCP after mismatched replies. It leaves time to return to UDP."""
 
 RESENT_S: Final = 1.0
 """Maximum delay before an unanswered query is retransmitted
 (`upstreams.outgoing_queries.RESEND_S`)."""
+
+SMALL_PAYLOAD_OCTETS: Final = 512
 
 DATAGRAM_OCTETS_MAX: Final = 4096
 """Largest reply accepted over UDP, about three times the advertised size. After a larger reply the
@@ -56,18 +61,31 @@ def ask(
     transport: Transport = UDP,
     is_alone: bool = False,
     scope: WireName | None = None,
+    tests_errors: bool = False,
+    zone_tries: int = 0,
 ) -> Subtask[Message | UnusableResponse | None]:
     """Ask *name_server* about *question*. Return the response, `UnusableResponse` if it is
     malformed, or None if there is none.
 
     *tries* is how often the server was already asked this question. The timeout grows with *tries*,
-    and is longer when there is no other server to ask (*is_alone*). For *scope*, see
-    `first_attempt`. Raises BudgetExceeded.
+    and is longer when there is no other server to ask (*is_alone*). For *scope* and
+    *tests_errors*, see `Attempt`. *zone_tries* is the highest number of unanswered tries among the
+    servers of the zone. Raises BudgetExceeded.
     """
     time_s = state.query_time_s(name_server, question)
+    # The timeouts of the zone's other servers count too, or a zone with many would run out of time.
+    timeouts = max(name_server.timeouts, zone_tries) if tries else name_server.timeouts
     attempt = first_attempt(
-        name_server, time_s, kind, is_rd=is_rd, is_cd=is_cd, transport=transport, scope=scope
+        name_server,
+        time_s,
+        kind,
+        is_rd=is_rd,
+        is_cd=is_cd,
+        transport=transport,
+        scope=scope,
+        timeouts=timeouts,
     )
+    attempt.tests_errors = tests_errors
     for _ in range(ATTEMPTS_MAX):
         send_query(state, name_server, question, attempt, tries, is_alone=is_alone)
         event = yield
@@ -103,7 +121,9 @@ def send_query(
             case_bits |= _first_letter_bit(qname)
     payload, cookie = None, b""
     if not attempt.without & EDNS:
-        payload = UDP_SIZE_OCTETS
+        # Some paths drop large datagrams. A truncated reply gets through, and leads to TCP.
+        may_be_too_large = tries >= 2 and name_server.capabilities.is_heard and attempt.scope == b""
+        payload = SMALL_PAYLOAD_OCTETS if may_be_too_large else UDP_SIZE_OCTETS
         attempt.has |= EDNS
         is_clear_text = attempt.transport is UDP or attempt.transport is TCP
         may_have_cookie = is_clear_text and not attempt.without & capabilities.COOKIE
@@ -137,8 +157,10 @@ def send_query(
 
 
 def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: bool) -> float:
+    if attempt.has_case_mismatch and attempt.transport is TCP:
+        return MISMATCH_TIMEOUT_S
     trial = attempt.trial
-    if trial is None or trial.first is not None:
+    if trial is None or trial.first is not None or _replaces_retry(name_server, attempt):
         timeout_s = name_server.timeout_s(tries, is_alone=is_alone)
     elif not trial.has_improved:
         timeout_s = FIRST_TIMEOUT_S  # The server is probably just down.
@@ -147,6 +169,13 @@ def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: 
             RESENT_S if trial.variant == trial.baseline else 0.0
         )
     return timeout_s if attempt.transport is UDP else timeout_s + STREAM_TIMEOUT_S
+
+
+def _replaces_retry(name_server: NameServer, attempt: Attempt) -> bool:
+    """Return whether *attempt* is the first simpler query to a silent public server. Most of them
+    are just down, so it counts as one of the usual retries."""
+    trial = attempt.trial
+    return not (name_server.is_private or trial is None or trial.first or trial.has_improved)
 
 
 def _first_letter_bit(qname: WireName) -> int:
@@ -234,18 +263,29 @@ def _handle_failure(
         reason = "no reply in time" if event.is_timeout else event.reason or "can't be asked"
         state.step(f"{_server_text(name_server, attempt)}: {reason}")
     state.timeouts += event.is_timeout
+    if _replaces_retry(name_server, attempt):
+        attempt.trial = None
+        attempt.without = name_server.capabilities.without(now_s)
     if not was_sent(event) or attempt.trial is not None:
         return False
     if attempt.transport is UDP and event.near_misses:
         # Either replies are being spoofed, or the server changes the case of the question.
+        if attempt.has_case_mismatch and attempt.has & CASE and event.is_timeout:
+            state.step("the server has changed the question twice: retrying in lower case")
+            name_server.capabilities.remember(CASE, now_s)
+            attempt.without |= CASE
+            return True
         name_server.note_failure(now_s, attempt.sent_s, attempt.kind)
         attempt.has_case_mismatch = event.is_timeout
         return _switch_to_tcp(name_server, attempt, now_s)
+    if attempt.transport is TCP and attempt.has_case_mismatch and not attempt.has_no_tcp:
+        # One forged packet must not turn off mixed case, so see whether the mismatch repeats.
+        name_server.over_tcp_until_s = 0.0
+        attempt.transport, attempt.has_no_tcp = UDP, True
+        return True
     if attempt.transport is TCP and name_server.over_tcp_until_s > now_s:
         # The server does not answer over TCP: use UDP again.
         name_server.over_tcp_until_s = 0.0
-        if attempt.has_case_mismatch:
-            name_server.capabilities.remember(CASE, now_s)
     elif attempt.transport is TCP and attempt.is_recheck and not attempt.has_no_tcp:
         # TCP is unavailable, so settle for confirmation by a second UDP reply.
         attempt.transport, attempt.has_no_tcp = UDP, True
@@ -271,15 +311,16 @@ def _needs_edns_fallback(
         return False
     if attempt.has_cookie or attempt.trial is not None:
         return False
-    if name_server.capabilities.has_edns and attempt.transport is UDP and not attempt.is_recheck:
+    is_settled = name_server.capabilities.is_settled(attempt.scope or b"", state.now_s)
+    if response.rcode == NOTIMP and response.edns is not None and is_settled:
+        return False  # The server rejects the type of the question.
+    attempt.rejections += 1
+    if attempt.rejections % 2:
         # Such a reply needs no question, so it is the easiest one to forge.
-        state.step("the server rejected EDNS, which it supported before: retrying")
-        attempt.is_recheck = True
+        state.step("the server rejects the query: repeating it to rule out a forgery")
         return True
-    may_know_edns = response.edns is not None or name_server.is_private
-    is_cookie = may_know_edns and attempt.has & capabilities.COOKIE
+    is_cookie = attempt.has & capabilities.COOKIE
     attempt.without |= capabilities.COOKIE if is_cookie else capabilities.COOKIE | EDNS
-    attempt.is_rejected = True
     state.step("retrying without a cookie" if is_cookie else "retrying without EDNS")
     return True
 

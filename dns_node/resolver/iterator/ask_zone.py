@@ -11,6 +11,7 @@ from dns_node.resolver.iterator.server_search import Effort, ServerSearch
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.ignored_queries import MINIMISED_NAMES, query_kind
+from dns_node.resolver.upstreams.message import is_signed
 from dns_node.resolver.upstreams.name_servers import NameServer, choose
 from dns_node.resolver.upstreams.outage import EXPLANATION
 from dns_node.resolver.upstreams.response_classifier import classify_response
@@ -20,6 +21,7 @@ from dns_node.resolver.upstreams.response_kinds import (
     NoDataResponse,
     NxDomainResponse,
     PositiveAnswer,
+    ReferralResponse,
     UnusableResponse,
 )
 from dns_node.wire.codes import AA, NOTAUTH, REFUSED
@@ -38,6 +40,9 @@ names, so the full name is tried early."""
 LAME_TRIES_MAX: Final = 3
 """Maximum number of lame servers that get a question when no other server answers. They may have
 rejected only one name."""
+
+LAST_RESORT_TIMEOUTS_MAX: Final = 2
+"""Number of timeouts of other servers after which a defective response is used."""
 
 _NEVER: Final = 1 << 20
 
@@ -132,7 +137,11 @@ class _ZoneQuery:
         self._is_probe = is_probe
         self._tries: dict[NameServer, int] = dict.fromkeys(avoided, _NEVER)
         self._tries_max = PARTIAL_TRIES_MAX if kind == MINIMISED_NAMES else TRIES_MAX
+        self._timeouts_max = state.timeouts_max
         self._lame_tries = 0
+        self._suspect: NameServer | None = None
+        """A public server whose error may be due to mixed case, a cookie or EDNS."""
+        self._has_tested = False
         self._is_served = False
         """Whether a reply has shown that some server serves the zone."""
         self._last_resort: tuple[ClassifiedResponse, NameServer] | None = None
@@ -160,7 +169,7 @@ class _ZoneQuery:
 
     def _next_server(self) -> Subtask[NameServer | None]:
         """Return the server to ask next, or None to give up. Before a server is asked again, more
-        addresses are looked up, and lame servers get a chance."""
+        addresses are looked up, and servers that were lame or sent an error get a chance."""
         state, search, apex = self._state, self._search, self._delegation.apex
         while True:
             if begun := state.asked_by_core(self._question, search.servers, self._tries):
@@ -170,7 +179,7 @@ class _ZoneQuery:
             tries = _NEVER if best is None else self._tries.get(best, 0)
             if not tries or not (yield from search.find_more(self._effort(tries))):
                 break
-        if state.now_s >= state.until_s or state.timeouts >= state.timeouts_max:
+        if state.now_s >= state.until_s or state.timeouts >= self._timeouts_max:
             return None
         if tries > 1 and self._lame_tries < LAME_TRIES_MAX:
             lame = [
@@ -182,6 +191,10 @@ class _ZoneQuery:
             if chosen := self._choose(lame, None):
                 self._lame_tries += 1
                 return chosen
+        if tries > 1 and self._suspect and not (self._has_tested or self._last_resort):
+            self._has_tested = True
+            self._tries[self._suspect] = 0
+            return self._suspect
         return best
 
     def _effort(self, tries: int) -> Effort:
@@ -223,6 +236,8 @@ class _ZoneQuery:
             transport=delegation.transport,
             is_alone=is_alone,
             scope=delegation.scope,
+            tests_errors=self._has_tested and name_server == self._suspect,
+            zone_tries=max((each for each in self._tries.values() if each < _NEVER), default=0),
         )
         # A kind of question that the server usually ignores is asked only once.
         self._tries[name_server] = _NEVER if name_server.ignores(self._kind) else tries + 1
@@ -239,7 +254,19 @@ class _ZoneQuery:
         is_answer = isinstance(classified, PositiveAnswer | NoDataResponse | NxDomainResponse)
         if is_answer and response.flags & AA:
             _add_child_servers(state, delegation, response)
+        if self._needs_signatures(classified) and not is_signed(response):
+            return UnusableResponse("its signatures are missing", last_resort=classified)
         return classified
+
+    def _needs_signatures(self, classified: ClassifiedResponse) -> bool:
+        """Return whether *classified* is an answer from a signed zone for a client that validates.
+        That client can't choose another server, so this resolver has to."""
+        if not self._state.is_cd or self._kind == MINIMISED_NAMES:
+            return False
+        if isinstance(classified, ErrorResponse | ReferralResponse | UnusableResponse):
+            return False
+        ds = self._delegation.ds
+        return ds is not None and bool(ds.answer)
 
     def _accept(
         self, classified: ClassifiedResponse, name_server: NameServer
@@ -247,7 +274,7 @@ class _ZoneQuery:
         self._is_served = True
         self._state.answered_by = name_server
         self._delegation.note_answer()
-        if self._lame_tries:
+        if self._lame_tries or self._has_tested:
             name_server.forget_lameness(self._delegation.apex)
         return classified
 
@@ -258,6 +285,9 @@ class _ZoneQuery:
         type prefer other servers too."""
         ask_server.explain_unusable(self._state, name_server, classified)
         self._tries[name_server] = _NEVER
+        is_settled = name_server.capabilities.is_settled(self._delegation.scope, self._state.now_s)
+        if not (is_settled or name_server.is_private or self._kind == MINIMISED_NAMES):
+            self._suspect = name_server
         if isinstance(classified, ErrorResponse):
             is_lame = classified.rcode in (REFUSED, NOTAUTH)
         elif classified.last_resort is None:
@@ -265,7 +295,8 @@ class _ZoneQuery:
         else:
             is_lame = False
             self._last_resort = classified.last_resort, name_server
-            self._tries_max = PARTIAL_TRIES_MAX  # Silent servers must not use up the time.
+            timeouts_max = self._state.timeouts + LAST_RESORT_TIMEOUTS_MAX
+            self._timeouts_max = min(self._timeouts_max, timeouts_max)
         if is_lame and not self._delegation.is_forwarder and self._kind != MINIMISED_NAMES:
             name_server.note_lame(self._delegation.apex, self._state.now_s, self._kind)
             self._state.rejected.add((name_server, self._delegation.apex, self._question))

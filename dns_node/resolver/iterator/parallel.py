@@ -135,6 +135,7 @@ def _ask_next(
             is_cd=state.asks_with_cd,
             transport=delegation.transport,
             scope=delegation.scope,
+            timeouts=name_server.timeouts,
         )
         one = _PendingQuery(name_server, attempt, number)
         pending[ask_server.send_query(state, name_server, question, attempt, number)] = one

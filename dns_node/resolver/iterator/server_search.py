@@ -107,7 +107,8 @@ class ServerSearch:
         if not ranks:
             return None
         begun = {name for zone, name in state.address_lookups if zone == apex}
-        if len(begun) >= limits.address_lookups_per_cut_max:
+        failed = sum(not self._found_addresses(name) for name in begun)
+        if max(failed, len(begun) // 2) >= limits.address_lookups_per_cut_max:
             ranks = {question: rank for question, rank in ranks.items() if question.qname in begun}
         if not ranks or self._depth >= limits.depth_max:
             if ranks:
@@ -133,8 +134,7 @@ class ServerSearch:
             state.step(f"a delegation loop at {name_text(name)}")
             return
         known = state.resolver.addresses.find(name, state.now_s)
-        rdatas = (*glue, *(rdata for found in known.values() for rdata in found.rdatas))
-        types = {_TYPE_OF_SIZE[len(rdata)] for rdata in rdatas}
+        types = {_TYPE_OF_SIZE[len(rdata)] for rdata in (*glue, *self._found_addresses(name))}
         for rrtype, is_enabled in ((A, settings.does_ipv4), (AAAA, settings.does_ipv6)):
             question = Question(name, rrtype)
             is_known = rrtype in known and not known[rrtype].is_glue
@@ -148,6 +148,10 @@ class ServerSearch:
                 yield question, Effort.MISSING
             else:
                 yield question, Effort.OTHER_FAMILY
+
+    def _found_addresses(self, name: WireName) -> list[bytes]:
+        known = self._state.resolver.addresses.find(name, self._state.now_s)
+        return [rdata for found in known.values() for rdata in found.rdatas]
 
     def _rank(self, question: Question) -> tuple[bool, ...]:
         """Return the sort key of a lookup within its level."""

@@ -12,6 +12,8 @@ from dns_node.resolver.upstreams.capabilities import (
     describe_omitted,
     rank_of,
 )
+from dns_node.resolver.upstreams.ignored_queries import ADDRESS_QUERIES, MINIMISED_NAMES
+from dns_node.resolver.upstreams.message import is_signed
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.resolver.upstreams.response_kinds import UnusableResponse
 from dns_node.wire.codes import AA
@@ -36,7 +38,7 @@ def evaluate(
         return False
     capabilities, rank = name_server.capabilities, rank_of(result)
     capabilities.is_heard = True
-    if rank is not Rank.FAILURE and attempt.is_rejected:
+    if rank is not Rank.FAILURE and attempt.rejections > 1:
         capabilities.remember(attempt.without, state.now_s)
     if attempt.scope is None:
         return result
@@ -69,14 +71,24 @@ def _suspect_features(
     assert attempt.scope is not None, "a trial may begin"
     is_settled = name_server.capabilities.is_settled(attempt.scope, now_s)
     if isinstance(result, Message) and rank_of(result) is not Rank.FAILURE:
+        if not name_server.is_private:
+            return attempt.has & CASE if not is_settled and _is_surprising(attempt, result) else 0
         # A default forwarder may handle mixed case in general but not for its local names.
         is_bare = not any(record.rrtype == SOA for record in result.authority)
         return attempt.has & CASE if not is_settled or is_bare and attempt.scope == ROOT else 0
-    if is_settled:
+    if is_settled or not (name_server.is_private or attempt.tests_errors):
         return 0
     if name_server.server_cookie:
         return attempt.has & CASE
     return attempt.has & ~EDNS if name_server.capabilities.has_edns else attempt.has
+
+
+def _is_surprising(attempt: Attempt, denial: Message) -> bool:
+    """Return whether the *denial* of a public server is worth another query. Most are not: those of
+    forwarders, signed ones, those of minimised names, and NODATA for types other than A."""
+    if attempt.is_rd or attempt.kind == MINIMISED_NAMES or is_signed(denial):
+        return False
+    return rank_of(denial) is Rank.NO_NAME or attempt.kind == ADDRESS_QUERIES
 
 
 def _is_own_failure(trial: Trial) -> bool:
@@ -102,6 +114,9 @@ def _continue_trial(
         return True
     attempt.trial, attempt.without = None, trial.baseline
     if not is_good:
+        # The native core has counted the denials that are replayed after a fallback.
+        if trial.first is not None and not name_server.is_private and state.handover is None:
+            name_server.capabilities.note_failed_trial(attempt.scope or b"", state.now_s)
         attempt.transport, attempt.has_cookie = UDP, False
         return trial.first or state.now_s < state.until_s
     assert isinstance(result, Message), "it is better than a failure"

@@ -14,15 +14,17 @@ class Attempt:
     - *has*: the optional features that the last query used.
     - *trial*: the running test of whether the server answers better with fewer features, if any.
     - *scope*: the forwarded suffix (b"" for an authoritative server); None disables that test.
+    - *tests_errors*: an error also starts that test at a public server.
     - *is_recheck*: the query has already been repeated because of a suspicious reply.
     - *has_no_tcp*: that repetition failed over TCP.
     - *has_case_mismatch*: UDP replies arrived, but none echoed the letter case of the question.
-    - *is_rejected*: the server has rejected a cookie or EDNS.
+    - *rejections*: number of replies that have rejected a cookie or EDNS.
     """
 
     __slots__ = (
-        "has", "has_cookie", "has_no_tcp", "is_cd", "is_rd", "is_recheck", "is_rejected",
-        "has_case_mismatch", "kind", "scope", "sent_s", "transport", "trial", "without",
+        "has", "has_cookie", "has_no_tcp", "is_cd", "is_rd", "is_recheck", "rejections",
+        "has_case_mismatch", "kind", "scope", "sent_s", "tests_errors", "transport", "trial",
+        "without",
     )  # fmt: skip
 
     def __init__(self, transport: Transport, without: int, is_rd: bool, is_cd: bool, kind: int):
@@ -33,7 +35,8 @@ class Attempt:
         self.is_rd = is_rd
         self.is_cd = is_cd
         self.is_recheck = self.has_cookie = self.has_no_tcp = self.has_case_mismatch = False
-        self.is_rejected = False
+        self.rejections = 0
+        self.tests_errors = False
         self.sent_s = 0.0
         self.scope: WireName | None = None
         self.trial: Trial | None = None
@@ -54,22 +57,23 @@ def first_attempt(
     is_cd: bool,
     transport: Transport,
     scope: WireName | None = None,
+    timeouts: int = 0,
 ) -> Attempt:
     """Return the parameters of the first query to *name_server*, based on its known capabilities
     and the *transport* of its delegation.
 
     *scope* is the suffix for which the server is a forwarder, or b"" for an authoritative server.
-    Unless it is None, a server at a private address may be tested with fewer query features
-    (`capabilities.Trial`).
+    Unless it is None, the server may be tested with fewer query features (`capabilities.Trial`).
+    *timeouts* counts the unanswered queries that suggest such a test.
     """
     transport = name_server.server.transport_for(transport)
     if transport is UDP and name_server.over_tcp_until_s > now_s:
         transport = TCP
     capabilities = name_server.capabilities
     attempt = Attempt(transport, capabilities.without(now_s), is_rd, is_cd, kind)
-    if scope is not None and name_server.is_private and transport is UDP:
+    if scope is not None and transport is UDP:
         attempt.scope = scope
-        if capabilities.begins_silent_trial(name_server.timeouts, now_s):
+        if capabilities.begins_silent_trial(timeouts, now_s):
             attempt.trial = Trial(attempt.without, CASE | COOKIE | EDNS, None)
             attempt.without = attempt.trial.variant
     return attempt

@@ -2,8 +2,8 @@
 
 A well-behaved server reports the problem with FORMERR or a similar rcode (`ask_server`). The
 servers of VPNs and appliances often don't: they deny a name in mixed case, refuse the query, or
-drop it. After such a result, a `Trial` is run for a server at a private address that has not yet
-shown that it understands our queries.
+drop it. After such a result, a `Trial` is run for a server that has not yet shown that it
+understands our queries.
 
 Replies to queries with fewer features are easier to forge. A trial therefore accepts a downgrade
 only after the downgraded query has succeeded twice and the normal query has failed before and
@@ -17,6 +17,7 @@ from typing import Final
 from dns_node.resolver.upstreams.response_kinds import UnusableResponse
 from dns_node.wire.codes import NOERROR, NXDOMAIN
 from dns_node.wire.messages import Message
+from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS, SOA
 
@@ -27,13 +28,17 @@ EDNS: Final = 4
 
 _VARIANTS: Final = (COOKIE, CASE, CASE | COOKIE, COOKIE | EDNS, CASE | COOKIE | EDNS)
 """The downgraded query variants, best first. EDNS is given up last because DNSSEC needs it."""
-TRIAL_QUERIES_MAX: Final = 2 + len(_VARIANTS)
+TRIAL_QUERIES_MAX: Final = 3 + len(_VARIANTS)
 
 REMEMBERED_S: Final = 900.0
 AFTER_SILENCE_S: Final = 3600.0
 """Lifetime of a downgrade for a server that drops normal queries. It is long because detecting such
 a server takes seconds."""
 SILENT_TRIAL_EVERY_S: Final = 5.0
+
+FAILED_TRIALS_MAX: Final = 8
+"""Number of trials without improvement after which a public server is believed. Otherwise a server
+that mostly denies names, such as that of a block list, would get each query twice."""
 
 Result = Message | UnusableResponse | None
 """The result of one query; None if there was no reply."""
@@ -49,15 +54,18 @@ class Rank(IntEnum):
 
 
 def rank_of(result: Result) -> Rank:
-    """Rate how informative a server's response *result* is; a referral counts as records."""
+    """Rate how informative a server's response *result* is; a referral counts as records, unless
+    it leads to the root."""
     if not isinstance(result, Message) or result.rcode not in (NOERROR, NXDOMAIN):
         return Rank.FAILURE
     if result.answer:
         return Rank.RECORDS
     if result.rcode == NXDOMAIN:
         return Rank.NO_NAME
-    types = {record.rrtype for record in result.authority}
-    return Rank.RECORDS if NS in types and SOA not in types else Rank.NO_DATA
+    cuts = {record.owner for record in result.authority if record.rrtype == NS}
+    if not cuts or any(record.rrtype == SOA for record in result.authority):
+        return Rank.NO_DATA
+    return Rank.FAILURE if cuts == {ROOT} else Rank.RECORDS
 
 
 def describe_omitted(without: int) -> str:
@@ -78,12 +86,12 @@ class Capabilities:
     """
 
     __slots__ = (
-        "_next_trial_s", "_settled_until_s", "_was_silent", "_without", "has_edns", "is_heard",
-        "until_s",
+        "_failed_trials", "_next_trial_s", "_settled_until_s", "_was_silent", "_without",
+        "has_edns", "is_heard", "until_s",
     )  # fmt: skip
 
     def __init__(self) -> None:
-        self._without = 0
+        self._without = self._failed_trials = 0
         self.until_s = self._next_trial_s = 0.0
         self._was_silent = self.is_heard = self.has_edns = False
         self._settled_until_s: dict[WireName, float] | None = None
@@ -106,6 +114,12 @@ class Capabilities:
             self._settled_until_s = {}
         until_s = self.until_s if self.without(now_s) else now_s + REMEMBERED_S
         self._settled_until_s[scope] = until_s
+
+    def note_failed_trial(self, scope: WireName, now_s: float) -> None:
+        """Record that a query with fewer features has got no better response."""
+        self._failed_trials = (self._failed_trials + 1) % FAILED_TRIALS_MAX
+        if not self._failed_trials:
+            self.settle(scope, now_s)
 
     def is_settled(self, scope: WireName, now_s: float) -> bool:
         """Return whether the server has recently answered a normal query for the suffix *scope*
@@ -139,7 +153,7 @@ class Trial:
     *variant* is the variant to send next.
     """
 
-    __slots__ = ("_best", "_variants", "baseline", "first", "variant")
+    __slots__ = ("_best", "_may_repeat", "_variants", "baseline", "first", "variant")
 
     def __init__(self, baseline: int, suspects: int, first: Result):
         self.baseline, self.first = baseline, first
@@ -147,6 +161,7 @@ class Trial:
         downgraded = dict.fromkeys(baseline | variant & suspects for variant in _VARIANTS)
         self._variants = [baseline, *(variant for variant in downgraded if variant != baseline)]
         self._best: Rank | None = None
+        self._may_repeat = first is not None
 
     @property
     def has_improved(self) -> bool:
@@ -160,6 +175,9 @@ class Trial:
         tried. *is_hurried*: there is time for only one more variant, so the normal query is
         followed directly by the most downgraded one.
         """
+        if result is None and self._may_repeat:
+            self._may_repeat = False  # The server has replied before, so a datagram was lost.
+            return None
         rank = rank_of(result)
         if self._best is None:
             if rank <= rank_of(self.first):

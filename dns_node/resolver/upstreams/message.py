@@ -1,18 +1,36 @@
 """Composes queries to servers, and matches and parses their responses (RFC 5452 section 9)."""
 
+import re
 import struct
 from typing import Final
 
 import msgspec
 
 from dns_node.diagnostics.errors import WireError
-from dns_node.wire.codes import CD, FORMERR, HEADER_SIZE_OCTETS, NOTIMP, QR, QUERY, RD
+from dns_node.wire.codes import (
+    CD,
+    FORMERR,
+    HEADER_SIZE_OCTETS,
+    NOTIMP,
+    QR,
+    QUERY,
+    RD,
+    REFUSED,
+    SERVFAIL,
+)
 from dns_node.wire.messages import Message, Question, Record, parse
 from dns_node.wire.names import ancestors, end_of_name
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import OPT
+from dns_node.wire.rrtypes import DNSKEY, DS, OPT, RRSIG
 
 PADDING_BLOCK_OCTETS: Final = 128
+
+DNSSEC_RECORDS_MAX: Final = 256
+"""Maximum number of keys, DS records and signatures in a section. It is lower than for other
+records, because the validator compares them in pairs."""
+
+_BADVERS_OPT: Final = re.compile(rb"\0\0\x29..\x01", re.DOTALL)
+"""The start of an OPT record with the upper bits of the response code BADVERS."""
 
 _HEADER: Final = struct.Struct(">HHHHHH")
 _OPT: Final = struct.Struct(">HHIH")
@@ -26,9 +44,12 @@ def parse_response(octets: bytes) -> Message:
     The letter case of our question is randomized (0x20). Where the server has copied that case into
     the data of the answer and authority sections, it is restored to lower case.
     """
-    message = parse(octets)
+    message = parse(octets, is_lenient=True)
     if not message.flags & QR or message.opcode != QUERY:
         raise WireError("not a response to a QUERY")
+    for section in (message.answer, message.authority, message.additional):
+        if sum(record.rrtype in (DNSKEY, DS, RRSIG) for record in section) > DNSSEC_RECORDS_MAX:
+            raise WireError(f"a section has more than {DNSSEC_RECORDS_MAX} keys and signatures")
     for record in message.answer + message.authority:
         if record.spelled_rdata and message.question is not None:
             asked = octets[HEADER_SIZE_OCTETS : HEADER_SIZE_OCTETS + len(message.question.qname)]
@@ -58,6 +79,11 @@ def _without_echo(message: Message, asked: bytes) -> Message:
         tuple(map(restore_case, message.authority)),
     )
     return msgspec.structs.replace(message, answer=answer, authority=authority)
+
+
+def is_signed(response: Message) -> bool:
+    """Return whether the answer or authority section of *response* has a signature."""
+    return any(record.rrtype == RRSIG for record in response.answer + response.authority)
 
 
 def compose_query(
@@ -103,13 +129,15 @@ def is_reply(query: bytes, octets: bytes, *, checks_case: bool = True) -> bool:
     """Return whether *octets* are the reply to *query*, which was made by `compose_query`.
 
     The ID and the question must match the query (RFC 5452 section 9.1), including letter case if
-    *checks_case* is set. A FORMERR or NOTIMP reply may omit the question, provided that it has no
-    answer or authority records.
+    *checks_case* is set. A reply that rejects the query may omit the question, provided that it has
+    no answer or authority records.
     """
     if len(octets) < HEADER_SIZE_OCTETS or octets[:2] != query[:2] or octets[2] & 0xF8 != 0x80:
         return False
     if octets[4:6] == b"\0\0":
-        return octets[6:10] == b"\0\0\0\0" and octets[3] & 15 in (FORMERR, NOTIMP)
+        is_badvers = _BADVERS_OPT.match(octets, HEADER_SIZE_OCTETS) is not None
+        is_rejection = is_badvers or octets[3] & 15 in (FORMERR, SERVFAIL, NOTIMP, REFUSED)
+        return is_rejection and octets[6:10] == b"\0\0\0\0"
     if octets[4:6] != b"\0\1":
         return False
     end = end_of_name(query, HEADER_SIZE_OCTETS) + 4

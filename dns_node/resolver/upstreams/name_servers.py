@@ -95,8 +95,8 @@ class NameServer:
     - *ignored*: the kinds of queries that the server drops.
     - *server_cookie*, *client_cookie*: the server's latest cookie, and our cookie for this server
       (RFC 7873).
-    - *is_private*: the server has a private address or serves a configured route, so it may
-      mishandle optional query features (`capabilities`).
+    - *is_private*: the server has a private address or serves a configured route, so it is
+      likely to mishandle optional query features (`capabilities`).
     """
 
     __slots__ = (

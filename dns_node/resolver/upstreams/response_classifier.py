@@ -4,7 +4,7 @@ A server is queried as an authority for *zone*, and is trusted only for names at
 Only the records that answer the question are kept: the alias chain from the query name, the RRset
 at its end, the SOA and proofs of a negative answer, or one referral towards the name with its DS
 and glue. All other records are dropped, even if they are correct (RFC 5452 section 6, RFC 2181
-section 5.4.1). The alias chain is cut off at a name for which other servers are responsible.
+section 5.4.1). The alias chain is cut off at a name for which other servers may be responsible.
 
 For a forwarder, *zone* is the forwarded suffix, and a referral is unusable. The apex of a name's
 zone may lie above that suffix, and so may the proofs of a negative answer. Signed proofs are kept;
@@ -64,7 +64,7 @@ ALIASES_MAX: Final = 10
 """Maximum number of aliases followed within one response."""
 
 NAME_SERVERS_MAX: Final = 13
-ADDRESSES_MAX: Final = 6
+ADDRESSES_MAX: Final = 12
 """Maximum number of glue addresses accepted per name server and address family."""
 
 PROOFS_MAX: Final = 16
@@ -255,10 +255,23 @@ class _Classifier:
             if name in seen:
                 return UnusableResponse("its aliases form a loop", serves_zone=True)
             seen.add(name)
-            self.leaves_zone = not is_subdomain(name, self.zone) or self.is_elsewhere(name)
+            self.leaves_zone = not self._has_authority_over(name)
             if self.leaves_zone or (name, qtype) in groups:
                 break
         return name
+
+    def _has_authority_over(self, target: WireName) -> bool:
+        """Return whether the answer section can be believed about the *target* of an alias.
+
+        Any name below the apex may be delegated, and some servers still have its old records. So
+        only signed records count there (RFC 2181 section 5.4.1).
+        """
+        if not is_subdomain(target, self.zone) or self.is_elsewhere(target):
+            return False
+        if self.is_forwarder or target == self.zone:
+            return True
+        groups = (self.groups.get((target, rrtype)) for rrtype in (self.question.qtype, CNAME))
+        return all(group is None or group.signatures for group in groups)
 
     def _dname_above(self, name: WireName) -> OwnedRRset | None:
         """Return the DNAME of the nearest ancestor of *name* that has one."""
@@ -289,7 +302,8 @@ class _Classifier:
                 # With AA, the server serves the zone but mishandles the type (RFC 4074).
                 if not is_empty:
                     return UnusableResponse(self.defect, serves_zone=bool(response.flags & AA))
-        if soa is None and self.aliases:
+        # Some servers add their SOA to an alias that they have not followed.
+        if self.aliases and (soa is None or not (self.is_forwarder or self._proofs())):
             return self._alias(target)
         ttl_s = 0 if soa is None else negative_ttl_s(soa.rrset)
         # A filter may send the SOA of its policy zone with a denial, but that is no defect.

@@ -307,7 +307,7 @@ class _Connection(Protocol):
     def _take(self, octets: bytes) -> None:
         message_id = octets[:2]
         inquiry = self.waiting.get(message_id)
-        if inquiry is not None and is_reply(inquiry.query, octets):
+        if inquiry is not None and is_reply(inquiry.query, octets, checks_case=False):
             inquiry.connections.remove(self)
             del self.waiting[message_id]
             self._note_reply()
@@ -331,7 +331,7 @@ class _Connection(Protocol):
         if self.is_over:
             return
         if isinstance(result, bytes):
-            if is_reply(query, reply := query[:2] + result[2:]):
+            if is_reply(query, reply := query[:2] + result[2:], checks_case=False):
                 self._take(reply)
                 return
             result = ConnectionError("the reply does not match the query")

@@ -204,10 +204,14 @@ class ChainOfTrust:
         return checked
 
     def check_proofs(
-        self, authority: Iterable[OwnedRRset], status: ZoneStatus
+        self, authority: Iterable[OwnedRRset], status: ZoneStatus, wildcards: int = 0
     ) -> Validating[Proofs]:
-        """Verify the NSEC and NSEC3 RRsets of *authority* that the zone signed."""
-        left = {NSEC: NSECS_MAX, NSEC3: self.budget.limits.nsec3_per_answer_max}
+        """Verify the NSEC and NSEC3 RRsets of *authority* that the zone signed. Each of the
+        *wildcards* in the answer may add one to the usual limit."""
+        left = {
+            NSEC: NSECS_MAX + wildcards,
+            NSEC3: self.budget.limits.nsec3_per_answer_max + wildcards,
+        }
         good, failures = [], 0
         error: int | None = None
         for owned in authority:

@@ -10,7 +10,7 @@ from dns_node.resolver.question import ExtendedError, OwnedRRset, Security
 from dns_node.resolver.validator.chain_of_trust import ChainOfTrust
 from dns_node.resolver.validator.claim import Claim, ValidationResult, Wanted
 from dns_node.resolver.validator.proofs import Proofs, signer_of, signer_of_proofs, wildcard_proofs
-from dns_node.resolver.validator.signature import describe_error
+from dns_node.resolver.validator.signature import describe_error, is_expanded
 from dns_node.resolver.validator.zone_status import ZoneStatus
 from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
 from dns_node.wire.edns_codes import (
@@ -223,7 +223,8 @@ class ClaimValidation:
     def _proofs_of(self, status: ZoneStatus) -> Generator[Wanted, Claim | None, Proofs]:
         found = self._proofs.get(status.zone)
         if found is None:
-            found = yield from self._chain.check_proofs(self._claim.authority, status)
+            wildcards = sum(map(is_expanded, self._claim.answer))
+            found = yield from self._chain.check_proofs(self._claim.authority, status, wildcards)
             self._proofs[status.zone] = found
         return found
 

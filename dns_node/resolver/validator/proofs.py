@@ -61,7 +61,9 @@ def wildcard_proofs(owned: OwnedRRset, authority: Iterable[OwnedRRset]) -> tuple
     if signer is None:
         return ()
     proofs = (each for each in authority if each.rrset.rrtype in (NSEC, NSEC3))
-    return tuple(each for each in proofs if signer_of(each, preferred=signer) == signer)
+    return tuple(
+        each for each in dict.fromkeys(proofs) if signer_of(each, preferred=signer) == signer
+    )
 
 
 class Proofs(msgspec.Struct, frozen=True, gc=False):

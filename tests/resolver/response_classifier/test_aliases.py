@@ -15,13 +15,15 @@ from dns_node.resolver.upstreams.response_kinds import (
     PositiveAnswer,
     UnusableResponse,
 )
-from tests.resolver.response_classifier.told import SOA, told
+from tests.resolver.response_classifier.told import SIGNATURE, SOA, told
 from tests.resolver.wire import name, owned
 
 
-def test_a_chain_is_followed_within_the_zone_whatever_its_order():
+def test_a_signed_chain_is_followed_within_the_zone_whatever_its_order():
     found = told(
         "a.example.com A",
+        "answer b.example.com 300 " + SIGNATURE.format("CNAME"),
+        "answer c.example.com 300 " + SIGNATURE.format("A"),
         "answer c.example.com 300 A 192.0.2.1",
         "answer b.example.com 300 CNAME c.example.com",
         "answer a.example.com 300 CNAME b.example.com",
@@ -52,7 +54,7 @@ def test_a_circle_of_aliases_and_a_name_with_two_is_of_no_use():
         "answer a.example.com 300 CNAME b.example.com",
         "answer b.example.com 300 CNAME a.example.com",
     )
-    assert isinstance(told("a.example.com A", to_b, to_a), UnusableResponse)
+    assert isinstance(told("a.example.com A", to_b, to_a, is_forwarder=True), UnusableResponse)
     assert isinstance(
         told("a.example.com A", "answer a.example.com 300 CNAME a.example.com"), UnusableResponse
     )
@@ -61,7 +63,9 @@ def test_a_circle_of_aliases_and_a_name_with_two_is_of_no_use():
 
 def test_so_many_aliases_are_followed_in_one_response():
     lines = [f"answer n{at}.example.com 300 CNAME n{at + 1}.example.com" for at in range(20)]
-    found = told("n0.example.com A", *lines, "answer n20.example.com 300 A 192.0.2.1")
+    found = told(
+        "n0.example.com A", *lines, "answer n20.example.com 300 A 192.0.2.1", is_forwarder=True
+    )
     assert isinstance(found, AliasResponse)
     assert len(found.aliases) == ALIASES_MAX and found.target == name(f"n{ALIASES_MAX}.example.com")
 
@@ -72,7 +76,7 @@ def test_rfc6672_a_dname_makes_the_cname_whatever_the_server_made_of_it():
         found = told(
             "a.b.old.example.com A", dname,
             f"answer a.b.old.example.com 0 CNAME a.b.{cname}.example.com",
-            "answer a.b.new.example.com 300 A 192.0.2.1",
+            "answer a.b.new.example.com 300 A 192.0.2.1", is_forwarder=True,
         )  # fmt: skip
         assert isinstance(found, PositiveAnswer) and found.target == name("a.b.new.example.com")
         made = owned("a.b.old.example.com", "CNAME", "a.b.new.example.com")
@@ -133,10 +137,11 @@ def test_rfc6672_2_2_a_name_that_gets_too_long_is_told():
 
 def test_rfc2308_2_1_the_rcode_is_that_of_the_end_of_the_chain():
     cname = "answer a.example.com 300 CNAME b.example.com"
-    found = told("a.example.com A", cname, SOA, rcode="NXDOMAIN")
+    found = told("a.example.com A", cname, SOA, rcode="NXDOMAIN", is_forwarder=True)
     assert isinstance(found, NxDomainResponse) and found.target == name("b.example.com")
     assert len(found.aliases) == 1
-    assert isinstance(told("a.example.com A", cname, SOA), NoDataResponse)
+    assert isinstance(told("a.example.com A", cname, SOA, is_forwarder=True), NoDataResponse)
+    assert isinstance(told("a.example.com A", cname, SOA), AliasResponse)
     # What is outside of the zone is not this server's to deny.
     outside = told("a.example.com A", cname.replace("b.", "b.not"), SOA, rcode="NXDOMAIN")
     assert isinstance(outside, AliasResponse)

@@ -58,7 +58,7 @@ def test_a_referral_has_a_bounded_number_of_servers_and_addresses():
     assert len(found.name_servers.rrset.rdatas) == NAME_SERVERS_MAX
     assert name("ns39.example.com") in found.name_servers.rrset.rdatas, "it has glue"
     [only] = found.glue
-    assert len(only.rrset.rdatas) == 6
+    assert len(only.rrset.rdatas) == 12
 
 
 def test_a_referral_comes_with_the_ds_or_the_proof_that_there_is_none():

@@ -264,6 +264,7 @@ MANGLES: dict[str, Callable[[bytes], bytes]] = {
     ),
     "wrong-question": lambda octets: octets[:13] + bytes([octets[13] ^ 3]) + octets[14:],
     "no-question": lambda octets: octets[:4] + bytes(8),
+    "only-opt": lambda octets: octets[:4] + bytes(7) + b"\1" + octets[octets.index(0, 12) + 5 :],
     "not-a-reply": lambda octets: octets[:2] + bytes([octets[2] & 0x7F]) + octets[3:],
     "wrong-opcode": lambda octets: octets[:2] + bytes([octets[2] | 0x20]) + octets[3:],
     "cut-short": lambda octets: octets[:-3],

@@ -336,7 +336,7 @@ class Player:
             event = Failed(
                 number, False, "connection refused", asked.near_misses, Fault.PORT_CLOSED
             )
-        elif is_reply(asked.ask.query, sent.octets):
+        elif is_reply(asked.ask.query, sent.octets, checks_case=asked.ask.transport is UDP):
             rtt_s = self.now_s - asked.sent_s
             event = Replied(number, sent.octets, rtt_s, asked.near_misses)
         else:

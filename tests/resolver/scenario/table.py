@@ -21,11 +21,12 @@ The costs are measured in Python; the same bounds are enforced with the native c
 
 | measure | counts | limit for any question |
 |---|---|---|
-| queries | queries to servers | {limits.queries_max} (`recursion.limits.queries`) |
+| queries | queries to servers | {limits.queries_max} (`recursion.limits.queries`), \
+plus {limits.queries_per_alias} for each restart |
 | octets | the size of their replies | {limits.octets_max:,} (`recursion.limits.received_kib`) |
 | seconds | the time until the answer | {limits.time_max_s:g} (`recursion.limits.time_ms`) |
 | checks | signatures that are checked | {limits.checks_max} |
-| hashes | rounds of NSEC3 hashing | {limits.nsec3_hashes_max} |
+| hashes | rounds of NSEC3 hashing | {limits.nsec3_hashes_max:,} |
 | restarts | further names to resolve, such as the target of an alias | {limits.restarts_max} |
 | queries-to-ADDRESS | queries to a victim | |
 | per-second-at-ADDRESS | queries per second to a server | |

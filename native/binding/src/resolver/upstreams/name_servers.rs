@@ -255,6 +255,10 @@ methods_with_cells! {
         self.state().settle(scope, now_s);
     }
 
+    fn note_failed_trial(&self, scope: &[u8], now_s: f64) {
+        self.state().note_failed_trial(scope, now_s);
+    }
+
     fn is_settled(&self, scope: &[u8], now_s: f64) -> bool {
         self.state().is_settled(scope, now_s)
     }

@@ -4,10 +4,10 @@
 use crate::resolver::cache::entry_table::EntryTable;
 use crate::resolver::cache::rrset_entry::{Key, Kind, RRsetEntry, WHOLE_NAME};
 use crate::resolver::question::{ancestors, Credibility};
-use crate::rrtypes::{ANY, CNAME, DNAME, DS, KEY, NSEC, RRSIG};
+use crate::rrtypes::{ANY, CNAME, DNAME, DNSKEY, DS, KEY, NSEC, RRSIG};
 
 /// Types for which an alias is not followed.
-pub const CNAME_EXEMPT_TYPES: [u16; 6] = [CNAME, KEY, RRSIG, NSEC, DS, ANY];
+pub const CNAME_EXEMPT_TYPES: [u16; 7] = [CNAME, KEY, RRSIG, NSEC, DS, DNSKEY, ANY];
 
 /// The parameters of a search in the cache.
 #[derive(Clone, Copy, Debug)]

@@ -1,4 +1,4 @@
-//! Sends a question to a server and checks its reply. Every kind of retry is left to Python.
+//! Sends a question to a server and checks its reply. Retries after failures are left to Python.
 
 use std::rc::Rc;
 
@@ -7,7 +7,9 @@ use crate::resolver::iterator::resolution_state::{Reply, ResolutionState};
 use crate::resolver::question::{Question, NOERROR, NXDOMAIN, ROOT};
 use crate::resolver::upstreams::datagrams::Ask;
 use crate::resolver::upstreams::message::{compose_query, parse_response, QueryOptions, Response};
-use crate::resolver::upstreams::name_servers::{NameServer, CASE, COOKIE, EDNS};
+use crate::resolver::upstreams::name_servers::{
+    NameServer, ADDRESS_QUERIES, CASE, COOKIE, EDNS, MINIMISED_NAMES,
+};
 use crate::transport::Transport;
 
 /// Largest reply accepted over UDP.
@@ -24,13 +26,13 @@ pub(super) struct Attempt<'a> {
     pub is_forwarder: bool,
     /// Whether there is no other server to ask.
     pub is_alone: bool,
-    /// The key under which the capabilities of a private server are tested; None for no test.
+    /// The key under which the capabilities of a server are tested; None for no test.
     pub scope: Option<&'a [u8]>,
 }
 
 impl Attempt<'_> {
-    fn scope_for(&self, server: &NameServer, transport: Transport) -> Option<&[u8]> {
-        self.scope.filter(|_| server.is_private() && transport == Transport::Udp)
+    fn scope_for(&self, transport: Transport) -> Option<&[u8]> {
+        self.scope.filter(|_| transport == Transport::Udp)
     }
 }
 
@@ -50,12 +52,32 @@ impl ResolutionState {
         }
         let first = self.next_number();
         for server in servers {
-            self.send(self.make_ask(server, question, attempt)?)?;
+            self.send(self.make_ask(server, question, attempt, 0)?)?;
         }
         let (ask, reply) = self.first_reply(first..self.next_number()).await;
         let response = self.parse_reply(&ask, &reply, attempt.kind)?;
-        self.check_capabilities(&ask, &response, attempt)?;
+        if self.check_capabilities(&ask, &response, attempt)? {
+            self.confirm_denial(&ask, &response, attempt).await?;
+        }
         Ok((ask.server.clone(), response))
+    }
+
+    /// Repeat the query *first* in lower case, and fall back unless it gets the same *denial*.
+    async fn confirm_denial(
+        &self,
+        first: &Ask,
+        denial: &Response,
+        attempt: &Attempt<'_>,
+    ) -> Result<()> {
+        let number = self.next_number();
+        self.send(self.make_ask(first.server.clone(), &first.question, attempt, CASE)?)?;
+        let (ask, reply) = self.first_reply(number..number + 1).await;
+        let response = self.parse_reply(&ask, &reply, attempt.kind)?;
+        if response.rcode != denial.rcode || response.has_records() {
+            return Err(Fallback::Response);
+        }
+        ask.server.capabilities.note_failed_trial(attempt.scope.unwrap_or_default(), self.now());
+        Ok(())
     }
 
     fn make_ask(
@@ -63,17 +85,18 @@ impl ResolutionState {
         server: Rc<NameServer>,
         question: &Question,
         attempt: &Attempt,
+        without: u8,
     ) -> Result<Ask> {
         let (resolver, sent_s, capabilities) = (&self.resolver, self.now(), &server.capabilities);
         let transport = match server.transport_for(attempt.transport) {
             Transport::Udp if server.is_over_tcp(sent_s) => Transport::Tcp,
             transport => transport,
         };
-        let scope = attempt.scope_for(&server, transport);
+        let scope = attempt.scope_for(transport);
         if scope.is_some() && capabilities.is_silent_trial_due(server.timeouts.get(), sent_s) {
             return Err(Fallback::Server);
         }
-        let features = self.features_for(&server, transport);
+        let features = self.features_for(&server, transport) & !without;
         let mut qname = question.qname.clone();
         if features & CASE != 0 {
             let is_untested = scope.is_some_and(|scope| !capabilities.is_settled(scope, sent_s));
@@ -149,23 +172,49 @@ impl ResolutionState {
         Ok(response)
     }
 
-    /// Record what *response* shows about the server. Fall back if a private server may have denied
-    /// the name only because of its letter case (`dns_node.resolver.iterator.trials`).
-    fn check_capabilities(&self, ask: &Ask, response: &Response, attempt: &Attempt) -> Result<()> {
+    /// Record what *response* shows about the server. Return whether a public server may have denied
+    /// the name only because of its letter case, and fall back if a private one may have
+    /// (`dns_node.resolver.iterator.trials`).
+    fn check_capabilities(
+        &self,
+        ask: &Ask,
+        response: &Response,
+        attempt: &Attempt,
+    ) -> Result<bool> {
         let (capabilities, now_s) = (&ask.server.capabilities, self.now());
         capabilities.is_heard.set(true);
         if ask.features & EDNS != 0 && response.has_edns {
             capabilities.has_edns.set(true);
         }
-        let Some(scope) = attempt.scope_for(&ask.server, ask.transport) else { return Ok(()) };
+        let Some(scope) = attempt.scope_for(ask.transport) else { return Ok(false) };
         if response.has_records() {
             capabilities.settle(scope, now_s);
-            return Ok(());
+            return Ok(false);
         }
-        let is_doubtful =
-            !capabilities.is_settled(scope, now_s) || scope == ROOT && !response.has_soa();
-        let suspects = capabilities.without(now_s) | if is_doubtful { CASE } else { 0 };
-        (ask.features & suspects == 0).then_some(()).ok_or(Fallback::Response)
+        if ask.features & capabilities.without(now_s) != 0 {
+            return Err(Fallback::Response);
+        }
+        if ask.features & CASE == 0 {
+            return Ok(false);
+        }
+        let is_settled = capabilities.is_settled(scope, now_s);
+        if ask.server.is_private() {
+            let is_doubtful = !is_settled || scope == ROOT && !response.has_soa();
+            return (!is_doubtful).then_some(false).ok_or(Fallback::Response);
+        }
+        if is_settled
+            || attempt.is_forwarder
+            || attempt.kind == MINIMISED_NAMES
+            || response.is_signed()
+        {
+            return Ok(false);
+        }
+        if response.rcode == NXDOMAIN {
+            return Ok(true);
+        }
+        // A referral to the root gets another test.
+        let is_referral = !response.has_soa() && !response.name_servers_of(ROOT).is_empty();
+        Ok(attempt.kind == ADDRESS_QUERIES && !is_referral)
     }
 }
 

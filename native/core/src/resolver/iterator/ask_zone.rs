@@ -62,6 +62,11 @@ impl ResolutionState {
             return Err(Fallback::Response);
         }
         if let Classified::Answer(answer) = &classified {
+            // A client that validates needs another server of a signed zone.
+            let is_zone_signed = || delegation.ds().is_some_and(|ds| !ds.answer.is_empty());
+            if self.is_cd && !is_partial && !response.is_signed() && is_zone_signed() {
+                return Err(Fallback::Server);
+            }
             self.check_alias_targets(answer, delegation, question.qtype).await?;
             self.explain_block(answer, &server);
             if self.in_progress.borrow().is_empty() {

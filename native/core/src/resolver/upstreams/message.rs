@@ -8,7 +8,7 @@ use crate::name::name_size;
 use crate::query::{FORMERR, HEADER_SIZE_OCTETS};
 use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::question::{Name, OwnedRRset, Question, NOERROR, NXDOMAIN, ROOT};
-use crate::rrtypes::{A, AAAA, NS, OPT, SOA};
+use crate::rrtypes::{A, AAAA, NS, OPT, RRSIG, SOA};
 use crate::sections::{ADDITIONAL, ANSWER, AUTHORITY};
 use crate::transport::UDP_SIZE_OCTETS;
 
@@ -22,7 +22,9 @@ const RD: u16 = 0x0100;
 const RA: u16 = 0x0080;
 const CD: u16 = 0x0010;
 const RCODE_MASK: u16 = 0x000F;
+const SERVFAIL: u16 = 2;
 const NOTIMP: u16 = 4;
+const REFUSED: u16 = 5;
 
 const DO: u16 = 0x8000;
 const PADDING: u16 = 12;
@@ -85,8 +87,8 @@ fn append_words(octets: &mut Vec<u8>, words: &[u16]) {
 
 /// Return whether *octets* are the reply to *query*, which was made by `compose_query`.
 ///
-/// The ID and the question must match, including letter case (RFC 5452 section 9.1). A FORMERR or
-/// NOTIMP reply may omit the question, provided that it has no answer or authority records.
+/// The ID and the question must match, including letter case (RFC 5452 section 9.1). A reply that
+/// rejects the query may omit the question if it has no answer or authority records.
 pub fn is_reply(query: &[u8], octets: &[u8]) -> bool {
     let (Some(ours), Some(theirs)) = (reader::header(query), reader::header(octets)) else {
         return false;
@@ -96,7 +98,11 @@ pub fn is_reply(query: &[u8], octets: &[u8]) -> bool {
         return false;
     }
     if questions == 0 {
-        return answers == 0 && authorities == 0 && matches!(flags & RCODE_MASK, FORMERR | NOTIMP);
+        // The upper bits of the response code are in the OPT record.
+        let is_badvers = matches!(octets[HEADER_SIZE_OCTETS..], [0, 0, 41, _, _, 1, ..]);
+        let is_rejection =
+            is_badvers || matches!(flags & RCODE_MASK, FORMERR | SERVFAIL | NOTIMP | REFUSED);
+        return is_rejection && answers == 0 && authorities == 0;
     }
     let body = &query[HEADER_SIZE_OCTETS..];
     let question = name_size(body).and_then(|size| body.get(..size + 4));
@@ -166,12 +172,18 @@ impl Response {
         if self.answer().next().is_some() {
             return matches!(self.rcode, NOERROR | NXDOMAIN);
         }
-        self.rcode == NOERROR && !self.has_soa() && self.authority().any(|each| each.rrtype == NS)
+        let has_cut = self.authority().any(|each| each.rrtype == NS && each.owner != ROOT);
+        self.rcode == NOERROR && !self.has_soa() && has_cut
     }
 
     /// Return whether the authority section has an SOA record.
     pub fn has_soa(&self) -> bool {
         self.authority().any(|record| record.rrtype == SOA)
+    }
+
+    /// Return whether the answer or authority section has a signature.
+    pub fn is_signed(&self) -> bool {
+        self.answer().chain(self.authority()).any(|record| record.rrtype == RRSIG)
     }
 
     /// Return the name servers that the answer and authority sections list for *apex*.

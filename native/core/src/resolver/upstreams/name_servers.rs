@@ -18,7 +18,7 @@ use hashlink::LinkedHashMap;
 use crate::transport::Transport;
 pub use capabilities::{Capabilities, CASE, COOKIE, EDNS};
 use ignored_queries::{pause_s, IgnoredQueries, SILENT_MAX};
-pub use ignored_queries::{query_kind, ADDRESS_QUERIES};
+pub use ignored_queries::{query_kind, ADDRESS_QUERIES, MINIMISED_NAMES};
 
 const SERVER_OCTETS: usize = 512;
 const LAME_ZONES_MAX: usize = 16;

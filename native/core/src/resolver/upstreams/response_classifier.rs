@@ -19,7 +19,7 @@ use section_rrsets::{adopt_signatures, find, group_records, of_type, sorted_uniq
 const ALIASES_MAX: usize = 10;
 const NAME_SERVERS_MAX: usize = 13;
 /// Maximum number of glue addresses accepted per name server and address family.
-const ADDRESSES_MAX: usize = 6;
+const ADDRESSES_MAX: usize = 12;
 /// Maximum number of NSEC and NSEC3 RRsets accepted from one response.
 const PROOFS_MAX: usize = 16;
 /// The extended errors Forged Answer, Blocked, Censored and Filtered (RFC 8914 section 4).
@@ -128,9 +128,11 @@ impl<'a> Classifier<'a> {
         let mut groups = group_records(self.response.answer(), self.zone);
         adopt_signatures(&mut groups, self.response.additional());
         self.follow_aliases(&groups)?;
-        let answer = match find(&groups, self.target, self.question.qtype) {
+        let has_authority = self.has_authority(&groups);
+        let answer = match find(&groups, self.target, self.question.qtype).filter(|_| has_authority)
+        {
             Some(found) => self.positive(found),
-            None if self.is_chain_cut_off() => {
+            None if !has_authority || self.aliases.len() >= ALIASES_MAX => {
                 let authority = self.group_authority();
                 self.alias(&authority)
             }
@@ -152,14 +154,13 @@ impl<'a> Classifier<'a> {
         answer.map(Classified::Answer)
     }
 
-    /// Follow the aliases from the name in the question. The chain ends where it leaves the zone,
-    /// because *groups* has no records outside it.
+    /// Follow the aliases from the name in the question, as far as the server has authority.
     fn follow_aliases(&mut self, groups: &[Group<'a>]) -> Result<()> {
         let qtype = self.question.qtype;
         if of_type(groups, DNAME).next().is_some() {
             return Err(Fallback::Response);
         }
-        while self.aliases.len() < ALIASES_MAX {
+        while self.aliases.len() < ALIASES_MAX && self.has_authority(groups) {
             if groups.iter().any(|group| group.rrtype == qtype && group.owner == self.target) {
                 break;
             }
@@ -173,9 +174,19 @@ impl<'a> Classifier<'a> {
         Ok(())
     }
 
-    fn is_chain_cut_off(&self) -> bool {
-        let leaves_zone = !self.aliases.is_empty() && !is_at_or_below(self.target, self.zone);
-        leaves_zone || self.aliases.len() >= ALIASES_MAX
+    /// Return whether the answer section can be believed about the target. An alias may lead below
+    /// a zone cut, so only signed records count below the apex (RFC 2181 section 5.4.1).
+    fn has_authority(&self, groups: &[Group<'_>]) -> bool {
+        if self.aliases.is_empty() || self.target == self.zone {
+            return true;
+        }
+        let is_unsigned = |group: &Group<'_>| {
+            group.owner == self.target
+                && [self.question.qtype, CNAME].contains(&group.rrtype)
+                && group.signatures.is_empty()
+        };
+        is_at_or_below(self.target, self.zone)
+            && (self.is_forwarder || !groups.iter().any(is_unsigned))
     }
 
     fn positive(self, found: &Group<'_>) -> Result<Answer> {
@@ -197,7 +208,10 @@ impl<'a> Classifier<'a> {
 
     /// Classify a response that has neither the requested RRset nor a referral.
     fn negative(self, soa: Option<&Group<'_>>, authority: &[Group<'_>]) -> Result<Answer> {
-        if soa.is_none() && !self.aliases.is_empty() {
+        // Some servers add their SOA to an alias that they have not followed.
+        let is_denied =
+            || soa.is_some() && (self.is_forwarder || !self.proofs(authority).is_empty());
+        if !self.aliases.is_empty() && !is_denied() {
             return self.alias(authority);
         }
         // Only a filtering forwarder may send the SOA of another zone, its policy zone.

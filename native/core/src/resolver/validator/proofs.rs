@@ -39,7 +39,13 @@ pub fn wildcard_proofs(owned: &OwnedRRset, authority: &[OwnedRRset]) -> Vec<Owne
         return Vec::new();
     };
     let proofs = authority.iter().filter(|each| matches!(each.rrtype, NSEC | NSEC3));
-    proofs.filter(|each| has_signer(each, signer)).cloned().collect()
+    let mut found = Vec::new();
+    for proof in proofs {
+        if has_signer(proof, signer) && !found.contains(proof) {
+            found.push(proof.clone());
+        }
+    }
+    found
 }
 
 /// Return the zone that claims to have signed the proofs about *name*: that of the SOA, or else of

@@ -17,8 +17,8 @@ use crate::spelling::has_capitals;
 pub const IN: u16 = 1;
 const EDE: u16 = 15;
 
+/// Longer sections are rare, and left to Python.
 const SECTION_RECORDS_MAX: u16 = 256;
-const RRSET_RECORDS_MAX: usize = 100;
 const OPTIONS_MAX: usize = 32;
 /// Maximum number of compression pointers followed in one name.
 const POINTERS_MAX: usize = 32;
@@ -71,16 +71,6 @@ impl Records {
             rdata: &self.octets[entry.rdata.clone()],
             spelled_rdata: &self.octets[entry.spelled_rdata.clone()],
         })
-    }
-
-    fn has_oversized_rrset(&self, section: usize) -> bool {
-        if self.sections[section].len() <= RRSET_RECORDS_MAX {
-            return false;
-        }
-        let mut keys: Vec<_> =
-            self.section(section).map(|each| (each.rrtype, each.owner)).collect();
-        keys.sort_unstable();
-        keys.chunk_by(PartialEq::eq).any(|rrset| rrset.len() > RRSET_RECORDS_MAX)
     }
 }
 
@@ -203,7 +193,7 @@ impl<'m> Reader<'m> {
         for _ in 0..count {
             self.read_record(section)?;
         }
-        (!self.records.has_oversized_rrset(section)).then_some(())
+        Some(())
     }
 
     fn read_record(&mut self, section: usize) -> Option<()> {

@@ -1,7 +1,6 @@
 //! The query features that a server supports (`dns_node.resolver.upstreams.capabilities`).
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 
 /// The bit for mixed case (0x20) in a set of features.
 pub const CASE: u8 = 1;
@@ -13,6 +12,7 @@ pub const EDNS: u8 = 4;
 const REMEMBERED_S: f64 = 900.0;
 const AFTER_SILENCE_S: f64 = 3600.0;
 const SILENT_TRIAL_EVERY_S: f64 = 5.0;
+const FAILED_TRIALS_MAX: u8 = 8;
 
 /// The features that one server is known to support. For *scope*, see `Delegation::scope`.
 #[derive(Debug, Default)]
@@ -25,7 +25,8 @@ pub struct Capabilities {
     until_s: Cell<f64>,
     was_silent: Cell<bool>,
     next_trial_s: Cell<f64>,
-    settled_until_s: RefCell<BTreeMap<Vec<u8>, f64>>,
+    settled_until_s: RefCell<Vec<(Vec<u8>, f64)>>,
+    failed_trials: Cell<u8>,
 }
 
 impl Capabilities {
@@ -50,12 +51,26 @@ impl Capabilities {
     pub fn settle(&self, scope: &[u8], now_s: f64) {
         let is_downgraded = self.without(now_s) != 0;
         let until_s = if is_downgraded { self.until_s.get() } else { now_s + REMEMBERED_S };
-        self.settled_until_s.borrow_mut().insert(scope.to_vec(), until_s);
+        let mut settled = self.settled_until_s.borrow_mut();
+        settled.retain(|(other, _)| other != scope);
+        settled.reserve_exact(1);
+        settled.push((scope.to_vec(), until_s));
+    }
+
+    /// Record that a query with fewer features has got no better response.
+    pub fn note_failed_trial(&self, scope: &[u8], now_s: f64) {
+        self.failed_trials.set((self.failed_trials.get() + 1) % FAILED_TRIALS_MAX);
+        if self.failed_trials.get() == 0 {
+            self.settle(scope, now_s);
+        }
     }
 
     /// Whether the server has recently answered a normal query for *scope* with records.
     pub fn is_settled(&self, scope: &[u8], now_s: f64) -> bool {
-        self.settled_until_s.borrow().get(scope).is_some_and(|&until_s| until_s > now_s)
+        self.settled_until_s
+            .borrow()
+            .iter()
+            .any(|(other, until_s)| other == scope && *until_s > now_s)
     }
 
     /// Whether it is time to test if the server drops normal queries but answers simpler ones.

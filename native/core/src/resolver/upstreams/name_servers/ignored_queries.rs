@@ -7,10 +7,11 @@ use crate::rrtypes::A;
 
 /// The kind of queries for type A, which every working server answers.
 pub const ADDRESS_QUERIES: u8 = query_kind(A, false);
+/// The kind of all queries for minimised names.
+pub const MINIMISED_NAMES: u8 = 0;
 /// Number of consecutive timeouts after which backoff starts.
 pub const SILENT_MAX: u32 = 4;
 
-const MINIMISED_NAMES: u8 = 0;
 const KINDS: u16 = 61;
 const PAUSE_S: f64 = 1.0;
 const PAUSE_MAX_S: f64 = 15.0;
