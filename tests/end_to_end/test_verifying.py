@@ -13,6 +13,7 @@ from dns_node.integrations.importing.verify.update_probes import Probe
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
+from tests.end_to_end.newcomer import Newcomer
 from tests.end_to_end.other_servers import OldServer, run
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.test_moving_in import KNOT_CONF, PDNS_CONF, SECRET
@@ -81,6 +82,20 @@ def test_a_changed_exception_is_found_and_a_repeated_import_applies_it(newcomer,
         finally:
             old.stop()
         assert (before.returncode, after.returncode) == (1, 0), before.stdout + after.stdout
+
+
+def test_the_order_of_addresses_is_not_a_difference(newcomer: Newcomer, tmp_path: Path) -> None:
+    folder = tmp_path / "bind"
+    folder.mkdir()
+    (folder / "public").write_text(PUBLIC + "".join(f"many A 192.0.2.{n}\n" for n in range(20)))
+    text = OPTIONS + 'zone "a.example" { type primary; file "public"; allow-transfer { none; }; };'
+    old = OldServer(folder, "named.conf", text, awaited="a.example")
+    newcomer.cluster.done(0, "SETTINGS round_robin true")
+    old.start()
+    try:
+        assert '"round_robin": true' in newcomer.moves_in(str(old.file), zones=1, old=old)
+    finally:
+        old.stop()
 
 
 def verify(newcomer, old: OldServer, *words: str) -> tuple[int, list[str], str]:
