@@ -1,5 +1,7 @@
 """Resolves a question, following aliases from name to name (RFC 1034 section 5.3.3)."""
 
+import math
+from contextlib import suppress
 from typing import Final
 
 from dns_node.resolver.budget import BudgetExceeded
@@ -41,6 +43,9 @@ from dns_node.wire.rrset import WireName
 
 BOGUS_RETRIES_MAX: Final = 2
 """How many more servers are asked after a bogus response."""
+
+CD_TIMEOUTS_MAX: Final = 3
+"""Number of timeouts after which a question with CD stops looking for a valid response."""
 
 _CODES_ON_SUCCESS: Final = frozenset((
     UNSUPPORTED_DNSKEY_ALGORITHM, UNSUPPORTED_DS_DIGEST_TYPE, DNSSEC_INDETERMINATE,
@@ -326,8 +331,10 @@ def _ask_and_validate(
             if state.falls_back():
                 continue
             return _NO_ANSWER
-        classified, delegation, asked = found
         state.upstream = state.answered_by
+        if state.is_cd and resolver.validator is not None:
+            found = yield from _prefer_valid(state, question, found)
+        classified, delegation, asked = found
         if isinstance(classified, Refusal):
             return upstream_filter.refused(state, question)
         if not state.validates:
@@ -370,6 +377,35 @@ def _ask_and_validate(
     if local is None:
         _note_answer(state, question)
     return result
+
+
+def _prefer_valid(
+    state: ResolutionState, question: Question, first: referrals.Found
+) -> Subtask[referrals.Found]:
+    """Return the response *first* to a question with CD, unless it is bogus and another server of
+    the signed zone has a valid one. A client that validates can't ask that server itself."""
+    resolver, zone = state.resolver, first[1]
+    avoided = frozenset(filter(None, [state.answered_by]))
+    is_signed = zone.ds is not None and zone.ds.answer
+    if not is_signed or not resolver.has_other_servers(zone, avoided, state.now_s):
+        return first
+    found: referrals.Found | None = first
+    # The client may have set CD because the keys can't be had, so it must not wait long for them.
+    state.timeouts_max = state.timeouts + CD_TIMEOUTS_MAX
+    with suppress(BudgetExceeded):
+        while found is not None:
+            classified, delegation, asked = found
+            validated = yield from validate(state, asked, classified, delegation, 0)
+            if validated.security is not Security.BOGUS:
+                first = found
+                break
+            has_others = resolver.has_other_servers(delegation, avoided, state.now_s)
+            if len(avoided) > BOGUS_RETRIES_MAX or not has_others:
+                break
+            found = yield from referrals.follow(state, question, 0, avoided)
+            avoided |= set(filter(None, [state.answered_by]))
+    state.timeouts_max = math.inf
+    return first
 
 
 def _is_anchored(state: ResolutionState, question: Question, delegation: Delegation) -> bool:

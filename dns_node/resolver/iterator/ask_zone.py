@@ -11,7 +11,6 @@ from dns_node.resolver.iterator.server_search import Effort, ServerSearch
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.ignored_queries import MINIMISED_NAMES, query_kind
-from dns_node.resolver.upstreams.message import is_signed
 from dns_node.resolver.upstreams.name_servers import NameServer, choose
 from dns_node.resolver.upstreams.outage import EXPLANATION
 from dns_node.resolver.upstreams.response_classifier import classify_response
@@ -21,7 +20,6 @@ from dns_node.resolver.upstreams.response_kinds import (
     NoDataResponse,
     NxDomainResponse,
     PositiveAnswer,
-    ReferralResponse,
     UnusableResponse,
 )
 from dns_node.wire.codes import AA, NOTAUTH, REFUSED
@@ -254,19 +252,7 @@ class _ZoneQuery:
         is_answer = isinstance(classified, PositiveAnswer | NoDataResponse | NxDomainResponse)
         if is_answer and response.flags & AA:
             _add_child_servers(state, delegation, response)
-        if self._needs_signatures(classified) and not is_signed(response):
-            return UnusableResponse("its signatures are missing", last_resort=classified)
         return classified
-
-    def _needs_signatures(self, classified: ClassifiedResponse) -> bool:
-        """Return whether *classified* is an answer from a signed zone for a client that validates.
-        That client can't choose another server, so this resolver has to."""
-        if not self._state.is_cd or self._kind == MINIMISED_NAMES:
-            return False
-        if isinstance(classified, ErrorResponse | ReferralResponse | UnusableResponse):
-            return False
-        ds = self._delegation.ds
-        return ds is not None and bool(ds.answer)
 
     def _accept(
         self, classified: ClassifiedResponse, name_server: NameServer

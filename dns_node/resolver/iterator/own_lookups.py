@@ -46,11 +46,11 @@ def find_addresses(
             return result
         # Changes to our own zones should take effect at once.
         ttl_s = 0 if result.is_local else min(ttl_s, result.ttl_s)
+        rdatas = usable_addresses(state, result.answer)
         if result.target is None:
             break
         state.budget.charge_address_lookup()
         question = Question(result.target, question.qtype)
-    rdatas = usable_addresses(state, result.answer)
     if not rdatas:
         ttl_s = min(ttl_s, ABSENT_S_MAX)
     return Addresses(rdatas, state.now_s + max(ttl_s, TTL_S_MIN))

@@ -32,7 +32,8 @@ DELEGATED_S: Final = 1.0
 """Time allowed for the servers of a delegation from one of our own zones, before the upstreams are
 tried."""
 
-_Found = tuple[ClassifiedResponse, Delegation, Question]
+Found = tuple[ClassifiedResponse, Delegation, Question]
+"""A response, the delegation whose servers sent it, and the question that they were asked."""
 
 
 def follow(
@@ -43,7 +44,7 @@ def follow(
     local: Delegation | None = None,
     *,
     wants_glue: bool = False,
-) -> Subtask[_Found | None]:
+) -> Subtask[Found | None]:
     """Follow referrals until a server answers *question*. Raises BudgetExceeded.
 
     Return the response, the delegation whose servers sent it, and the question that they were
@@ -69,7 +70,7 @@ def _forward_delegated(
     avoided: frozenset[NameServer],
     local: Delegation,
     upstreams: Delegation,
-) -> Subtask[_Found | None]:
+) -> Subtask[Found | None]:
     """Resolve a *question* below *local*, a delegation from one of our own zones, in forwarding
     mode.
 
@@ -113,7 +114,7 @@ def _descend(
     avoided: frozenset[NameServer],
     local: Delegation | None,
     wants_glue: bool,
-) -> Subtask[_Found | None]:
+) -> Subtask[Found | None]:
     qname = question.qname
     start = yield from _begin_descent(state, question, local)
     delegation, minimises, chosen = start.delegation, start.minimises, start.name

@@ -32,7 +32,7 @@ class Resolver(ResolverState):
     ) -> Resolution:
         """Return the resolution of *question*, not yet started.
 
-        - *is_cd*: the client does its own validation, so nothing is validated here (RFC 4035
+        - *is_cd*: the client does its own validation, so it also gets bogus data (RFC 4035
           section 3.2.2).
         - *is_refresh*: ignore the cached answer to the question itself (prefetch).
         - *local* looks names up in our own zones: the question itself, alias targets and name

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from dns_node.resolver.budget import BudgetExceeded
 from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.iterator import referrals
 from dns_node.resolver.iterator.ask_server import question_text
@@ -132,6 +133,8 @@ def fetch_needed(
             found = yield from referrals.follow(state, question, depth, avoided)
     finally:
         state.in_progress.pop()
+    if found is None and state.timeouts >= state.timeouts_max:
+        raise BudgetExceeded("timeouts_max")  # The zone must not be cached as bogus for this.
     if found is None:
         return None
     classified, delegation, asked = found

@@ -88,10 +88,20 @@ def test_a_server_that_only_denies_names_soon_gets_one_query_for_each():
     assert [exchange.cost.queries for exchange in exchanges[8:]] == [1] * 4
 
 
-def test_a_validating_client_gets_the_answer_of_a_server_with_signatures():
-    rules = ["first 1: zone without-signatures"]
-    [exchange] = play_zone(rules, ["www.example. A cd"], options="signed")
-    assert exchange.outcome.answer[0].rrset.signatures
+@pytest.mark.parametrize("damage", ["without-signatures", "broken-signatures"])
+def test_a_validating_client_gets_the_answer_of_a_server_with_valid_signatures(damage):
+    questions = ["www.example. A cd", "www.example. A"]
+    with_cd, validated = play_zone([f"first 1: zone {damage}"], questions, options="signed")
+    assert with_cd.outcome.answer[0].rrset == validated.outcome.answer[0].rrset
+
+
+@pytest.mark.parametrize(
+    "rule", ["over udp: zone broken-signatures", "for example. DNSKEY: silent"]
+)
+def test_a_validating_client_gets_an_answer_in_time_if_none_is_valid(rule):
+    [exchange] = play_zone([rule], ["www.example. A cd"], options="signed")
+    assert address_of(exchange) == "192.0.2.80"
+    assert exchange.cost.seconds < 1.9
 
 
 @pytest.mark.parametrize(

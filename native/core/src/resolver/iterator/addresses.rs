@@ -51,8 +51,14 @@ impl ResolutionState {
         }
     }
 
+    /// Whether *known* is a single server, and *delegation* has no other name server to look up.
+    pub(super) fn is_only_server(&self, delegation: &Delegation, known: &[Rc<NameServer>]) -> bool {
+        known.len() == 1
+            && !delegation.names.borrow().iter().any(|name| self.is_unresolved(delegation, name))
+    }
+
     /// Whether the name server *name* of *delegation* has neither glue nor a current lookup.
-    pub(super) fn is_unresolved(&self, delegation: &Delegation, name: &[u8]) -> bool {
+    fn is_unresolved(&self, delegation: &Delegation, name: &[u8]) -> bool {
         delegation.glue_of(name).is_empty()
             && self.resolver.addresses.borrow_mut().find(name, self.now()).next().is_none()
     }

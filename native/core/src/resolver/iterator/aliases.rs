@@ -10,6 +10,7 @@ use crate::resolver::iterator::validation::unvalidated;
 use crate::resolver::question::{
     Credibility, LookupResult, Outcome, OwnedRRset, Question, Security, TTL_S_MAX,
 };
+use crate::resolver::upstreams::delegation::Delegation;
 use crate::rrtypes::{DNAME, OPT, RRSIG};
 
 /// The prefix of names whose answers depend on the trust anchors (RFC 8509).
@@ -112,12 +113,23 @@ impl ResolutionState {
         Some(result)
     }
 
+    /// Whether the zone of *delegation* is signed, and may have more than one server.
+    fn is_signed_with_other_servers(&self, delegation: &Delegation) -> bool {
+        delegation.ds().is_some_and(|ds| !ds.answer.is_empty())
+            && !self.is_only_server(delegation, &self.servers_of(delegation))
+    }
+
     /// Ask servers about *question*, validate their answer and cache it.
     async fn ask(&self, question: &Question) -> Result<LookupResult> {
         let mut found = self.follow_referrals(question, 0).await?;
         let claim = found.take_claim();
         let mut validated = match &self.resolver.validator {
             Some(validator) if !self.is_cd => self.validate(validator, claim).await?,
+            Some(validator) if self.is_signed_with_other_servers(&found.delegation) => {
+                // If the response is bogus, Python looks for a server with a valid one.
+                self.validate(validator, claim.clone()).await?;
+                unvalidated(claim)
+            }
             _ => unvalidated(claim),
         };
         validated.errors.drain(..).for_each(|error| self.explain(error));

@@ -44,10 +44,7 @@ impl ResolutionState {
         }
         let (is_forwarder, is_parallel) =
             (delegation.is_forwarder, delegation.in_parallel.get() > 1);
-        let is_alone = !is_partial
-            && !is_parallel
-            && known.len() == 1
-            && !delegation.names.borrow().iter().any(|name| self.is_unresolved(delegation, name));
+        let is_alone = !is_partial && !is_parallel && self.is_only_server(delegation, &known);
         let servers = if depth > 0 && delegation.servers.is_empty() {
             Vec::from_iter(self.choose_for_lookup(&known, &delegation.apex, kind, depth))
         } else {
@@ -62,11 +59,6 @@ impl ResolutionState {
             return Err(Fallback::Response);
         }
         if let Classified::Answer(answer) = &classified {
-            // A client that validates needs another server of a signed zone.
-            let is_zone_signed = || delegation.ds().is_some_and(|ds| !ds.answer.is_empty());
-            if self.is_cd && !is_partial && !response.is_signed() && is_zone_signed() {
-                return Err(Fallback::Server);
-            }
             self.check_alias_targets(answer, delegation, question.qtype).await?;
             self.explain_block(answer, &server);
             if self.in_progress.borrow().is_empty() {
