@@ -282,6 +282,9 @@ pub struct QuestionLimitsSection {
     pub discard_ms: u32,
     /// Queries to servers for one question.
     pub queries: u32,
+    /// Additional queries for each alias (CNAME) that a question follows; null: 6, or 0 if
+    /// `queries` differs from its default.
+    pub queries_per_alias: Option<u32>,
     /// Total size of all replies to the queries for one question.
     pub received_kib: u32,
     /// How long resolving one question may take.
@@ -298,6 +301,7 @@ impl Default for QuestionLimitsSection {
             negative_answers_per_s: 100,
             discard_ms: 1900,
             queries: 50,
+            queries_per_alias: None,
             received_kib: 64,
             time_ms: 6000,
         }
