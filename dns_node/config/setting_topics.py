@@ -162,6 +162,7 @@ TITLES: Final = {
     "recursion.limits.negative_answers_per_s": "Negative answers per client",
     "recursion.limits.discard_ms": "When an answer is too late",
     "recursion.limits.queries": "Queries per question",
+    "recursion.limits.queries_per_alias": "Additional queries per alias",
     "recursion.limits.received_kib": "Data per question",
     "recursion.limits.time_ms": "Time per question",
     "limits.tcp_idle_s": "Idle time of TCP connections",

@@ -20,6 +20,7 @@ from dns_node.resolver.upstreams.name_servers import (
     FIRST_TIMEOUT_S,
     OVER_TCP_S,
     STREAM_TIMEOUT_S,
+    TIMEOUT_MIN_S,
     NameServer,
 )
 from dns_node.resolver.upstreams.response_kinds import ErrorResponse, UnusableResponse
@@ -122,7 +123,7 @@ def send_query(
     payload, cookie = None, b""
     if not attempt.without & EDNS:
         # Some paths drop large datagrams. A truncated reply gets through, and leads to TCP.
-        may_be_too_large = tries >= 2 and name_server.capabilities.is_heard and attempt.scope == b""
+        may_be_too_large = tries >= 2 and attempt.scope == b""
         payload = SMALL_PAYLOAD_OCTETS if may_be_too_large else UDP_SIZE_OCTETS
         attempt.has |= EDNS
         is_clear_text = attempt.transport is UDP or attempt.transport is TCP
@@ -165,9 +166,10 @@ def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: 
     elif not trial.has_improved:
         timeout_s = FIRST_TIMEOUT_S  # The server is probably just down.
     else:
-        timeout_s = name_server.timeout_s(0) + (
-            RESENT_S if trial.variant == trial.baseline else 0.0
-        )
+        # The server has just replied, so the timeouts of concurrent questions don't count.
+        timeout_s = max(TIMEOUT_MIN_S, 3 * name_server.rtt_s)
+        if trial.variant == trial.baseline:
+            timeout_s += RESENT_S
     return timeout_s if attempt.transport is UDP else timeout_s + STREAM_TIMEOUT_S
 
 

@@ -35,6 +35,9 @@ TRIES_MAX: Final = 4
 PARTIAL_TRIES_MAX: Final = 2
 """Maximum number of queries to one server for a minimised name. Some servers never answer such
 names, so the full name is tried early."""
+PARTIAL_TIMEOUTS_MAX: Final = 4
+"""Maximum number of timeouts for a minimised name at all servers together."""
+
 LAME_TRIES_MAX: Final = 3
 """Maximum number of lame servers that get a question when no other server answers. They may have
 rejected only one name."""
@@ -135,7 +138,7 @@ class _ZoneQuery:
         self._is_probe = is_probe
         self._tries: dict[NameServer, int] = dict.fromkeys(avoided, _NEVER)
         self._tries_max = PARTIAL_TRIES_MAX if kind == MINIMISED_NAMES else TRIES_MAX
-        self._timeouts_max = state.timeouts_max
+        self._timeouts_left = PARTIAL_TIMEOUTS_MAX if kind == MINIMISED_NAMES else math.inf
         self._lame_tries = 0
         self._suspect: NameServer | None = None
         """A public server whose error may be due to mixed case, a cookie or EDNS."""
@@ -148,8 +151,10 @@ class _ZoneQuery:
         """Return the first good response, or else a defective one that can be used, or None."""
         state, delegation = self._state, self._delegation
         try:
-            while name_server := (yield from self._next_server()):
+            while self._timeouts_left > 0 and (name_server := (yield from self._next_server())):
+                timeouts_before = state.timeouts
                 classified = yield from self._ask(name_server)
+                self._timeouts_left -= state.timeouts - timeouts_before
                 if isinstance(classified, ErrorResponse | UnusableResponse):
                     self._note_unusable(name_server, classified)
                 elif classified is not None:
@@ -167,7 +172,7 @@ class _ZoneQuery:
 
     def _next_server(self) -> Subtask[NameServer | None]:
         """Return the server to ask next, or None to give up. Before a server is asked again, more
-        addresses are looked up, and servers that were lame or sent an error get a chance."""
+        addresses are looked up."""
         state, search, apex = self._state, self._search, self._delegation.apex
         while True:
             if begun := state.asked_by_core(self._question, search.servers, self._tries):
@@ -177,23 +182,32 @@ class _ZoneQuery:
             tries = _NEVER if best is None else self._tries.get(best, 0)
             if not tries or not (yield from search.find_more(self._effort(tries))):
                 break
-        if state.now_s >= state.until_s or state.timeouts >= self._timeouts_max:
+        if state.now_s >= state.until_s or state.timeouts >= state.timeouts_max:
             return None
-        if tries > 1 and self._lame_tries < LAME_TRIES_MAX:
-            lame = [
-                each
-                for each in search.servers
-                if each.is_lame(apex, state.now_s, self._kind)
-                and (each, apex, self._question) not in state.rejected
-            ]
-            if chosen := self._choose(lame, None):
-                self._lame_tries += 1
-                return chosen
-        if tries > 1 and self._suspect and not (self._has_tested or self._last_resort):
-            self._has_tested = True
-            self._tries[self._suspect] = 0
-            return self._suspect
-        return best
+        if best is not None and tries <= 1 and not _seems_down(best, state.now_s):
+            return best
+        if self._is_served and (self._last_resort or self._kind == MINIMISED_NAMES):
+            return None
+        return self._second_chance() or best
+
+    def _second_chance(self) -> NameServer | None:
+        """Return a server that was lame for other questions, or else one whose error for this
+        question is worth a test with plainer queries."""
+        state, apex = self._state, self._delegation.apex
+        lame = [
+            each
+            for each in self._search.servers
+            if each.is_lame(apex, state.now_s, self._kind)
+            and (each, apex, self._question) not in state.rejected
+        ]
+        if self._lame_tries < LAME_TRIES_MAX and (chosen := self._choose(lame, None)):
+            self._lame_tries += 1
+            return chosen
+        if self._suspect is None or self._has_tested:
+            return None
+        self._has_tested = True
+        self._tries[self._suspect] = 0
+        return self._suspect
 
     def _effort(self, tries: int) -> Effort:
         """Return how hard to look for more servers, if the best one has had *tries* queries."""
@@ -281,8 +295,7 @@ class _ZoneQuery:
         else:
             is_lame = False
             self._last_resort = classified.last_resort, name_server
-            timeouts_max = self._state.timeouts + LAST_RESORT_TIMEOUTS_MAX
-            self._timeouts_max = min(self._timeouts_max, timeouts_max)
+            self._timeouts_left = min(self._timeouts_left, LAST_RESORT_TIMEOUTS_MAX)
         if is_lame and not self._delegation.is_forwarder and self._kind != MINIMISED_NAMES:
             name_server.note_lame(self._delegation.apex, self._state.now_s, self._kind)
             self._state.rejected.add((name_server, self._delegation.apex, self._question))
@@ -306,6 +319,10 @@ class _ZoneQuery:
             return
         if all(each.is_paused(now_s) or each.is_lame(delegation.apex, now_s) for each in servers):
             delegation.note_failure(now_s)
+
+
+def _seems_down(name_server: NameServer, now_s: float) -> bool:
+    return name_server.timeouts > 1 or name_server.family.last_until_s > now_s
 
 
 def _check_outage(state: ResolutionState, delegation: Delegation) -> bool:

@@ -106,7 +106,8 @@ def _continue_trial(
     """Process the *result* of a test query. Return the response to use, False if there is none, or
     True if another query must be sent."""
     left_s = state.budget.deadline_s - state.now_s
-    is_good = trial.take(result, is_hurried=left_s < 2 * name_server.timeout_s(0))
+    is_hurried = name_server.is_private and left_s < 2 * name_server.timeout_s(0)
+    is_good = trial.take(result, is_hurried=is_hurried)
     if is_good is None:
         # The server works, so no time needs to be reserved for falling back to recursion.
         state.until_s = state.budget.deadline_s

@@ -74,6 +74,8 @@ def first_attempt(
     if scope is not None and transport is UDP:
         attempt.scope = scope
         if capabilities.begins_silent_trial(timeouts, now_s):
-            attempt.trial = Trial(attempt.without, CASE | COOKIE | EDNS, None)
+            # Timeouts have too many causes to give up DNSSEC at a public server.
+            suspects = CASE | COOKIE | EDNS if name_server.is_private else CASE | COOKIE
+            attempt.trial = Trial(attempt.without, suspects, None)
             attempt.without = attempt.trial.variant
     return attempt

@@ -294,8 +294,8 @@ class _Classifier:
                 return referral
             if self.is_forwarder and self._is_referral():
                 return UnusableResponse("it sends a referral, so it does not resolve this name")
-            # Signed proofs count as authoritative, even without AA and SOA.
-            is_credible = response.flags & AA or self._proofs()
+            # Signed proofs count as authoritative, even without AA and SOA, except in a referral.
+            is_credible = response.flags & AA or self._proofs() and not self._is_referral()
             if not self.is_forwarder and (not is_credible or self._refers_upwards()):
                 self.defect = "it sends neither an answer nor a referral below the zone"
                 is_empty = not any(record.rrtype in (NS, SOA) for record in response.authority)
@@ -322,7 +322,7 @@ class _Classifier:
         return kind(tuple(self.aliases), target, soa, self._proofs(), credibility, ttl_s)
 
     def _is_referral(self) -> bool:
-        """Return whether a forwarder's response without answer and SOA is a referral (RFC 2308
+        """Return whether a response without answer and SOA is a referral (RFC 2308
         section 2.2). With AA, the NS records of the zone itself do not count as a referral."""
         owners = {record.owner for record in self.response.authority if record.rrtype == NS}
         return bool(owners) and not (self.response.flags & AA and owners == {self.zone})

@@ -287,6 +287,10 @@ class ChainOfTrust:
         if claim is not None and (claim := claim.at(self.now_s)) is None:
             claim = yield Wanted(asked, True)
         if claim is None:
+            # Below an unsigned delegation, the DS would make no difference.
+            above = above or (yield from self.enclosing(parent(zone), None))
+            if above.security is Security.INSECURE:
+                return self._inherited(zone, above)
             text = "no server answers whether it has a DS"
             return self._bogus(zone, DNSSEC_BOGUS, text, is_unanswered=True)
         for owned in claim.answer:

@@ -8,7 +8,7 @@ from dns_node.resolver.upstreams.response_kinds import (
     NoDataResponse,
     UnusableResponse,
 )
-from tests.resolver.response_classifier.told import EXAMPLE, SOA, WWW, told
+from tests.resolver.response_classifier.told import EXAMPLE, SIGNATURE, SOA, WWW, told
 from tests.resolver.wire import question, response
 
 
@@ -50,3 +50,14 @@ def test_a_response_to_another_question_is_of_no_use():
     made = response("www.example.com A", WWW)
     for asked in ("www.example.com AAAA", "www2.example.com A"):
         assert isinstance(classify_response(made, question(asked), EXAMPLE), UnusableResponse)
+
+
+def test_the_parents_referral_with_its_proof_is_not_a_denial():
+    found = told(
+        "www.example.com A",
+        "authority example.com 900 NS ns.example.com",
+        "authority example.com 900 NSEC f.com. NS",
+        "authority example.com 900 " + SIGNATURE.format("NSEC"),
+        flags="",
+    )
+    assert isinstance(found, UnusableResponse) and not found.last_resort

@@ -51,8 +51,10 @@ impl ResolutionState {
             return Err(Fallback::Timeout);
         }
         let first = self.next_number();
-        for server in servers {
-            self.send(self.make_ask(server, question, attempt, 0)?)?;
+        // If one server needs Python, none is asked here.
+        let asks = servers.into_iter().map(|server| self.make_ask(server, question, attempt, 0));
+        for ask in asks.collect::<Result<Vec<_>>>()? {
+            self.send(Ask { number: self.next_number(), ..ask })?;
         }
         let (ask, reply) = self.first_reply(first..self.next_number()).await;
         let response = self.parse_reply(&ask, &reply, attempt.kind)?;

@@ -45,11 +45,19 @@ impl ResolutionState {
         let (is_forwarder, is_parallel) =
             (delegation.is_forwarder, delegation.in_parallel.get() > 1);
         let is_alone = !is_partial && !is_parallel && self.is_only_server(delegation, &known);
+        let has_lame = known.iter().any(|each| each.is_lame(&delegation.apex, self.now(), kind));
         let servers = if depth > 0 && delegation.servers.is_empty() {
             Vec::from_iter(self.choose_for_lookup(&known, &delegation.apex, kind, depth))
         } else {
             self.best_servers(delegation, known, kind)
         };
+        // Python prefers a lame server to one that seems down.
+        let seems_down = |each: &Rc<NameServer>| {
+            each.timeouts.get() > 1 || each.family.last_until_s.get() > self.now()
+        };
+        if has_lame && servers.iter().any(seems_down) {
+            return Err(Fallback::Server);
+        }
         let (transport, scope) = (delegation.transport, Some(delegation.scope()));
         let attempt = Attempt { kind, transport, is_forwarder, is_alone, scope };
         let first = self.next_number();

@@ -268,8 +268,9 @@ impl<'a> Classifier<'a> {
             return cuts.any(|cut| !is_authoritative || cut != self.zone);
         }
         let refers_upwards = cuts.any(|cut| cut != self.zone && is_at_or_below(self.zone, cut));
-        // Signed proofs count as authoritative, even without AA and SOA.
-        refers_upwards || (!is_authoritative && self.proofs(authority).is_empty())
+        // Signed proofs count as authoritative, even without AA and SOA, except in a referral.
+        let is_referral = self.response.authority().any(|record| record.rrtype == NS);
+        refers_upwards || (!is_authoritative && (is_referral || self.proofs(authority).is_empty()))
     }
 
     fn group_authority(&self) -> Vec<Group<'a>> {
