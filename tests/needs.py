@@ -87,6 +87,7 @@ PACKAGES = {
     "nsd-control": "nsd",
     "nsenter": "util-linux",
     "openssl": "openssl",
+    "pdns_recursor": "pdns-recursor",
     "pdns_server": "pdns-backend-sqlite3",
     "pdnsutil": "pdns-server",
     "pebble": "pebble",

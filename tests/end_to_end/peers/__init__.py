@@ -1,0 +1,6 @@
+"""Compares a node's resolver with Unbound, BIND and PowerDNS Recursor on generated Internets.
+
+An Internet (`internet`) has one site (`sites`) for each kind of zone or server (`kinds`). `run`
+puts it on sockets (`network`), starts the `resolvers`, and has `clients` ask all of them the same
+questions. `rules` compares the results, and `tolerated` lists the intended differences.
+"""

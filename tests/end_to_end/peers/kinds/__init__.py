@@ -1,0 +1,15 @@
+"""The catalogue of zones and server behaviour. Importing a module registers its kinds."""
+
+from tests.end_to_end.peers.kinds import (  # noqa: F401
+    altered,
+    changes,
+    contents,
+    delegations,
+    odd_records,
+    odd_transport,
+    rejections,
+    signers,
+)
+from tests.end_to_end.peers.kinds.registry import KINDS
+
+__all__ = ["KINDS"]

@@ -1,0 +1,34 @@
+"""Decides whether the node's result is acceptable, given those of the peers."""
+
+from enum import Enum
+
+from tests.end_to_end.peers.comparison import Comparison
+from tests.end_to_end.peers.questions import FAILURE
+from tests.end_to_end.peers.tolerated import TOLERATED, Tolerated
+
+
+class Violation(Enum):
+    """The rule that a result breaks."""
+
+    ACCEPTS_ALTERED = "two peers refuse the altered data"
+    MISSES_ANSWER = "two peers give the right answer"
+    UNEXPLAINED = "the difference from Unbound has no reason in the table"
+
+
+def evaluate(comparison: Comparison) -> Violation | Tolerated | None:
+    """Return the broken rule, the row that explains a difference from Unbound, or None.
+
+    No row of the table excuses a violation of the first two rules.
+    """
+    node = comparison.node
+    harmless = (comparison.right, FAILURE)
+    refusals = sum(result in harmless for result in comparison.peers)
+    if comparison.is_altered and node not in harmless and refusals >= 2:
+        return Violation.ACCEPTS_ALTERED
+    if node != comparison.right and comparison.peers.count(comparison.right) >= 2:
+        return Violation.MISSES_ANSWER
+    # With CD, a resolver may skip validation, so AD depends on what it has cached.
+    is_ad_equal = comparison.question.client.is_cd or node.is_secure == comparison.unbound.is_secure
+    if node == comparison.unbound and is_ad_equal:
+        return None
+    return next((row for row in TOLERATED if row.covers(comparison)), Violation.UNEXPLAINED)
