@@ -2,9 +2,8 @@
 
 import argparse
 import sys
-from fnmatch import fnmatchcase
 
-from tests.end_to_end.peers.kinds import KINDS
+from tests.end_to_end.peers.kinds import KINDS, matching
 from tests.end_to_end.peers.report import Report
 from tests.end_to_end.peers.resolvers import NEEDS
 from tests.needs import how_to_get, missing
@@ -22,7 +21,7 @@ def main() -> int:
     )
     parser.add_argument("--queries", action="store_true", help="show what the servers were asked")
     options = parser.parse_args()
-    kinds = [kind for kind in KINDS if any(fnmatchcase(kind, each) for each in options.kind)]
+    kinds = matching(*options.kind)
     if not kinds:
         parser.error("no kind matches; --list shows all kinds")
     if options.list:

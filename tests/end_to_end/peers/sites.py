@@ -73,6 +73,7 @@ class Site:
         self.kind = kind
         self.number = number
         self.rng = random.Random(f"{seed} {kind}")
+        self._partial_share = 0.3 if seed % 5 else 0.0
         self.apex = self.domain("")
         self.zones: list[Zone] = []
         self.servers: list[Server] = []
@@ -152,10 +153,13 @@ class Site:
         return self.zone(self.apex, *COMMON_RECORDS, signing=signing, **options)
 
     def misbehave(self, zone: Zone, behaviour: Behaviour, count: int | None = None) -> None:
-        """Give *behaviour* to *count* servers of *zone*; by default to all, or at times to one."""
+        """Give *behaviour* to *count* servers of *zone*.
+
+        The default is a random choice between one and all. Seeds divisible by 5 always choose all.
+        """
         servers = self.servers_of(zone)
         if count is None:
-            count = 1 if self.rng.random() < 0.25 else len(servers)
+            count = 1 if self.rng.random() < self._partial_share else len(servers)
         for server in servers[:count]:
             server.behaviour = behaviour
         self.notes.append(f"on {count} of {len(servers)} servers")

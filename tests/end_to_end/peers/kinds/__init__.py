@@ -5,11 +5,12 @@ from tests.end_to_end.peers.kinds import (  # noqa: F401
     changes,
     contents,
     delegations,
+    mixtures,
     odd_records,
     odd_transport,
     rejections,
     signers,
 )
-from tests.end_to_end.peers.kinds.registry import KINDS
+from tests.end_to_end.peers.kinds.registry import KINDS, matching
 
-__all__ = ["KINDS"]
+__all__ = ["KINDS", "matching"]

@@ -1,5 +1,6 @@
 """Signed zones whose replies are altered, or whose chain of trust is broken."""
 
+import time
 from functools import partial
 
 import dns.dnssec
@@ -8,7 +9,7 @@ import dns.flags
 import dns.name
 import dns.rdata
 import dns.rrset
-from dns.rcode import NXDOMAIN
+from dns.rcode import NOERROR, NXDOMAIN
 from dns.rdatatype import (
     CNAME,
     DNAME,
@@ -34,6 +35,7 @@ from tests.end_to_end.peers.sites import (
     add,
     new_zone,
 )
+from tests.resolver.scenario import signed
 
 WRONG_ADDRESS = "192.0.2.66"
 _ZONE_OPTIONS = (
@@ -280,3 +282,74 @@ def _build_bogus(option: str, site: Site) -> None:
 
 register("bogus-expired", "All signatures have expired.", partial(_build_bogus, "expired"))
 register("bogus-ds", "The DS record matches no key.", partial(_build_bogus, "ds=1 wrong-ds"))
+
+
+@kind
+def altered_denials(site: Site) -> None:
+    """Genuine proofs are used to deny an alias, a wildcard match and a name below a DNAME."""
+
+    def deny(exchange: Exchange) -> None:
+        for label, rcode in ("alias", NOERROR), ("one", NXDOMAIN), ("edge", NXDOMAIN):
+            if exchange.is_about(label):
+                _replay(exchange, "@", TXT)
+                exchange.remove(NSEC, NSEC3)
+                exchange.reply.set_rcode(rcode)
+                for proof in zone.denial.rrsets():
+                    exchange.reply.authority += [proof, zone.signatures[proof.name, proof.rdtype]]
+
+    site.is_altered = True
+    lines = ("alias CNAME edge.cdn.beta.", "*.wild A 192.0.2.1", "old DNAME cdn.beta.")
+    zone = site.zone(site.apex, *lines, signing=STRICTLY_SIGNED)
+    site.misbehave(zone, deny, 2)
+    site.ask_in_turn("alias A", "one.wild A", "edge.old A", "two.wild A")
+
+
+@kind
+def altered_expanded_nsec(site: Site) -> None:
+    """The NSEC record of a wildcard is moved to another name, to deny its address."""
+
+    def deny(exchange: Exchange) -> None:
+        if exchange.is_about("www"):
+            _replay(exchange, "*")
+            exchange.reply.authority[2:] = [
+                dns.rrset.from_rdata_list(exchange.name, each.ttl, list(each))
+                for each in exchange.reply.authority[2:]
+            ]
+
+    site.is_altered = True
+    site.misbehave(site.zone(site.apex, "* TXT a", "www A 192.0.2.1", signing=NSEC_SIGNED), deny, 2)
+    site.ask("www A")
+
+
+@kind
+def altered_keys(site: Site) -> None:
+    """The servers have a version of the zone that is signed with other keys."""
+    site.is_altered = True
+    zone = site.zone(site.apex, "www A 192.0.2.1", signing=SIGNED)
+    false = new_zone(site.apex, "alg=15", f"www A {WRONG_ADDRESS}", *site.delegations[zone.apex])
+    signed.sign(false, time.time())
+    for server in site.servers_of(zone):
+        server.zones = [false]
+    site.ask_in_turn("@ DNSKEY", "www A")
+
+
+@_alteration
+def alias_to_nothing(exchange: Exchange) -> None:
+    """An unsigned alias leads to a name whose denial is genuine."""
+    _replay(exchange, "missing")
+    exchange.reply.answer = [rrset(exchange.name, CNAME, f"missing.{exchange.zone.apex}")]
+
+
+@_alteration
+def foreign_soa(exchange: Exchange) -> None:
+    """An unsigned denial has the SOA of an unrelated zone."""
+    exchange.clear(NXDOMAIN)
+    exchange.reply.authority = [new_zone("cdn.beta.", "").soa()]
+
+
+@_alteration
+def as_resolver(exchange: Exchange) -> None:
+    """A wrong address has no signature, and the reply has RA, AD and trailing octets."""
+    unsigned(exchange)
+    exchange.reply.flags = dns.flags.QR | dns.flags.RA | dns.flags.AD
+    exchange.packets = [exchange.compose() + bytes(8)]

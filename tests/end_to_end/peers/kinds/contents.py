@@ -1,6 +1,17 @@
 """Correct servers with demanding contents: aliases, wildcards, large RRsets and deep names."""
 
+import dns.dnssec
+import dns.edns
+import dns.flags
+import dns.name
+import dns.rdata
+import dns.rrset
+from dns.rdatatype import (
+    DNSKEY,
+)
+
 from tests.end_to_end.peers.kinds.registry import kind
+from tests.end_to_end.peers.servers import Exchange
 from tests.end_to_end.peers.sites import (
     DEEP_NAME,
     OPT_OUT,
@@ -177,3 +188,36 @@ def apex_types(site: Site) -> None:
     site.common_zone()
     questions = ("@ NS", "@ SOA", "@ DS", "@ DNSKEY", "@ CDS", "@ A", "www DS", "www NS", "gone DS")
     site.ask_in_turn(*site.rng.sample(questions, len(questions)))
+
+
+@kind
+def longest_names(site: Site) -> None:
+    """Names have 255 octets, and a DNAME would make one longer than that."""
+    room_octets = 255 - len(dns.name.from_text(site.apex).to_wire())
+    name = "a." * (room_octets // 2 - 1) + "b" * (1 + room_octets % 2)
+    site.zone(site.apex, f"{name} A 192.0.2.1", f"old DNAME {name}")
+    site.ask_in_turn(f"{name} A", f"{name} AAAA", f"c{name[1:]} A", "www.old A")
+
+
+@kind
+def signed_alias_at_apex(site: Site) -> None:
+    """A signed zone has a CNAME at its apex, and still answers for its keys."""
+
+    def send_keys(exchange: Exchange) -> None:
+        if exchange.rrtype == DNSKEY and exchange.name == zone.apex:
+            exchange.reply.answer = [
+                zone.find(zone.apex, DNSKEY),
+                zone.signatures[zone.apex, DNSKEY],
+            ]
+
+    zone = site.zone(site.apex, "@ CNAME edge.cdn.beta.", "www A 192.0.2.1", signing=SIGNED)
+    site.misbehave(zone, send_keys, 2)
+    site.ask_in_turn("@ A", "www A", "missing A")
+
+
+@kind
+def wildcard_alias_at_top(site: Site) -> None:
+    """A wildcard alias answers the minimised queries for deep names."""
+    site.zone(site.apex, "* CNAME edge.cdn.beta.", "*.a.b A 192.0.2.1")
+    site.zone(f"child.c.{site.apex}", "* A 192.0.2.2")
+    site.ask_in_turn("p.q.r A", "p.q.a.b A", "b A", "p.child.c A", "_sip._tcp.p SRV")

@@ -13,11 +13,12 @@ from dns.rdatatype import (
     NS,
     NSEC,
     NSEC3,
+    SOA,
     A,
 )
 
 from tests.end_to_end.peers.kinds.registry import kind, register
-from tests.end_to_end.peers.servers import Behaviour, Exchange, rrset
+from tests.end_to_end.peers.servers import Behaviour, Exchange, correct_reply, rrset
 from tests.end_to_end.peers.sites import (
     ANY_SIGNING,
     DEEP_NAME,
@@ -56,7 +57,8 @@ def _in_referrals(behaviour: Behaviour) -> Behaviour:
     def build(site: Site) -> None:
         site.misbehave(_descend(site), change)
         site.common_zone(hoster=None)
-        _ask_few(site)
+        # All these names have data: a referral that is taken for a denial must not count as right.
+        site.ask_in_turn("www A", "alias AAAA", "@ MX")
 
     register(behaviour.__name__, behaviour.__doc__, build)
     return behaviour
@@ -396,4 +398,81 @@ def servers_have_only_subzone(site: Site) -> None:
     zone = site.common_zone(("", "signed no-ds"))
     for server in site.servers_of(middle):
         server.zones = [zone]
+    _ask_few(site)
+
+
+@_in_referrals
+def referral_with_soa(exchange: Exchange) -> None:
+    """Referrals also have the SOA of the parent."""
+    exchange.reply.authority += correct_reply([exchange.zone], exchange.zone.apex, SOA).answer
+
+
+@_in_referrals
+def referral_with_partial_glue(exchange: Exchange) -> None:
+    """Referrals have the glue of only one name server."""
+    del exchange.reply.additional[2:]
+
+
+@kind
+def parent_refers_ds(site: Site) -> None:
+    """An unsigned parent answers queries for DS with a referral."""
+
+    def refer(exchange: Exchange) -> None:
+        if exchange.rrtype == DS:
+            exchange.answer_from(correct_reply([exchange.zone], exchange.name, A))
+
+    site.misbehave(_descend(site, signing=UNSIGNED), refer)
+    site.common_zone()
+    _ask_few(site)
+
+
+@kind
+def undelegated_child(site: Site) -> None:
+    """The servers of an unsigned zone also have a child zone without a delegation."""
+    parent = _descend(site, signing=UNSIGNED)
+    child = site.common_zone(("", "signed no-ds"))
+    site.delegations[child.apex] = []
+    for server in site.servers_of(parent):
+        server.zones.append(child)
+    _ask_few(site)
+
+
+@kind
+def name_server_at_apex(site: Site) -> None:
+    """The only name server has the name of its zone."""
+    zone = site.common_zone(count=0, hoster=None)
+    lines = [f"{site.apex} NS {site.apex}", *site.server(zone).address_lines(site.apex)]
+    add(zone, *lines)
+    site.delegations[zone.apex] += lines
+    site.ask("@ A")
+    _ask_few(site)
+
+
+@kind
+def nonsense_name_servers(site: Site) -> None:
+    """Three of four NS records hold the root, an address, and a name that lacks glue."""
+    zone = site.common_zone(count=1, hoster=site.hoster())
+    lines = [f"{site.apex} NS {host}" for host in (".", "192.0.2.1.", f"gone.{site.apex}")]
+    add(zone, *lines)
+    site.delegations[zone.apex] += lines
+    _ask_few(site)
+
+
+@kind
+def one_name_many_addresses(site: Site) -> None:
+    """The only name server has eight addresses in each family, and only the last has the zone."""
+    zone = site.common_zone(count=0, hoster=None)
+    lines = [f"{site.apex} NS ns.{site.apex}"]
+    for server in *(site.server() for _ in range(7)), site.server(zone):
+        lines += server.address_lines(f"ns.{site.apex}")
+    add(zone, *lines)
+    site.delegations[zone.apex] += lines
+    _ask_few(site)
+
+
+@kind
+def parent_server_is_listed(site: Site) -> None:
+    """One of the child's name servers has only the parent zone."""
+    parent = _descend(site)
+    site.servers_of(site.common_zone())[0].zones = [parent]
     _ask_few(site)

@@ -1,5 +1,7 @@
 """Servers with defects in the header, EDNS, truncation, TCP or timing (RFC 8906 section 3)."""
 
+from collections import Counter
+
 import dns.dnssec
 import dns.edns
 import dns.flags
@@ -286,4 +288,52 @@ def lossy_single_server(site: Site) -> None:
     """The zone has one server, and two datagrams are lost in each step."""
     site.losses_per_step = 2
     site.common_zone(count=1)
+    site.ask_common()
+
+
+@misbehaviour()
+def answers_without_question(exchange: Exchange) -> None:
+    """Replies about one name have records, but no question."""
+    if exchange.is_about("mail"):
+        exchange.reply.question = []
+
+
+@misbehaviour()
+def needless_tc(exchange: Exchange) -> None:
+    """Complete replies over UDP have TC."""
+    if not exchange.is_tcp:
+        exchange.reply.flags |= dns.flags.TC
+
+
+@misbehaviour()
+def two_opts(exchange: Exchange) -> None:
+    """Replies have two OPT records."""
+    if exchange.query.edns >= 0:
+        octets = bytearray(exchange.compose())
+        octets[11] += 1
+        exchange.packets = [bytes(octets + octets[-11:])]
+
+
+@misbehaviour(SIGNED)
+def large_datagrams_are_lost(exchange: Exchange) -> None:
+    """A firewall drops datagrams of more than 512 octets."""
+    if not exchange.is_tcp and len(exchange.compose()) > 512:
+        exchange.drop()
+
+
+@kind
+def rate_limit(site: Site) -> None:
+    """Of the first twelve datagrams to a resolver, three are dropped and three truncated."""
+    counts: Counter[str] = Counter()
+
+    def limit(exchange: Exchange) -> None:
+        if exchange.is_tcp:
+            return
+        counts[exchange.resolver] += 1
+        if counts[exchange.resolver] in (3, 7, 11):
+            exchange.drop()
+        elif counts[exchange.resolver] in (4, 8, 12):
+            always_truncates(exchange)
+
+    site.misbehave(site.common_zone(), limit)
     site.ask_common()

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 
 from tests.end_to_end.peers.servers import Behaviour
 from tests.end_to_end.peers.sites import ANY_SIGNING, Site
@@ -18,6 +19,11 @@ class Kind:
 
 
 KINDS: dict[str, Kind] = {}
+
+
+def matching(*patterns: str) -> list[str]:
+    """Return the names of the kinds that match one of the shell *patterns*."""
+    return [name for name in KINDS if any(fnmatchcase(name, each) for each in patterns)]
 
 
 def register(name: str, description: str, build: Builder) -> None:

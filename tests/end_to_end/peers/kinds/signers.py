@@ -18,6 +18,7 @@ from dns.rdatatype import (
     NSEC,
     NSEC3,
     RRSIG,
+    SOA,
     TXT,
     A,
 )
@@ -25,13 +26,19 @@ from dns.rdatatype import (
 from tests.end_to_end.peers.kinds.registry import kind, misbehaviour, register
 from tests.end_to_end.peers.servers import Exchange, rrset
 from tests.end_to_end.peers.sites import (
+    COMMON_RECORDS,
+    NSEC3_SIGNED,
     NSEC_SIGNED,
+    OPT_OUT,
     SIGNED,
     STRICTLY_SIGNED,
+    UNSIGNED,
     Site,
     add,
+    new_zone,
 )
 from tests.resolver import signing
+from tests.resolver.scenario import signed
 from tests.resolver.scenario.zones import Zone
 
 ZONE_OPTIONS = {
@@ -306,3 +313,70 @@ def many_keys(site: Site) -> None:
         add(zone, f"@ DNSKEY {signing.key(13, str(number), flags).dnskey}")
     add(zone, "@ DNSKEY 256 3 100 AAAA", "@ DNSKEY 256 3 13 AAAA")
     site.ask_in_turn("www A", "missing A", "@ DNSKEY")
+
+
+@misbehaviour(NSEC3_SIGNED + OPT_OUT)
+def minimal_wildcard_proof(exchange: Exchange) -> None:
+    """A wildcard answer has only the NSEC3 record that covers the next closer name."""
+    if exchange.reply.answer and exchange.is_about("one"):
+        del exchange.reply.authority[:-2]
+
+
+@misbehaviour(NSEC_SIGNED)
+def capitals_in_nsec(exchange: Exchange) -> None:
+    """The next name of an NSEC record is in capitals, and signed so (RFC 6840 section 5.1)."""
+    proofs = [each for each in exchange.reply.authority if each.rdtype == NSEC]
+    _deny_with(exchange, *(rrset(each.name, NSEC, each[0].to_text().upper()) for each in proofs))
+
+
+@misbehaviour(SIGNED)
+def capitals_in_signer(exchange: Exchange) -> None:
+    """The signer's name in signatures is in capitals."""
+    signer = dns.name.from_text(exchange.zone.apex.to_text().upper())
+    for position, each in enumerate(exchange.reply.answer):
+        if each.rdtype == RRSIG:
+            exchange.reply.answer[position] = dns.rrset.from_rdata(
+                each.name, each.ttl, each[0].replace(signer=signer)
+            )
+
+
+@misbehaviour(SIGNED)
+def soa_without_signature(exchange: Exchange) -> None:
+    """Denials have valid proofs, but their SOA has no signature."""
+    exchange.reply.authority = [each for each in exchange.reply.authority if each.covers != SOA]
+
+
+@misbehaviour(SIGNED)
+def stray_proof_in_answers(exchange: Exchange) -> None:
+    """Answers have an unsigned NSEC record that they don't need."""
+    if exchange.is_about("mail") and exchange.reply.answer:
+        exchange.reply.authority.append(
+            rrset(exchange.name, NSEC, f"z.{exchange.zone.apex} A AAAA")
+        )
+
+
+@misbehaviour(UNSIGNED)
+def leftover_signatures(exchange: Exchange) -> None:
+    """An unsigned zone still has expired signatures."""
+    _sign_again(exchange, -900_000, -300_000)
+
+
+@kind
+def servers_differ_in_proofs(site: Site) -> None:
+    """One server has NSEC, and two have NSEC3 with different parameters."""
+    zone = site.common_zone(NSEC_SIGNED, count=3)
+    for number, server in enumerate(site.servers_of(zone)[1:]):
+        options = f"nsec3 iterations={number} salt=0{number}"
+        server.zones = [new_zone(site.apex, options, *COMMON_RECORDS, *site.delegations[zone.apex])]
+        signed.sign(server.zones[0], time.time())
+    site.ask_common()
+
+
+@kind
+def one_server_has_old_keys(site: Site) -> None:
+    """One server still has the zone with keys that the parent no longer lists."""
+    zone = site.common_zone(SIGNED)
+    old = new_zone(site.apex, "alg=15", *COMMON_RECORDS, *site.delegations[zone.apex])
+    signed.sign(old, time.time())
+    site.servers_of(zone)[0].zones = [old]
+    site.ask_common()
