@@ -25,6 +25,7 @@ START_MAX_S = 90
 CHANGE_MAX_S = 20
 SITES_AT_ONCE_MAX = 60
 LAG_MAX_S = 0.01
+_NOT_ASKED = replace(NO_REPLY, remark="no reply before, so not asked again")
 
 
 @dataclass(frozen=True)
@@ -133,6 +134,8 @@ class _Visitor:
                 continue  # This client accepts any data, and only serves to fill the cache.
             state = f"first asked {first.client.value}" if later_client else "cold"
             row = [each[first, later_client] for each in results]
+            if row[0] is _NOT_ASKED:
+                continue
             comparisons.append(
                 Comparison(self._site.kind, question, state, is_altered, self._right[first], *row)
             )
@@ -153,7 +156,9 @@ class _Visitor:
         async def ask_again(question: Question) -> None:
             result = cold[question]
             for client in Client.DO, Client.VALIDATOR:
-                if result is not NO_REPLY:  # Waiting again would triple the time of a run.
+                if (result is NO_REPLY or result is _NOT_ASKED) and not self._site.is_altered:
+                    result = _NOT_ASKED  # Waiting again would triple the time of a run.
+                else:
                     result = await self._ask(resolver, question, client)
                 results[question, client] = result
 
