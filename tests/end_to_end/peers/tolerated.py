@@ -34,6 +34,10 @@ def _lacks_only_ad(each: Comparison) -> bool:
     return each.node == each.right and not each.node.is_secure
 
 
+def _fails_like_other_peers(each: Comparison) -> bool:
+    return each.node == each.bind == each.recursor == FAILURE
+
+
 TOLERATED = (
     Tolerated(("*",), _is_better, "The node gives the right answer, and Unbound does not."),
     Tolerated(("*",), _refuses_wrong_answer, "The node fails where Unbound gives a wrong answer."),
@@ -44,5 +48,15 @@ TOLERATED = (
         ("signed-100-iterations",),
         _lacks_only_ad,
         "Proofs with over 50 iterations are insecure (RFC 9276); Unbound's limit is 150.",
+    ),
+    Tolerated(
+        ("aaaa-self-referral", "non-terminal-self-referral"),
+        _fails_like_other_peers,
+        "A referral to the same zone is lame. Only Unbound takes it for NODATA.",
+    ),
+    Tolerated(
+        ("short-aaaa-in-additional",),
+        _fails_like_other_peers,
+        "A reply with an address of the wrong length is malformed. Only Unbound uses it.",
     ),
 )

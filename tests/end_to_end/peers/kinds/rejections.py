@@ -13,7 +13,7 @@ from dns.rdatatype import AAAA, DNSKEY, DS, HTTPS, NS, SOA, A
 
 from tests.end_to_end.peers.kinds.registry import register
 from tests.end_to_end.peers.servers import Behaviour, Exchange, rrset
-from tests.end_to_end.peers.sites import ANY_SIGNING, UNSIGNED, Site
+from tests.end_to_end.peers.sites import ANY_SIGNING, UNSIGNED, Site, add
 
 
 def _error(rcode: int, has_opt: bool = True, has_question: bool = True) -> Behaviour:
@@ -157,7 +157,10 @@ def _build(trigger: Trigger, react: Behaviour, site: Site) -> None:
         if trigger.matches(exchange):
             react(exchange)
 
-    site.misbehave(site.common_zone(trigger.signing), behaviour, trigger.server_count)
+    zone = site.common_zone(trigger.signing)
+    # Without this record, a proof for AAAA that happens to arrive first would also answer HTTPS.
+    add(zone, "www HTTPS 1 .")
+    site.misbehave(zone, behaviour, trigger.server_count)
     site.ask_common()
 
 
