@@ -156,6 +156,7 @@ class Site:
         """Give *behaviour* to *count* servers of *zone*.
 
         The default is a random choice between one and all. Seeds divisible by 5 always choose all.
+        Put a false reply that all resolvers believe on all servers, or luck decides who is right.
         """
         servers = self.servers_of(zone)
         if count is None:

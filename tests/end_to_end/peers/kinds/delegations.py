@@ -55,7 +55,7 @@ def _in_referrals(behaviour: Behaviour) -> Behaviour:
             behaviour(exchange)
 
     def build(site: Site) -> None:
-        site.misbehave(_descend(site), change)
+        site.misbehave(_descend(site), change, 2)
         site.common_zone(hoster=None)
         # All these names have data: a referral that is taken for a denial must not count as right.
         site.ask_in_turn("www A", "alias AAAA", "@ MX")

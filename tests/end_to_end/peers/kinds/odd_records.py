@@ -187,7 +187,7 @@ def alias_beside_address(exchange: Exchange) -> None:
         exchange.reply.answer.append(rrset(exchange.name, A, "192.0.2.9"))
 
 
-@misbehaviour(UNSIGNED)
+@misbehaviour(UNSIGNED, count=2)
 def answer_with_nxdomain(exchange: Exchange) -> None:
     """An address comes with NXDOMAIN."""
     if exchange.is_about("host"):
@@ -297,7 +297,7 @@ def alias_only_for_a(site: Site) -> None:
             exchange.clear()
             exchange.reply.authority = [exchange.zone.soa()]
 
-    site.misbehave(site.common_zone(UNSIGNED), deny_other_types)
+    site.misbehave(site.common_zone(UNSIGNED), deny_other_types, 2)
     site.ask_in_turn("outside AAAA", "outside A", "outside HTTPS")
 
 
@@ -311,5 +311,5 @@ def nxdomain_for_other_types(site: Site) -> None:
 
     zone = site.common_zone(UNSIGNED)
     add(zone, "key._domainkey TXT key", "below.www A 192.0.2.7")
-    site.misbehave(zone, deny_name)
+    site.misbehave(zone, deny_name, 2)
     site.ask_in_turn("key._domainkey TXT", "www A", "www AAAA", "below.www A", "@ A", "mail A")

@@ -160,7 +160,8 @@ def _build(trigger: Trigger, react: Behaviour, site: Site) -> None:
     zone = site.common_zone(trigger.signing)
     # Without this record, a proof for AAAA that happens to arrive first would also answer HTTPS.
     add(zone, "www HTTPS 1 .")
-    site.misbehave(zone, behaviour, trigger.server_count)
+    is_credible = react in (_deny_name, _answer_with_a) and trigger is not TRIGGERS["capitals"]
+    site.misbehave(zone, behaviour, 2 if is_credible else trigger.server_count)
     site.ask_common()
 
 

@@ -252,7 +252,7 @@ def nsec3_lists_wrong_types(site: Site) -> None:
         if exchange.is_denial and exchange.is_about("www"):
             _deny_with(exchange, _narrow_nsec3(exchange.zone, exchange.name, "TXT"))
 
-    site.misbehave(site.common_zone(("signed nsec3",)), deny)
+    site.misbehave(site.common_zone(("signed nsec3",)), deny, 2)
     site.ask_in_turn("www AAAA", "www A")
 
 
@@ -265,7 +265,7 @@ def nsec_lists_wrong_types(site: Site) -> None:
             name = exchange.name.canonicalize()
             _deny_with(exchange, rrset(name, NSEC, rf"\000.{name} TXT RRSIG NSEC"))
 
-    site.misbehave(site.common_zone(NSEC_SIGNED), deny)
+    site.misbehave(site.common_zone(NSEC_SIGNED), deny, 2)
     site.ask_in_turn("www AAAA", "www A")
 
 
