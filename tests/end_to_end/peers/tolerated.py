@@ -38,6 +38,10 @@ def _fails_like_other_peers(each: Comparison) -> bool:
     return each.node == each.bind == each.recursor == FAILURE
 
 
+def _is_secure_yxdomain(each: Comparison) -> bool:
+    return each.node == each.right and each.node.rcode == "YXDOMAIN" and each.node.is_secure
+
+
 TOLERATED = (
     Tolerated(("*",), _is_better, "The node gives the right answer, and Unbound does not."),
     Tolerated(("*",), _refuses_wrong_answer, "The node fails where Unbound gives a wrong answer."),
@@ -58,5 +62,10 @@ TOLERATED = (
         ("short-aaaa-in-additional",),
         _fails_like_other_peers,
         "A reply with an address of the wrong length is malformed. Only Unbound uses it.",
+    ),
+    Tolerated(
+        ("longest-names",),
+        _is_secure_yxdomain,
+        "YXDOMAIN that follows from a signed DNAME has AD, as in BIND.",
     ),
 )
