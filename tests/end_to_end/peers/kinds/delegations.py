@@ -472,7 +472,8 @@ def one_name_many_addresses(site: Site) -> None:
 
 @kind
 def parent_server_is_listed(site: Site) -> None:
-    """One of the child's name servers has only the parent zone."""
-    parent = _descend(site)
-    site.servers_of(site.common_zone())[0].zones = [parent]
-    _ask_few(site)
+    """Two of an unsigned child's three name servers have only its signed parent."""
+    parent = _descend(site, signing=SIGNED)
+    for server in site.servers_of(site.common_zone(UNSIGNED, count=3))[:2]:
+        server.zones = [parent]
+    site.ask_common()
