@@ -11,12 +11,14 @@ pytestmark = pytest.mark.needs(*NEEDS)
 
 SHORT_RUNS = {
     0: (
-        "altered-*", "bogus-*", "signed-nsec*", "signed-opt-out", "signed-*-iterations",
-        "clock-ahead", "compact-denial", "nsec3-lists-wrong-types", "ds-*", "move-old-*",
-        "*-aliases", "alias-*", "dname*", "wildcard*", "many-records", "deep-*", "glueless-*",
-        "soa-of-*", "ra-without-aa", "trailing-octets", "lower-case", "aaaa-refused",
-        "https-refused", "edns-old-formerr", "cookie-*-formerr", "cookie-bare-badvers",
-        "capitals-refused", "capitals-nxdomain", "non-terminal-nxdomain", "one-server-dropped",
+        "altered-*", "bogus-*", "signed-nsec*", "signed-opt-out", "signed-50-iterations",
+        "clock-ahead", "compact-denial", "nsec3-lists-wrong-types", "ds-of-retired-keys",
+        "move-old-*", "*-aliases", "alias-at-apex", "alias-with-soa", "alias-with-old-target",
+        "dnames", "wildcard*", "many-records", "deep-*", "glueless-burst",
+        "parent-server-is-listed", "soa-of-parent", "ra-without-aa", "trailing-octets",
+        "lower-case", "aaaa-refused", "https-refused", "edns-old-formerr", "cookie-old-formerr",
+        "cookie-bare-badvers", "capitals-refused", "capitals-nxdomain", "non-terminal-nxdomain",
+        "one-server-dropped",
     ),
     2: ("glueless-chain", "shared-hoster-burst", "sibling-glue-cycle", "random-tree"),
 }  # fmt: skip
