@@ -51,8 +51,8 @@ class Limits(msgspec.Struct, frozen=True):
     referrals_max: int = 30
     checks_max: int = 64
     checks_per_rrset_max: int = 16
-    failures_per_rrset_max: int = 2
-    signatures_per_rrset_max: int = 2
+    failures_per_rrset_max: int = 3
+    signatures_per_rrset_max: int = 3
     ds_max: int = 16
     keys_of_one_tag_max: int = 2
     nsec3_iterations_max: int = 50
@@ -136,6 +136,8 @@ _DIGEST_LIMITS: Final = {
     "restarts_max": 11,
     "aliases_max": 10,
     "addresses_per_name_server_max": 6,
+    "failures_per_rrset_max": 2,
+    "signatures_per_rrset_max": 2,
     "ds_max": 8,
     "nsec3_hashes_max": 150,
 }

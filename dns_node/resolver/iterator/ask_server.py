@@ -63,19 +63,19 @@ def ask(
     is_alone: bool = False,
     scope: WireName | None = None,
     tests_errors: bool = False,
-    zone_tries: int = 0,
+    is_zone_silent: bool = False,
 ) -> Subtask[Message | UnusableResponse | None]:
     """Ask *name_server* about *question*. Return the response, `UnusableResponse` if it is
     malformed, or None if there is none.
 
     *tries* is how often the server was already asked this question. The timeout grows with *tries*,
     and is longer when there is no other server to ask (*is_alone*). For *scope* and
-    *tests_errors*, see `Attempt`. *zone_tries* is the highest number of unanswered tries among the
-    servers of the zone. Raises BudgetExceeded.
+    *tests_errors*, see `Attempt`. *is_zone_silent*: several queries to the servers of the zone have
+    timed out. Raises BudgetExceeded.
     """
     time_s = state.query_time_s(name_server, question)
     # The timeouts of the zone's other servers count too, or a zone with many would run out of time.
-    timeouts = max(name_server.timeouts, zone_tries) if tries else name_server.timeouts
+    timeouts = capabilities.SILENT_TRIAL_TIMEOUTS if is_zone_silent else name_server.timeouts
     attempt = first_attempt(
         name_server,
         time_s,
@@ -168,7 +168,7 @@ def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: 
     else:
         # The server has just replied, so the timeouts of concurrent questions don't count.
         timeout_s = max(TIMEOUT_MIN_S, 3 * name_server.rtt_s)
-        if trial.variant == trial.baseline:
+        if trial.variant == trial.baseline and (tries or name_server.is_private):
             timeout_s += RESENT_S
     return timeout_s if attempt.transport is UDP else timeout_s + STREAM_TIMEOUT_S
 
@@ -270,6 +270,10 @@ def _handle_failure(
         attempt.without = name_server.capabilities.without(now_s)
     if not was_sent(event) or attempt.trial is not None:
         return False
+    if attempt.has & name_server.capabilities.without(now_s):
+        # Meanwhile, another question has found out how to ask this server.
+        attempt.without |= name_server.capabilities.without(now_s)
+        return True
     if attempt.transport is UDP and event.near_misses:
         # Either replies are being spoofed, or the server changes the case of the question.
         if attempt.has_case_mismatch and attempt.has & CASE and event.is_timeout:

@@ -35,8 +35,11 @@ TRIES_MAX: Final = 4
 PARTIAL_TRIES_MAX: Final = 2
 """Maximum number of queries to one server for a minimised name. Some servers never answer such
 names, so the full name is tried early."""
-PARTIAL_TIMEOUTS_MAX: Final = 4
-"""Maximum number of timeouts for a minimised name at all servers together."""
+PARTIAL_S: Final = 1.5
+"""Age of a question from which a timeout for a minimised name leads straight to the full name."""
+
+SILENT_ZONE_TIMEOUTS: Final = 3
+"""Number of timeouts after which unknown servers are tested with plainer queries."""
 
 LAME_TRIES_MAX: Final = 3
 """Maximum number of lame servers that get a question when no other server answers. They may have
@@ -66,7 +69,8 @@ def ask_zone(
     """
     now_s, load, client = state.now_s, delegation.load, state.client
     kind = query_kind(question.qtype, is_partial=is_partial)
-    servers = state.resolver.servers_of(delegation, state.query_time_s(None, question))
+    search = ServerSearch(state, delegation, depth, state.query_time_s(None, question))
+    servers = search.servers
     is_probe = False
     if load.may_try(client, kind):
         _reopen(delegation, servers, now_s, kind)
@@ -97,7 +101,6 @@ def ask_zone(
         if delegation.in_parallel > 1:
             classified = yield from parallel.ask(state, delegation, question, avoided, is_probe)
         else:
-            search = ServerSearch(state, delegation, depth, servers)
             inquiry = _ZoneQuery(state, delegation, search, question, kind, avoided, is_probe)
             classified = yield from inquiry.run()
     finally:
@@ -138,7 +141,8 @@ class _ZoneQuery:
         self._is_probe = is_probe
         self._tries: dict[NameServer, int] = dict.fromkeys(avoided, _NEVER)
         self._tries_max = PARTIAL_TRIES_MAX if kind == MINIMISED_NAMES else TRIES_MAX
-        self._timeouts_left = PARTIAL_TIMEOUTS_MAX if kind == MINIMISED_NAMES else math.inf
+        self._timeouts = 0
+        self._timeouts_max = math.inf
         self._lame_tries = 0
         self._suspect: NameServer | None = None
         """A public server whose error may be due to mixed case, a cookie or EDNS."""
@@ -151,10 +155,10 @@ class _ZoneQuery:
         """Return the first good response, or else a defective one that can be used, or None."""
         state, delegation = self._state, self._delegation
         try:
-            while self._timeouts_left > 0 and (name_server := (yield from self._next_server())):
+            while self._has_time() and (name_server := (yield from self._next_server())):
                 timeouts_before = state.timeouts
                 classified = yield from self._ask(name_server)
-                self._timeouts_left -= state.timeouts - timeouts_before
+                self._timeouts += state.timeouts - timeouts_before
                 if isinstance(classified, ErrorResponse | UnusableResponse):
                     self._note_unusable(name_server, classified)
                 elif classified is not None:
@@ -170,6 +174,12 @@ class _ZoneQuery:
         state.explain(NO_REACHABLE_AUTHORITY, _no_answer_from(delegation))
         return None
 
+    def _has_time(self) -> bool:
+        """Return whether more timeouts are acceptable, given the alternatives to a good reply."""
+        if self._kind == MINIMISED_NAMES and self._timeouts:
+            return self._state.now_s < self._state.budget.began_s + PARTIAL_S
+        return self._timeouts < self._timeouts_max
+
     def _next_server(self) -> Subtask[NameServer | None]:
         """Return the server to ask next, or None to give up. Before a server is asked again, more
         addresses are looked up."""
@@ -177,6 +187,8 @@ class _ZoneQuery:
         while True:
             if begun := state.asked_by_core(self._question, search.servers, self._tries):
                 return begun
+            if self._timeouts and (adapted := self._choose(self._adapted_servers(), apex)):
+                return adapted if state.now_s < state.until_s else None
             joined = self._untried(search.joined_servers())
             best = self._choose(joined, apex) or self._choose(search.servers, apex)
             tries = _NEVER if best is None else self._tries.get(best, 0)
@@ -217,6 +229,12 @@ class _ZoneQuery:
             return Effort.POSTPONED
         return Effort.GLUE if tries == 1 else Effort.OTHER_FAMILY
 
+    def _adapted_servers(self) -> list[NameServer]:
+        """Return the servers that have meanwhile answered another question's plainer query."""
+        began_s, now_s = self._search.began_s, self._state.now_s
+        replied = (each for each in self._search.servers if each.replied_s > began_s)
+        return [each for each in replied if each.capabilities.without(now_s)]
+
     def _untried(self, servers: list[NameServer]) -> list[NameServer]:
         return [each for each in servers if each not in self._tries]
 
@@ -249,7 +267,7 @@ class _ZoneQuery:
             is_alone=is_alone,
             scope=delegation.scope,
             tests_errors=self._has_tested and name_server == self._suspect,
-            zone_tries=max((each for each in self._tries.values() if each < _NEVER), default=0),
+            is_zone_silent=self._timeouts >= SILENT_ZONE_TIMEOUTS,
         )
         # A kind of question that the server usually ignores is asked only once.
         self._tries[name_server] = _NEVER if name_server.ignores(self._kind) else tries + 1
@@ -295,7 +313,7 @@ class _ZoneQuery:
         else:
             is_lame = False
             self._last_resort = classified.last_resort, name_server
-            self._timeouts_left = min(self._timeouts_left, LAST_RESORT_TIMEOUTS_MAX)
+            self._timeouts_max = min(self._timeouts_max, self._timeouts + LAST_RESORT_TIMEOUTS_MAX)
         if is_lame and not self._delegation.is_forwarder and self._kind != MINIMISED_NAMES:
             name_server.note_lame(self._delegation.apex, self._state.now_s, self._kind)
             self._state.rejected.add((name_server, self._delegation.apex, self._question))

@@ -78,8 +78,9 @@ def _forward_delegated(
     first if they are private, since an upstream may not reach them, or if fallback to recursion is
     enabled.
     """
-    search = ServerSearch(state, local, depth, [])
-    yield from search.find_more(Effort.POSTPONED)
+    search = ServerSearch(state, local, depth, state.now_s)
+    if not search.servers:
+        yield from search.find_more(Effort.POSTPONED)
     is_private = any(server.is_private for server in search.servers)
     is_direct = is_private or state.resolver.fallback is not None
     if is_direct:

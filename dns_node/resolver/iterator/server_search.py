@@ -50,28 +50,27 @@ class Effort(IntEnum):
 
 class ServerSearch:
     """The search for the servers of *delegation*, for one question to them. *servers* are those
-    found so far. *depth* counts the address lookups that this search is nested in."""
+    found so far. *depth* counts the address lookups that this search is nested in. Addresses that
+    are valid at *began_s* are used until the search ends."""
 
-    def __init__(
-        self, state: ResolutionState, delegation: Delegation, depth: int, servers: list[NameServer]
-    ):
+    def __init__(self, state: ResolutionState, delegation: Delegation, depth: int, began_s: float):
         self._state = state
         self._delegation = delegation
         self._depth = depth
-        self._done: set[Question] = set()
-        self.servers = servers
+        self.began_s = began_s
+        self.servers = state.resolver.servers_of(delegation, began_s)
 
     def find_more(self, effort: Effort) -> Subtask[bool]:
         """Look up addresses until there is a new server, and return whether there is one. Raises
         BudgetExceeded."""
         state, known = self._state, len(self.servers)
-        self._add(state.resolver.servers_of(self._delegation, state.now_s))
+        self._add_known_servers()
         while len(self.servers) == known and state.timeouts < state.timeouts_max:
             question = self._next_lookup(effort)
             if question is None:
                 break
             yield from self._look_up(question)
-            self._add(state.resolver.servers_of(self._delegation, state.now_s))
+            self._add_known_servers()
             if question in state.postponed and effort is not Effort.POSTPONED:
                 break  # The known servers get another try first.
         return len(self.servers) > known
@@ -92,7 +91,8 @@ class ServerSearch:
             for question in state.in_progress[-self._depth :]:
                 state.resolver.addresses.note_asking(question.qname, address, state.now_s)
 
-    def _add(self, servers: list[NameServer]) -> None:
+    def _add_known_servers(self) -> None:
+        servers = self._state.resolver.servers_of(self._delegation, self.began_s)
         self.servers = list(dict.fromkeys(self.servers + servers))
 
     def _next_lookup(self, effort: Effort) -> Question | None:
@@ -133,12 +133,12 @@ class ServerSearch:
         if any(each.qname == name and each.qtype in (A, AAAA) for each in state.in_progress):
             state.step(f"a delegation loop at {name_text(name)}")
             return
-        known = state.resolver.addresses.find(name, state.now_s)
+        known = state.resolver.addresses.find(name, self.began_s)
         types = {_TYPE_OF_SIZE[len(rdata)] for rdata in (*glue, *self._found_addresses(name))}
         for rrtype, is_enabled in ((A, settings.does_ipv4), (AAAA, settings.does_ipv6)):
             question = Question(name, rrtype)
             is_known = rrtype in known and not known[rrtype].is_glue
-            if not is_enabled or is_known or question in self._done | state.failed_lookups:
+            if not is_enabled or is_known or question in state.failed_lookups:
                 continue
             if question in state.postponed:
                 yield question, Effort.POSTPONED
@@ -150,7 +150,7 @@ class ServerSearch:
                 yield question, Effort.OTHER_FAMILY
 
     def _found_addresses(self, name: WireName) -> list[bytes]:
-        known = self._state.resolver.addresses.find(name, self._state.now_s)
+        known = self._state.resolver.addresses.find(name, self.began_s)
         return [rdata for found in known.values() for rdata in found.rdatas]
 
     def _rank(self, question: Question) -> tuple[bool, ...]:
@@ -190,8 +190,6 @@ class ServerSearch:
         for rrtype in (A, AAAA) if found.is_glue else (question.qtype,):
             rdatas = tuple(each for each in found.rdatas if _TYPE_OF_SIZE[len(each)] == rrtype)
             table.put(name, rrtype, Addresses(rdatas, found.expires_s, found.is_glue))
-        if not found.is_glue:
-            self._done.add(question)
 
     def _stale_addresses(self, question: Question) -> Addresses | None:
         """Return the expired addresses, so that a zone outlives an outage of its hoster's zone (RFC

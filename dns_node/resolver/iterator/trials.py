@@ -50,7 +50,9 @@ def evaluate(
         return True
     elif suspects := _suspect_features(name_server, attempt, result, state.now_s):
         state.step("the server may not have understood the query")
-        attempt.trial = Trial(attempt.without, suspects, result)
+        # Features that were dropped after a rejection may not have been its cause.
+        baseline = capabilities.without(state.now_s)
+        attempt.trial = Trial(baseline, suspects | attempt.without, result)
         attempt.without, attempt.transport = attempt.trial.variant, UDP
         return True
     return result

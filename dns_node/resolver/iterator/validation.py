@@ -110,7 +110,8 @@ def fetch_needed(
     if not need.is_fresh:
         if question.qtype == DS:
             known = state.delegations.find(question.qname, state.now_s)
-            if known is not None and known.ds is not None:
+            # A zone whose servers fail may have moved, and have another DS by now.
+            if known is not None and not known.failures and known.ds is not None:
                 return known.ds
         route = state.delegations.route(question)
         cached = resolver.cache.find(question.qname, question.qtype, state.now_s, route=route)

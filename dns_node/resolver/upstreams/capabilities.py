@@ -34,6 +34,7 @@ REMEMBERED_S: Final = 900.0
 AFTER_SILENCE_S: Final = 3600.0
 """Lifetime of a downgrade for a server that drops normal queries. It is long because detecting such
 a server takes seconds."""
+SILENT_TRIAL_TIMEOUTS: Final = 2
 SILENT_TRIAL_EVERY_S: Final = 5.0
 
 FAILED_TRIALS_MAX: Final = 8
@@ -136,7 +137,7 @@ class Capabilities:
         """
         if self._was_silent and now_s >= self.until_s:
             self._was_silent = self.is_heard = False
-        elif self.is_heard or timeouts < 2 or now_s < self._next_trial_s:
+        elif self.is_heard or timeouts < SILENT_TRIAL_TIMEOUTS or now_s < self._next_trial_s:
             return False
         self._next_trial_s = now_s + SILENT_TRIAL_EVERY_S
         return True

@@ -183,6 +183,9 @@ class ClaimValidation:
         soa = [owned for owned in claim.authority if owned.rrset.rrtype == SOA]
         kept: list[OwnedRRset] = []
         for owned in soa[:1]:
+            if not owned.rrset.signatures and (yield from self._is_opt_out(target, status)):
+                kept.append(_with_security(owned, Security.INSECURE))
+                continue
             checked = yield from chain.check(owned, status)
             if checked.owned is None or owned.owner != status.zone:
                 raise _BogusError(
@@ -199,6 +202,14 @@ class ClaimValidation:
             raise _BogusError(DNSSEC_BOGUS, f"nothing proves that {name_text(target)} is not there")
         self._note(proof, status)
         return status, proof, (*kept, *proofs.owned)
+
+    def _is_opt_out(
+        self, target: WireName, status: ZoneStatus
+    ) -> Generator[Wanted, Claim | None, bool]:
+        """Return whether the denial of *target* is insecure whatever its SOA says."""
+        proofs = yield from self._proofs_of(status)
+        proof = proofs.absence(target, self._claim.question.qtype, self._chain.budget)
+        return proof is not None and proof.is_opt_out
 
     # Shared parts.
 

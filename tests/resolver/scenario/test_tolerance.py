@@ -14,6 +14,7 @@ ALIAS = "\n  answer {qname} 300 CNAME one.cdn."
 DEFECTS = {
     "refuses capitals": ["with upper-case: rcode REFUSED"],
     "fails for capitals": ["with upper-case: rcode SERVFAIL"],
+    "FORMERR for capitals": ["with upper-case: rcode FORMERR"],
     "denies capitals": ["with upper-case: rcode NXDOMAIN"],
     "has no data for capitals": ["with upper-case: reply\n  flags aa"],
     "drops capitals": ["with upper-case: silent"],
@@ -57,8 +58,8 @@ def test_the_first_question_and_later_ones_are_answered(defect, servers):
     assert list(map(address_of, exchanges)) == ["192.0.2.80"] * 4
 
 
-@pytest.mark.parametrize("defect", [name for name in DEFECTS if "cookies" in name])
-def test_a_signed_zone_keeps_edns_if_only_cookies_are_the_problem(defect):
+@pytest.mark.parametrize("defect", [name for name in DEFECTS if "alias" not in name])
+def test_a_signed_zone_keeps_edns_if_that_is_not_the_problem(defect):
     [exchange] = play_zone(DEFECTS[defect], ["www.example. A"], options="signed")
     assert exchange.outcome.security is Security.SECURE
 

@@ -97,6 +97,9 @@ impl ResolutionState {
         if delegation.failed_until_s.get() > now_s {
             return Err(Fallback::Server);
         }
+        if delegation.load.may_try(client, kind) {
+            delegation.failed_until_s.set(0.0);
+        }
         if delegation.is_overloaded(servers, now_s, self.resolver.outstanding_max.get(), client) {
             return Err(Fallback::Limit);
         }

@@ -43,7 +43,9 @@ impl ResolutionState {
     fn cached_claim(&self, question: &Question) -> Option<Claim> {
         let (delegations, Question { qname, qtype }) = (&self.resolver.delegations, question);
         if *qtype == DS {
-            if let Some(ds) = delegations.find(qname, self.now()).and_then(|known| known.ds()) {
+            // A zone whose servers fail may have moved, and have another DS by now.
+            let known = delegations.find(qname, self.now()).filter(|each| each.failures.get() == 0);
+            if let Some(ds) = known.and_then(|known| known.ds()) {
                 return Some(ds);
             }
         }
