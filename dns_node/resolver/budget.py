@@ -69,11 +69,16 @@ class Budget:
         """The additional queries for the targets of aliases. The native core falls back instead."""
         return self.restarts * self.limits.queries_per_alias
 
+    @property
+    def queries_max(self) -> int:
+        """The limit on queries, given the aliases followed so far."""
+        return self.limits.queries_max + self._alias_allowance
+
     def charge_query(self, now_s: float) -> None:
         """Charge one query to a server, sent at *now_s*."""
         if now_s >= self.deadline_s:
             raise BudgetExceeded("time_max_s")
-        if self.queries >= self.limits.queries_max + self._alias_allowance:
+        if self.queries >= self.queries_max:
             raise BudgetExceeded("queries_max")
         self.queries += 1
 

@@ -263,6 +263,8 @@ def _handle_failure(
     now_s = state.now_s
     if state.steps is not None:
         reason = "no reply in time" if event.is_timeout else event.reason or "can't be asked"
+        if event.is_timeout and event.near_misses:
+            reason = "the replies do not repeat the ID and the question exactly"
         state.step(f"{_server_text(name_server, attempt)}: {reason}")
     state.timeouts += event.is_timeout
     if _replaces_retry(name_server, attempt):

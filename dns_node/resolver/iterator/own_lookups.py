@@ -69,11 +69,13 @@ def _find(
         local = found
     route = state.delegations.route(question)
     cached = from_cache(resolver.cache, question, state.now_s, needs_validated=False, route=route)
-    if cached is not None:
+    if cached is not None and cached.answer:
         return cached
     enclosing = state.delegations.deepest(name, state.now_s)
     if accepts_glue and enclosing is not None and name in enclosing.glue:
         return _glue_of(enclosing, name, state.now_s)
+    if cached is not None:
+        return cached
     answered = yield from referrals.follow(
         state, question, depth, local=local, wants_glue=accepts_glue
     )

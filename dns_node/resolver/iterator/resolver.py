@@ -12,6 +12,7 @@ from dns_node.resolver.question import Question
 from dns_node.wire.codes import IN
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, A
 
 
 class Resolver(ResolverState):
@@ -87,6 +88,18 @@ class Resolver(ResolverState):
         if apex is None:
             return removed + self.cache.flush_all()
         return removed + self.cache.flush_subtree(apex)
+
+    def flush_name(self, owner: WireName) -> int:
+        """Remove the RRsets of *owner*, and its addresses as a name server. Return the number of
+        RRsets removed."""
+        self.addresses.flush(owner)  # The names below it are found in the RRset cache again.
+        return self.cache.flush_name(owner)
+
+    def flush_type(self, rrtype: int) -> int:
+        """Remove all RRsets of *rrtype*, and return their number."""
+        if rrtype in (A, AAAA):
+            self.addresses.flush(ROOT)
+        return self.cache.flush_type(rrtype)
 
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check about *entries_max* entries of each cache and remove the expired ones; return the

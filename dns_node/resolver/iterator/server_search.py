@@ -187,6 +187,9 @@ class ServerSearch:
         if found is None:
             self._note_failure(question)
             return
+        known = table.find(name, state.now_s).get(question.qtype)
+        if not found.rdatas and known is not None and known.is_glue:
+            found = Addresses(known.rdatas, known.expires_s)  # Some names exist only as glue.
         for rrtype in (A, AAAA) if found.is_glue else (question.qtype,):
             rdatas = tuple(each for each in found.rdatas if _TYPE_OF_SIZE[len(each)] == rrtype)
             table.put(name, rrtype, Addresses(rdatas, found.expires_s, found.is_glue))

@@ -107,12 +107,12 @@ def _flush(resolving: Resolving, pipelines: Pipelines, request: FlushCache) -> d
         case "name":
             owner = wire_name(request.name)
             removed = messages.flush_name(owner)
-            removed += sum(each.cache.flush_name(owner) for each in resolvers)
+            removed += sum(each.flush_name(owner) for each in resolvers)
         case "type":
             # A cached reply may contain a record of any type, so all replies are flushed.
             assert request.type is not None
             removed = messages.flush_all()
-            removed += sum(each.cache.flush_type(request.type) for each in resolvers)
+            removed += sum(each.flush_type(request.type) for each in resolvers)
     return {"removed": removed}
 
 

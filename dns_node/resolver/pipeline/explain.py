@@ -335,7 +335,7 @@ def _allow_list_lines(verdict: Decision, config: WorkerSettings) -> Iterator[str
 def _cost_lines(resolution: Resolution) -> Iterator[str]:
     spent, limits = resolution.budget.spent, resolution.budget.limits
     yield (
-        f"cost: {spent.queries} of {limits.queries_max} queries, {spent.octets} of "
+        f"cost: {spent.queries} of {resolution.budget.queries_max} queries, {spent.octets} of "
         f"{limits.octets_max} octets, {spent.checks} of {limits.checks_max} signature checks, "
         f"{spent.restarts} of {limits.restarts_max} restarts, {spent.hashes} hashes"
     )

@@ -270,6 +270,8 @@ class _Classifier:
             return False
         if self.is_forwarder or target == self.zone:
             return True
+        if any(owned.rrset.rrtype == DNAME for owned in self.aliases):
+            return False  # NSD 4.6 sends the wrong proof if a DNAME leads to a wildcard.
         groups = (self.groups.get((target, rrtype)) for rrtype in (self.question.qtype, CNAME))
         return all(group is None or group.signatures for group in groups)
 

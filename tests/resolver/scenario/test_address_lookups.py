@@ -1,7 +1,9 @@
-"""Questions share the lookups of name server addresses."""
+"""Questions share the lookups of name server addresses, and FLUSH removes their results."""
 
 import pytest
 
+from dns_node.wire.names import parse_name
+from dns_node.wire.rrtypes import A
 from tests.resolver.scenario.player import Player
 from tests.resolver.scenario.script import parse
 
@@ -27,3 +29,21 @@ def test_a_burst_of_questions_asks_one_server_for_one_address():
     assert all(exchange.outcome.answer for exchange in player.exchanges)
     queries = {query for exchange in player.exchanges for query in exchange.log}
     assert len([query for query in queries if query[0].startswith("198.18.")]) == 1
+
+
+@pytest.mark.usefixtures("both_paths")
+@pytest.mark.parametrize("what", ["name", "subtree", "type"])
+def test_a_flushed_address_is_looked_up_again(what):
+    player = Player(parse("burst", BURST))
+    player.play()
+    for name in map(parse_name, ("a.hoster.", "b.hoster.", "c.hoster.")):
+        match what:
+            case "name":
+                player.resolver.flush_name(name)
+            case "subtree":
+                player.resolver.flush(name)
+            case "type":
+                player.resolver.flush_type(A)
+    exchange = player.ask("www.site.com.", "A")
+    assert player.finish(exchange).answer
+    assert any(query[0].startswith("198.18.") for query in exchange.log)

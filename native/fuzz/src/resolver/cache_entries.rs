@@ -39,7 +39,10 @@ pub fn checker() -> impl FnMut(&[u8]) -> bool {
 }
 
 fn pack(answer: &[OwnedRRset], authority: &[OwnedRRset]) -> Vec<u8> {
-    answer.first().map_or_else(|| pack_negative(authority, TTL_S), |rrset| pack_rrset(rrset, authority, TTL_S))
+    answer.first().map_or_else(
+        || pack_negative(authority, TTL_S),
+        |rrset| pack_rrset(rrset, authority, TTL_S),
+    )
 }
 
 fn check(input: &[u8], composer: &mut Composer) -> Option<()> {
