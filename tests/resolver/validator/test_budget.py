@@ -82,7 +82,7 @@ def test_many_keys_that_revoke_themselves_cost_nothing_unless_they_are_anchors()
     assert world.budget.checks <= 4
 
 
-def test_cve_2026_11605_padded_proofs_cost_two_failures():
+def test_cve_2026_11605_padded_proofs_cost_three_failures():
     """Many proofs with bad signatures around, or in place of, the good ones."""
     zone = SignedZone("example.", "\n".join(f"n{number} A 192.0.2.1" for number in range(60)))
     world = World(zone)

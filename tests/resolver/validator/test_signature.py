@@ -134,19 +134,19 @@ def test_the_tag_and_the_algorithm_have_to_be_those_of_the_key():
         assert budget.checks == 0
 
 
-def test_of_many_signatures_two_are_tried():
+def test_of_many_signatures_three_are_tried():
     bad = [WWW.rrset.signatures[0][:-1] + bytes((number,)) for number in range(9)]
     budget = Budget(Limits(failures_per_rrset_max=100), NOW_S)
     assert check(with_signatures(WWW, *bad), budget=budget).owned is None
-    assert budget.checks == 2
+    assert budget.checks == 3
 
 
-def test_of_many_keys_with_one_tag_two_are_tried_and_two_failures_end_it():
+def test_of_many_keys_with_one_tag_two_are_tried_and_three_failures_end_it():
     bad = [WWW.rrset.signatures[0][:-1] + bytes((number,)) for number in range(9)]
     for limits, expected in (
-        (Limits(failures_per_rrset_max=100), 4),
-        (Limits(), 2),
-        (Limits(failures_per_rrset_max=100, checks_per_rrset_max=3), 3),
+        (Limits(failures_per_rrset_max=100), 6),
+        (Limits(), 3),
+        (Limits(failures_per_rrset_max=100, checks_per_rrset_max=4), 4),
     ):
         budget = Budget(limits, NOW_S)
         assert check(with_signatures(WWW, *bad), KEYS * 9, budget=budget).owned is None
