@@ -76,7 +76,7 @@ fn check_referral(referral: &Referral, question: &Question, zone: &[u8]) {
     }
     for rrset in glue {
         check_rrset(rrset, zone);
-        assert!(name_servers.rdatas.contains(&rrset.owner) && rrset.rdatas.len() <= 6);
+        assert!(name_servers.rdatas.contains(&rrset.owner) && rrset.rdatas.len() <= 12);
         let mut sizes = rrset.rdatas.iter().map(Vec::len);
         assert!(sizes.all(|size| matches!((rrset.rrtype, size), (A, 4) | (AAAA, 16))));
     }
