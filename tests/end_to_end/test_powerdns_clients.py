@@ -194,7 +194,13 @@ def test_metadata_lets_a_key_update_and_transfer_and_signs_notify(served: Served
         secondary.settimeout(60)
         place = f"127.0.0.1:{secondary.getsockname()[1]}"
         post(f"{ZONES}/{apex}/metadata", kind="ALSO-NOTIFY", metadata=[place])
-        notice = dns.message.from_wire(secondary.recv(4096), key)
+        for _ in range(5):
+            octets, peer = secondary.recvfrom(4096)
+            notice = dns.message.from_wire(octets, key)
+            if notice.opcode() != dns.opcode.QUERY:
+                break
+            # A notifier that has just started asks for the serial first.
+            secondary.sendto(dns.message.make_response(notice).to_wire(), peer)
         assert ask(served.port, token, "DELETE", f"{ZONES}/{apex}")[0] == 204
     assert (notice.opcode(), notice.keyname) == (dns.opcode.NOTIFY, key.name)
 
