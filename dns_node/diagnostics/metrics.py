@@ -232,7 +232,7 @@ COUNTERS: Final = {counter.name: counter for counter in (
     Counter(98, "upstream_joined", "queries that shared the reply to an identical query",
             "upstream_joined_total"),
     Counter(99, "upstream_timeouts", "queries to servers that were not answered in time",
-            'upstream_failures_total{reason="timeout"}', "recursion: timeouts"),
+            'upstream_failures_total{reason="timeout"}', "recursion: timeouts", is_native=True),
     Counter(100, "upstream_failures", "queries to servers that failed for another reason",
             'upstream_failures_total{reason="other"}'),
     Counter(101, "upstream_streams", "queries sent to servers over TCP, TLS, HTTPS or QUIC",

@@ -99,6 +99,8 @@ class Ask(msgspec.Struct, frozen=True, gc=False):
     query: bytes
     timeout_s: float
     is_lower_case: bool = False
+    is_repeat: bool = False
+    """Whether the query repeats one that is overdue, so that it must not just join that one."""
     is_counted: bool = False
     """Whether the native core has already counted the query in the metrics."""
 

@@ -13,7 +13,13 @@ from dns_node.resolver.question import OwnedRRset, Question, Server, UrlServer
 from dns_node.resolver.upstreams.address_table import Addresses, AddressTable
 from dns_node.resolver.upstreams.delegation import Delegations
 from dns_node.resolver.upstreams.ignored_queries import ADDRESS_QUERIES, MINIMISED_NAMES, query_kind
-from dns_node.resolver.upstreams.name_servers import SERVER_OCTETS, NameServers, choose
+from dns_node.resolver.upstreams.name_servers import (
+    SERVER_OCTETS,
+    NameServers,
+    choose,
+    choose_probe,
+    usable_servers,
+)
 from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.names import ROOT, parse_name
 from dns_node.wire.rrset import RRset
@@ -29,8 +35,9 @@ PYTHON = SimpleNamespace(
     AddressTable=AddressTable,
     NameServers=NameServers,
     Delegations=Delegations,
-    choose_server=lambda servers, apex, now_s, random, kind: choose(
-        servers, {}, apex, now_s, lambda _bits: random, kind
+    choose_server=lambda servers, apex, now_s, random, kind: (
+        choose(servers, {}, apex, now_s, kind),
+        choose_probe(usable_servers(servers, apex, now_s, kind), now_s, random),
     ),
 )
 ADDRESSES = (
@@ -49,7 +56,7 @@ KINDS = (ADDRESS_QUERIES, MINIMISED_NAMES, query_kind(AAAA))
 
 server_state = attrgetter(
     "server", "is_private", "rtt_s", "expected_s", "timeouts", "answered", "family.last_until_s",
-    "capabilities.is_heard",
+    "capabilities.is_heard", "overdue_s",
 )  # fmt: skip
 delegation_fields = attrgetter(
     "apex", "scope", "names", "glue", "expires_s", "ds", "transport", "failures",
@@ -111,7 +118,9 @@ def server_operations(module, rng):
         yield known.is_lame(name, now_s, kind), known.is_silent(now_s - rng.random(), now_s)
         yield known.capabilities.without(now_s), known.capabilities.is_settled(name, now_s)
         chosen = module.choose_server(servers, name, now_s, rng.getrandbits(32), kind)
-        yield chosen and servers.index(chosen)
+        yield [each and servers.index(each) for each in chosen]
+        if probe := chosen[1]:
+            probe.probed_s = now_s
 
 
 def random_delegation(rng, table, servers, now_s):
@@ -169,7 +178,6 @@ def change_addresses(rng, table, now_s):
     run_one(
         rng,
         (10, lambda: table.put(name, rrtype, found)),
-        (5, lambda: table.note_asking(name, rng.randbytes(size), now_s)),
         (1, lambda: table.flush(name)),
     )
 
@@ -180,7 +188,7 @@ def address_operations(module, rng):
         change_addresses(rng, table, now_s)
         found = [list(table.find(name, now_s).items()) for name in rng.sample(NAMES, 5)]
         assert not all(found), "the table has room for four names"
-        yield found, [table.asked(name, now_s) for name in NAMES]
+        yield found
 
 
 def change_load(rng, load, waiting, now_s):

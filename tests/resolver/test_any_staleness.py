@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.resolver.rrset_cache.caches import new_block
+from tests.resolver.rrset_cache.caches import new_shared
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Zone, question
 
@@ -24,10 +24,8 @@ STEPS = st.tuples(
 @given(st.lists(STEPS, max_size=8))
 @pytest.mark.long
 def test_an_address_never_goes_back_to_an_earlier_one(steps):
-    world, block, latest = small_world(), new_block(), 0
-    workers = [world.resolver("192.0.2.1") for _ in range(2)]
-    for worker in workers:
-        worker.cache.share_answers(block, b"", 0.0, needs_validated=False)
+    world, shared, latest = small_world(), new_shared(), 0
+    workers = [world.resolver("192.0.2.1", shared=shared) for _ in range(2)]
     for version, (name, worker, ttls_s, delays_s, pause_s) in enumerate(steps, 1):
         alias = f"example. NS ns.example.\nalias.example. {ttls_s[0]} CNAME www.zone.test."
         target = f"zone.test. NS ns1.zone.test.\nwww.zone.test. {ttls_s[1]} A 203.0.113.{version}"

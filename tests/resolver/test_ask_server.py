@@ -191,8 +191,8 @@ def test_a_server_that_was_silent_several_times_is_left_alone_for_a_while():
         known.note_failure(now_s + 1, now_s)
         now_s += 1.0
     assert known.is_paused(now_s)
-    assert choose([known], {}, b"\0", now_s, lambda bits: 1) is None
-    assert choose([known], {}, b"\0", now_s + 20, lambda bits: 1) is known
+    assert choose([known], {}, b"\0", now_s) is None
+    assert choose([known], {}, b"\0", now_s + 20) is known
     known.note_reply(0.01)
     assert not known.is_paused(now_s)
 
@@ -202,11 +202,11 @@ def test_a_family_without_a_way_waits_for_two_tries_of_the_other_until_there_is_
     here, there = known.of(Server("192.0.2.1")), known.of(Server("2001:db8::1"))
     for _ in range(3):
         there.family.note_unreachable(NOW_S)
-    assert choose([here, there], {here: 1}, b"\0", NOW_S, lambda bits: 1) is here
-    assert choose([here, there], {here: 2}, b"\0", NOW_S, lambda bits: 1) is there
-    assert choose([there], {}, b"\0", NOW_S, lambda bits: 1) is there
+    assert choose([here, there], {here: 1}, b"\0", NOW_S) is here
+    assert choose([here, there], {here: 2}, b"\0", NOW_S) is there
+    assert choose([there], {}, b"\0", NOW_S) is there
     there.note_reply(0.01)
-    assert choose([here, there], {here: 1}, b"\0", NOW_S, lambda bits: 1) is there
+    assert choose([here, there], {here: 1}, b"\0", NOW_S) is there
 
 
 def test_what_is_asked_together_fails_together():
@@ -228,17 +228,6 @@ def test_timeouts_follow_the_round_trip_within_bounds():
     assert 1.0 <= known.timeout_s(0) <= 2.0
 
 
-def test_the_quickest_is_asked_mostly_and_the_others_now_and_then():
-    world = small_world()
-    servers = [NameServer(Server(f"192.0.2.{number}")) for number in range(3)]
-    for server, rtt_s in zip(servers, (0.2, 0.01, 0.3), strict=True):
-        server.note_reply(rtt_s)
-    chosen = [choose(servers, {}, b"\0", NOW_S, world.random.getrandbits) for _ in range(1000)]
-    assert 900 < chosen.count(servers[1]) < 1000
-    assert chosen.count(servers[0]) and chosen.count(servers[2])
-
-
-@pytest.mark.long
 def test_what_is_known_of_servers_is_bounded():
     known = NameServers(20_000 * SERVER_OCTETS)
     for number in range(20_000 + 5000):

@@ -30,11 +30,13 @@ class Evaluate:
         self.needs = needs
         self.met: list[object] = []
         self.is_strict = False
+        self.verdicts = 0
         self.anchors = SimpleNamespace(closest=lambda name: b"\0")
 
     def validate(self, claim, budget, now_s):
         for need in self.needs:
             self.met.append((yield Wanted(need)))
+        self.verdicts += 1
         is_lie = any(LIE in owned.rrset.rdatas for owned in claim.answer)
         if is_lie or self.is_strict:
             return ValidationResult(Security.BOGUS, errors=(BOGUS,), rcode=2)
@@ -49,6 +51,12 @@ class Evaluate:
 
     def synthesize(self, question, now_s, route):
         return None
+
+    def cached_status(self, zone, now_s):
+        return None
+
+    def is_validated_from(self, zone, name, now_s):
+        return False
 
     def explain(self, name, now_s):
         return ()
@@ -93,7 +101,8 @@ def test_where_all_servers_lie_three_are_asked_and_nothing_of_it_is_told():
     assert played.outcome.answer == ()
     assert played.outcome.security is Security.BOGUS
     assert played.codes[0] == BOGUS.code
-    assert sum(each.startswith("10.1.0.") for each in played.asked) == 3
+    assert resolver.validator.verdicts == 3
+    assert sum(each.startswith("10.1.0.") for each in played.asked) == 3 + 1, "with one probe"
     again = world.play(resolver, question("www.many."))
     assert again.asked == []
     assert again.outcome.security is Security.BOGUS

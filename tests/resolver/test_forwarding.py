@@ -56,7 +56,7 @@ def test_a_forwarder_answers_all_of_a_chain_at_once():
     world = forwarded_world()
     played = world.play(forwarder(world), question("alias.example."))
     assert played.addresses == ["203.0.113.1"]
-    assert len(played.asked) == 1
+    assert played.asked == [f"{address} alias.example. A" for address in UPSTREAMS[:2]]
 
 
 @pytest.mark.parametrize("rcode", ["NXDOMAIN", "NODATA"])

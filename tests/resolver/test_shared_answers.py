@@ -2,24 +2,23 @@
 
 import pytest
 
-from tests.resolver.rrset_cache.caches import new_block
+from tests.resolver.rrset_cache.caches import new_shared
 from tests.resolver.test_resolution import small_world
 from tests.resolver.world import Zone, question
 
 pytestmark = pytest.mark.usefixtures("both_paths")
 
 MANY = [f"203.0.113.{number}" for number in range(100, 180)]
-"""More addresses than a slot holds."""
 
 
 class Node:
-    """Two workers that share an answer table, and the one server of example."""
+    """Two workers that share their cache, and the one server of example."""
 
     def __init__(self):
-        self.world, self.block = small_world(), new_block()
-        self.first, self.second = (self.world.resolver("192.0.2.1") for _ in range(2))
-        for resolver in (self.first, self.second):
-            resolver.cache.share_answers(self.block, b"", 0.0, needs_validated=False)
+        self.world, shared = small_world(), new_shared()
+        self.first, self.second = (
+            self.world.resolver("192.0.2.1", shared=shared) for _ in range(2)
+        )
 
     def hear(self, resolver, ttl_s, addresses):
         """Have one worker resolve the name to *addresses*, and let that expire."""
@@ -44,7 +43,7 @@ class Node:
         (["203.0.113.1"], 60, [], ("NXDOMAIN", [])),
         ([], 0, ["203.0.113.2"], ("SERVFAIL", [])),
         (MANY, 60, MANY, ("NOERROR", MANY)),
-        (MANY, 60, MANY[1:], ("SERVFAIL", [])),
+        (MANY, 60, MANY[1:], ("NOERROR", MANY[1:])),
     ],
 )
 def test_the_stale_answer_is_the_latest_of_any_worker(old, ttl_s, new, expected):
@@ -52,16 +51,3 @@ def test_the_stale_answer_is_the_latest_of_any_worker(old, ttl_s, new, expected)
     node.hear(node.first, 60, old)
     node.hear(node.second, ttl_s, new)
     assert node.stale() == expected
-
-
-@pytest.mark.parametrize("is_flushed", [False, True])
-def test_a_half_written_slot_and_one_from_before_a_flush_are_ignored(is_flushed):
-    node = Node()
-    node.hear(node.first, 60, ["203.0.113.1"])
-    node.hear(node.second, 60, ["203.0.113.2"])
-    if is_flushed:
-        node.first.cache.ignore_shared_before(node.world.now_s)
-    else:
-        table = node.block.shared_answers
-        table[bytes(table).index(bytes((203, 0, 113, 2)))] ^= 1
-    assert node.stale() == ("NOERROR", ["203.0.113.1"])

@@ -249,7 +249,7 @@ class World:
         self.recalled: list[tuple[bytes, ...]] = []
         self.shared: dict[bytes, RRsetEntry] = {}
 
-    def resolver(self, *hints: str, **settings: object) -> Resolver:
+    def resolver(self, *hints: str, shared=None, **settings: object) -> Resolver:
         """Return a resolver whose root servers are at *hints*; without validation by default."""
         settings.setdefault("validates", False)
         settings.setdefault("does_ipv6", False)
@@ -258,7 +258,7 @@ class World:
             for letter, address in zip("abcdefghijklm", hints, strict=False)
         )
         complete = ResolverSettings(hints=made, **settings)
-        return Resolver(complete, self.random.getrandbits, native=find_module())
+        return Resolver(complete, self.random.getrandbits, native=find_module(), shared=shared)
 
     def play(self, resolver: Resolver, asked: Question, **options: object) -> Played:
         """Resolve the question to the end of the resolution."""

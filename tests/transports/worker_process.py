@@ -11,7 +11,7 @@ from pathlib import Path
 
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, Counters
 from dns_node.dns.zone.snapshot import Tally
-from dns_node.processes.supervisor.slots import make_block
+from dns_node.processes.supervisor.slots import make_block, note_running
 from dns_node.store.writer import StoreWriter
 from dns_node.system import pipe
 from dns_node.system.launch import WORKER_COMMAND
@@ -74,6 +74,7 @@ class WorkerProcess:
         quic: bool = False,
         predecessor: "WorkerProcess | None" = None,
         is_forked: bool = True,
+        memory_fd: int | None = None,
         **settings,
     ):
         """With *before_start*, which gets the port of the worker's sockets before it runs, the
@@ -104,11 +105,11 @@ class WorkerProcess:
             "worker": number, "node": "0", "store": str(data_directory / "store"),
             **self.sockets.descriptions(),
             "control": self.pair.near.fileno(), "counters": self.counters_fd,
-            "limits": self.block_fd,
+            "limits": self.block_fd, "resolver_memory": memory_fd,
             "settings": settings_of(**settings),
         }  # fmt: skip
         descriptors = [*self.sockets.descriptors(), self.pair.near.fileno(), self.counters_fd]
-        descriptors.append(self.block_fd)
+        descriptors += filter(None, (self.block_fd, memory_fd))
         if before_start is not None:
             before_start(self.port)
         if is_forked and before_start is None:
@@ -174,6 +175,22 @@ class WorkerProcess:
         """Send SIGTERM and return the exit status."""
         self.child.send_signal(signal.SIGTERM)
         return self.child.wait(DEADLINE_S)
+
+
+@contextlib.contextmanager
+def workers_of_node(data_directory: Path, count: int, *, share_port: bool = False, **settings):
+    """Yield the workers of one node. With *share_port*, the kernel chooses among them."""
+    shared = {"block_fd": make_block(count), "memory_fd": create_memory_file("resolver")}
+    note_running(shared["block_fd"], count)
+    workers = []
+    with contextlib.ExitStack() as stack:
+        for descriptor in shared.values():
+            stack.callback(os.close, descriptor)
+        for number in range(count):
+            port = workers[0].port if workers and share_port else 0
+            worker = WorkerProcess(data_directory, number=number, port=port, **shared, **settings)
+            workers.append(stack.enter_context(worker))
+        yield workers
 
 
 def framed(octets: bytes) -> bytes:

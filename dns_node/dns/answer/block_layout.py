@@ -12,6 +12,7 @@ store a whole number at once.
   then up to four entries of: used from u64, accepted until u64 (Unix time, s), secret of 16 octets.
 - 1024: the time until which the root servers count as unreachable, u64 (Unix time, ms; see
   `resolver.upstreams.outage`).
+- 1088: the number of workers that should be running, u64, written by the supervisor.
 
 **Cells**, 2^18 u64 values: the accounts of `rate_limit`.
 
@@ -25,9 +26,6 @@ store a whole number at once.
 - 57,344: 16,384 u16 counts of these questions, by hash of the client.
 - 90,112: 16,384 u16 counts of these questions, by hash of the question and also by hash of client
   and question together (see `question_slots`).
-
-**Shared answer table**, after the areas and only with several workers: 32,768 slots of 256 octets
-for the latest answers of the workers' resolvers (see `resolver.cache.shared_answers`).
 
 **Notice**, 288 octets: sequence number u64 (from 1), kind u8, log-only flag u8, address size u8 (4
 or 16), name size u8, address of 16 octets, name of up to 255 octets.
@@ -58,11 +56,9 @@ CLIENTS_AT: Final = 57_344
 NAMES_AT: Final = 90_112
 SLOTS: Final = 16_384
 
-ANSWER_SLOT_OCTETS: Final = 256
-ANSWERS_SIZE_OCTETS: Final = 32_768 * ANSWER_SLOT_OCTETS
-
 SECRETS_AT: Final = 64
 OUTAGE_AT: Final = 1024
+RUNNING_AT: Final = 1088
 SECRETS_MAX: Final = 4
 
 HEAD: Final = struct.Struct("<Q16s")
@@ -74,7 +70,7 @@ assert CLIENTS_AT + SLOTS * 2 == NAMES_AT and NAMES_AT + SLOTS * 2 == AREA_SIZE_
 
 def block_size_octets(workers: int) -> int:
     """Return the size of the shared memory block for a node with *workers* worker processes."""
-    return AREAS_AT + workers * AREA_SIZE_OCTETS + (ANSWERS_SIZE_OCTETS if workers > 1 else 0)
+    return AREAS_AT + workers * AREA_SIZE_OCTETS
 
 
 def compose_head(hash_key: bytes) -> bytes:

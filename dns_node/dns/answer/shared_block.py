@@ -8,7 +8,6 @@ from siphash24 import siphash24
 
 from dns_node.dns.answer.block_layout import (
     ADDRESSES_AT,
-    ANSWERS_SIZE_OCTETS,
     AREA_SIZE_OCTETS,
     AREAS_AT,
     CELLS_AT,
@@ -22,6 +21,7 @@ from dns_node.dns.answer.block_layout import (
     NOTICES_AT,
     OUTAGE_AT,
     QUESTIONS_AT,
+    RUNNING_AT,
     SECRETS_AT,
     SECRETS_MAX,
     SLOTS,
@@ -62,11 +62,8 @@ class SharedBlock:
         octets = memoryview(buffer).cast("B")  # type: ignore[arg-type]
         found, self.hash_key = HEAD.unpack_from(octets)
         assert found == FORMAT, "unknown format of the shared memory block"
-        answers_at = len(octets) - (
-            ANSWERS_SIZE_OCTETS if len(octets) > block_size_octets(1) else 0
-        )
-        self.workers = (answers_at - AREAS_AT) // AREA_SIZE_OCTETS
-        self.shared_answers = octets[answers_at:]
+        self.workers = (len(octets) - AREAS_AT) // AREA_SIZE_OCTETS
+        self.running = octets[RUNNING_AT : RUNNING_AT + 8].cast("Q")
         self.octets = octets
         self.cells = octets[CELLS_AT:AREAS_AT].cast("Q")
         self.outage = octets[OUTAGE_AT : OUTAGE_AT + 8].cast("Q")
@@ -84,8 +81,6 @@ class SharedBlock:
         self.clients = [octets[at + CLIENTS_AT : at + NAMES_AT].cast("H") for at in areas]
         self.names = [octets[at + NAMES_AT : at + AREA_SIZE_OCTETS].cast("H") for at in areas]
         self.worker = worker
-        self.descriptor: int | None = None
-        """The descriptor of the memory file, with which native code maps the block."""
 
     @classmethod
     def private(cls, hash_key: bytes = bytes(16)) -> "SharedBlock":

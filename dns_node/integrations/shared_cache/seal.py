@@ -19,7 +19,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.resolver.cache.rrset_entry import DUE, USED, RRsetEntry, RRsetKey, check, ttl_s_of
+from dns_node.resolver.cache.rrset_entry import USED, RRsetEntry, RRsetKey, check, ttl_s_of
 
 PREFIX: Final = b"dns-node:"
 HASH_OCTETS: Final = 16
@@ -27,7 +27,7 @@ HASH_OCTETS: Final = 16
 _PLACE: Final = b"place"
 _VALUE: Final = b"value"
 _HEAD: Final = struct.Struct(">QQH")
-_STATE_BITS: Final = 0xFFFF & ~(USED | DUE)
+_STATE_BITS: Final = 0xFFFF & ~USED
 
 
 class Seal(msgspec.Struct, frozen=True):

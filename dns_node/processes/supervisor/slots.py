@@ -5,7 +5,12 @@ import subprocess
 from dataclasses import dataclass, field
 
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
-from dns_node.dns.answer.block_layout import HASH_KEY_SIZE_OCTETS, block_size_octets, compose_head
+from dns_node.dns.answer.block_layout import (
+    HASH_KEY_SIZE_OCTETS,
+    RUNNING_AT,
+    block_size_octets,
+    compose_head,
+)
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.system.memory_file import create_memory_file
 from dns_node.system.pipe import Pair, make_pair
@@ -84,3 +89,8 @@ def make_block(workers: int) -> int:
     os.ftruncate(descriptor, block_size_octets(workers))
     os.pwrite(descriptor, compose_head(os.urandom(HASH_KEY_SIZE_OCTETS)), 0)
     return descriptor
+
+
+def note_running(block: int, workers: int) -> None:
+    """Write the number of *workers* that should be running into the shared memory *block*."""
+    os.pwrite(block, workers.to_bytes(8, "little"), RUNNING_AT)

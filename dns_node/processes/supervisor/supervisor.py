@@ -18,12 +18,13 @@ from dns_node.diagnostics.logs import set_time_zone
 from dns_node.processes.supervisor import succession
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.processes.supervisor.log import SupervisorLog
-from dns_node.processes.supervisor.slots import NodeSlot, WorkerSlot, make_block
+from dns_node.processes.supervisor.slots import NodeSlot, WorkerSlot, make_block, note_running
 from dns_node.processes.supervisor.terminal import Terminal
 from dns_node.processes.supervisor.upgrade_check import UpgradeCheck
 from dns_node.processes.supervisor.worker_pool import WorkerPool
 from dns_node.system import data_directory, pipe, privileges, process
 from dns_node.system.launch import EXIT_CONFIGURATION, SupervisedNode
+from dns_node.system.memory_file import create_memory_file
 
 __all__ = ["EXIT_CONFIGURATION", "SupervisedNode", "run"]
 
@@ -71,6 +72,8 @@ class Supervisor:
         self._node = NodeSlot(pipe.make_pair(), ListenerSockets(launch.listeners, held.listeners))
         self._block = make_block(len(held.sockets))
         self._workers = WorkerPool(held.sockets, launch.workers, self._notes)
+        self._resolver_memory = create_memory_file("dns-node-resolver")
+        note_running(self._block, self._workers.running)
         self._worker_settings: dict[str, Any] = dict(launch.worker_settings)
         self._arguments = launch.arguments
         self._is_serving = data_directory.has_store(launch.data_dir)
@@ -117,6 +120,7 @@ class Supervisor:
                 worker.close()
             self._node.close()
             os.close(self._block)
+            os.close(self._resolver_memory)
 
     def _loop(self, wake: int) -> None:
         channel = self._node.pair.near
@@ -234,13 +238,14 @@ class Supervisor:
                 "control": worker.pair.near.fileno(),
                 "counters": worker.counters,
                 "limits": self._block,
+                "resolver_memory": self._resolver_memory,
                 "store": os.path.join(self._launch.data_dir, "store"),
                 "node": self._launch.node,
                 "settings": self._worker_settings,
             }
             descriptors = [
                 *worker.sockets.descriptors(), worker.pair.near.fileno(), worker.counters,
-                self._lock, self._block,
+                self._lock, self._block, self._resolver_memory,
             ]  # fmt: skip
             worker.child = process.start_child(
                 self._launch.worker_command, start, descriptors, is_foreground=False
@@ -320,6 +325,7 @@ class Supervisor:
                 self._arguments = arguments
             if isinstance(number := message.get("workers"), int) and not self._stop_stage:
                 self._workers.use(number)
+                note_running(self._block, self._workers.running)
             if isinstance(number := message.get("ready"), int):
                 self._workers.admit(number)
             replaced = message.get("replace")

@@ -120,7 +120,6 @@ class Worker:
         counters.clear_gauges()
         shared = mmap.mmap(start["limits"], 0)
         block = SharedBlock(shared, self._number)
-        block.descriptor = start["limits"]
         self._has_started = False
         self._shared = start["counters"], start["limits"], self._number
         self._exchange = ExchangeLink(reactor, self._data_directory)
@@ -134,7 +133,7 @@ class Worker:
         self._resolving = LazyResolver(
             self._answering, UnixClock(reactor), self._data_directory, self._number,
             [(item["address"], item["port"]) for item in start["udp"]],
-            lambda: sum(udp.waiting() for udp in self._udp),
+            lambda: sum(udp.waiting() for udp in self._udp), start.get("resolver_memory"),
         )  # fmt: skip
         self._streams = StreamPorts(start, self._answering, reactor, self._report)
         self._udp = [

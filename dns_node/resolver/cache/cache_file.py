@@ -15,7 +15,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.resolver.cache.rrset_entry import DUE, USED, RRsetEntry, check
+from dns_node.resolver.cache.rrset_entry import USED, RRsetEntry, check
 
 MAGIC: Final = b"dns-node RRset cache 1\n"
 
@@ -31,9 +31,7 @@ _decoder: Final = msgspec.msgpack.Decoder(list[tuple[bytes, bytes, float, int]])
 def compose_blocks(entries: Iterable[RRsetEntry]) -> Iterator[bytes]:
     """Yield the octets of the file in blocks; `RRsetCache.dump` returns the *entries*."""
     yield MAGIC
-    rows = (
-        (entry.key, entry.packed, entry.expires_s, entry.state & ~(USED | DUE)) for entry in entries
-    )
+    rows = ((entry.key, entry.packed, entry.expires_s, entry.state & ~USED) for entry in entries)
     while block := list(islice(rows, BLOCK_ROWS)):
         payload = _encoder.encode(block)
         yield _HEAD.pack(len(payload), zlib.crc32(payload)) + payload

@@ -2,19 +2,16 @@
 
 import math
 from collections.abc import Iterable, Iterator
-from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.negative_answers import NegativeAnswer, ResolutionFailure
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.cache.rrset_entry import (
     CREDIBILITIES,
     CREDIBILITY_BITS,
-    DUE,
     USED,
     FoundRRset,
     RRsetEntry,
@@ -24,6 +21,7 @@ from dns_node.resolver.cache.rrset_entry import (
     unpack_failure,
     unpack_proofs,
 )
+from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
 from dns_node.resolver.settings import CacheSettings
 from dns_node.wire.names import ROOT
@@ -50,14 +48,15 @@ class NativeRRsetCache(RRsetCache):
         settings: CacheSettings,
         *,
         trusts_unproven_nxdomain: bool = True,
+        shared: SharedTable | None = None,
     ):
         self.size_octets_max = size_octets_max
         self.settings = settings
         self.trusts_unproven_nxdomain = trusts_unproven_nxdomain
         self.native: _native.RRsetCache = native.RRsetCache(
-            size_octets_max, msgspec.json.encode(settings), trusts_unproven_nxdomain
+            size_octets_max, msgspec.json.encode(settings), trusts_unproven_nxdomain, shared
         )
-        self._module = native
+        self._shared = shared
 
     def __len__(self) -> int:
         return self.native.count()
@@ -195,22 +194,16 @@ class NativeRRsetCache(RRsetCache):
         """Remove entries too old even for a stale answer from the next *slots_max* slots."""
         return self.native.sweep(now_s, slots_max)
 
-    def share_answers(
-        self, block: SharedBlock, group: bytes, since_s: float, *, needs_validated: bool
-    ) -> None:
-        """Start to use the answer table in *block*, which must have a descriptor."""
-        self.native.share_answers(_map_table(self._module, block), group, since_s, needs_validated)
+    def has_no_data(self, owner: WireName, rrtype: int, now_s: float) -> bool:
+        """Return whether any worker has a fresh NODATA for *owner* and *rrtype*."""
+        return self.native.has_no_data(owner, rrtype, now_s)
 
-    def ignore_shared_before(self, since_s: float) -> None:
-        """Ignore the shared table's answers from before *since_s*."""
-        self.native.ignore_shared_before(since_s)
-
-    def read_shared_answers(self, question: Question, now_s: float) -> bool:
+    def read_shared(self, keys: Iterable[RRsetKey], now_s: float) -> bool:
         """Copy newer entries from the shared table; return whether the cache changed."""
-        return self.native.read_shared_answers(question, now_s)
+        return self._shared is not None and self.native.read_shared(list(keys), now_s)
 
     def note_learnt(self, key: RRsetKey) -> None:
-        """Publish the entry under *key*, which was just received from servers."""
+        """Queue *key*, whose entry was just received from servers, for `take_learnt`."""
         self.native.note_learnt(key)
 
     def take_learnt(self) -> set[RRsetKey]:
@@ -225,15 +218,9 @@ class NativeRRsetCache(RRsetCache):
         """Store the unexpired *entries* from an earlier `dump`; return the number stored."""
         load = self.native.load
         return sum(
-            load(entry.key, entry.packed, entry.expires_s, entry.state & ~(USED | DUE), now_s)
+            load(entry.key, entry.packed, entry.expires_s, entry.state & ~USED, now_s)
             for entry in entries
         )
-
-
-@lru_cache(maxsize=1)
-def _map_table(native: Any, block: SharedBlock) -> Any:
-    """Map the answer table of *block*. All caches share the mapping, as it is never released."""
-    return native.AnswerTable(block.descriptor)
 
 
 def _unpack_hit(hit: "_native.RRsetHit") -> FoundRRset:

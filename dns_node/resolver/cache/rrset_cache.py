@@ -16,10 +16,9 @@ Only class IN is cached.
 """
 
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
-from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.negative_answers import (
     PROOFS_SIZE_OCTETS_MAX,
@@ -30,7 +29,6 @@ from dns_node.resolver.cache.negative_answers import (
 from dns_node.resolver.cache.rrset_entry import (
     CREDIBILITIES,
     CREDIBILITY_BITS,
-    DUE,
     FAILURE,
     KIND_BITS,
     NEGATIVE,
@@ -49,7 +47,8 @@ from dns_node.resolver.cache.rrset_entry import (
     unpack_failure,
     unpack_proofs,
 )
-from dns_node.resolver.cache.shared_answers import SharedAnswers
+from dns_node.resolver.cache.shared_entries import find_shared, owner_of, publish, version_of
+from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.cache.stale_entries import (
     find_latest,
     find_superseded,
@@ -61,13 +60,10 @@ from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Secu
 from dns_node.resolver.settings import CacheSettings
 from dns_node.wire.names import ROOT, ancestors, is_subdomain
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, CNAME, A
+from dns_node.wire.rrtypes import A
 
 RRSET_SIZE_OCTETS_MAX: Final = 65_536
 SECOND_CHANCES_MAX: Final = 32
-DUE_DIVISOR: Final = 10
-"""An entry becomes due for prefetch when it is used in the last 1/DUE_DIVISOR of its lifetime."""
-
 FAILURE_TTL_S_MIN: Final = 1
 FAILURE_TTL_S_MAX: Final = 300
 """Bounds on the time for which a resolution failure is cached (RFC 9520 section 3.2)."""
@@ -81,7 +77,8 @@ class RRsetCache:
     """The RRset cache, limited to *size_octets_max*.
 
     *settings* gives the limits for TTLs and stale data. Unless *trusts_unproven_nxdomain* is set,
-    an NXDOMAIN covers the names below it only if it is DNSSEC-secure.
+    an NXDOMAIN covers the names below it only if it is DNSSEC-secure. New entries are also written
+    to *shared*, the table of all workers.
     """
 
     def __init__(
@@ -90,12 +87,13 @@ class RRsetCache:
         settings: CacheSettings = CacheSettings(),  # noqa: B008 (it is immutable)
         *,
         trusts_unproven_nxdomain: bool = True,
+        shared: SharedTable | None = None,
     ):
         self.size_octets_max = size_octets_max
         self.settings = settings
         self.trusts_unproven_nxdomain = trusts_unproven_nxdomain
         self.hits = self.misses = self.evictions = 0
-        self._shared_answers: SharedAnswers | None = None
+        self._shared = shared
         self._learnt: set[RRsetKey] | None = None
         self._clear()
 
@@ -184,6 +182,12 @@ class RRsetCache:
         self._put(tombstone(key, credibility | security << SECURITY_SHIFT, now_s), now_s)
 
     def _put(self, entry: RRsetEntry, now_s: float) -> bool:
+        is_stored = self._store(entry, now_s)
+        if is_stored and self._shared is not None:
+            publish(self._shared, entry, now_s)
+        return is_stored
+
+    def _store(self, entry: RRsetEntry, now_s: float) -> bool:
         key, size_octets = entry.key, entry.size_octets
         if size_octets > min(RRSET_SIZE_OCTETS_MAX, self.size_octets_max // 4):
             return False
@@ -194,7 +198,7 @@ class RRsetCache:
             self._remove(old)
         self._count(entry, 1)
         for refuted in find_superseded(self._entries, entry, has_nxdomains=self._nxdomains > 0):
-            self._invalidate(refuted)
+            self._invalidate(refuted, now_s)
         if self.size_octets + size_octets > self.size_octets_max:
             self._evict(size_octets)
         if self._free:
@@ -207,7 +211,7 @@ class RRsetCache:
         self.size_octets += size_octets
         return True
 
-    def _invalidate(self, entry: RRsetEntry) -> None:
+    def _invalidate(self, entry: RRsetEntry, now_s: float) -> None:
         """Replace *entry* with a tombstone, an entry without data. The tombstone keeps older
         entries, which *entry* superseded, from being served again."""
         ended = tombstone(entry.key, entry.state, learnt_s_of(entry))
@@ -215,6 +219,8 @@ class RRsetCache:
         self._count(entry, -1)
         self.size_octets -= len(entry.packed)
         self._entries[entry.key] = self._slots[entry.slot] = ended
+        if self._shared is not None:
+            publish(self._shared, ended, now_s)
 
     # Finding
 
@@ -319,10 +325,16 @@ class RRsetCache:
         """Yield all entries as they are. The cache must not change during the iteration."""
         return filter(None, self._slots)
 
-    def has_entry_since(self, key: RRsetKey, since_s: float) -> bool:
-        """Return whether the entry under *key* was learnt at *since_s* or later."""
-        entry = self.entry(key)
-        return entry is not None and learnt_s_of(entry) >= since_s
+    def has_no_data(self, owner: WireName, rrtype: int, now_s: float) -> bool:
+        """Return whether any worker has a fresh NODATA for *owner* and *rrtype*, however
+        credible."""
+        key = key_of(owner, rrtype)
+        self.read_shared([key], now_s)
+        entry = self._entries.get(key)
+        if entry is None or entry.state & KIND_BITS != NEGATIVE or now_s >= entry.expires_s:
+            return False
+        entry.state |= USED
+        return True
 
     def _stale(
         self,
@@ -382,9 +394,9 @@ class RRsetCache:
         left_s = self.settings.stale_ttl_s if is_stale else math.ceil(entry.expires_s - now_s)
         kept, left_s, ttl_s = unpack(entry, owner, left_s, is_stale=is_stale)
         state = entry.state
-        before_end_s = max(ttl_s // DUE_DIVISOR, ttl_s > 1)
-        is_due = state & (USED | DUE) == USED and left_s <= before_end_s and not is_stale
-        entry.state = state | (USED | DUE if is_due else USED)
+        # The TTL of a cached reply is rounded, so its prefetch may come a second earlier.
+        is_due = not is_stale and left_s <= ttl_s * self.settings.prefetch_percent // 100 + 1
+        entry.state |= USED
         credibility = CREDIBILITIES[state & CREDIBILITY_BITS]
         return FoundRRset(kept, left_s, credibility, is_stale, is_due, unpack_proofs(entry, left_s))
 
@@ -392,34 +404,22 @@ class RRsetCache:
 
     def flush_name(self, owner: WireName) -> int:
         """Remove everything about *owner* itself; return the number of entries."""
-        return self._flush(
-            entry
-            for entry in self.entries()
-            if entry.key.startswith(owner) and entry.owner == owner
-        )
+        return self._flush(lambda key: key.startswith(owner))
 
     def flush_subtree(self, apex: WireName) -> int:
         """Remove everything about *apex* and the names below it."""
-        return self._flush(
-            entry
-            for entry in self.entries()
-            if apex in entry.key and is_subdomain(entry.owner, apex)
-        )
+        return self._flush(lambda key: apex in key and is_subdomain(owner_of(key), apex))
 
     def flush_type(self, rrtype: int, owner: WireName | None = None) -> int:
         """Remove all data of one type, for all names or for *owner*."""
         suffix = rrtype.to_bytes(2, "big")
-        return self._flush(
-            entry
-            for entry in self.entries()
-            if entry.key.endswith(suffix) and (owner is None or entry.owner == owner)
-        )
+        return self._flush(lambda key: key.endswith(suffix) and key.startswith(owner or b""))
 
     def flush_all(self) -> int:
         """Remove everything."""
         number = len(self._entries)
         self._clear()
-        return number
+        return number if self._shared is None else self._shared.remove(lambda _key: True)
 
     def sweep(self, now_s: float, slots_max: int) -> int:
         """Remove entries too old even for a stale answer from the next *slots_max* slots; return
@@ -436,11 +436,11 @@ class RRsetCache:
                 removed += 1
         return removed
 
-    def _flush(self, entries: Iterator[RRsetEntry]) -> int:
-        found = list(entries)
+    def _flush(self, matches: Callable[[RRsetKey], bool]) -> int:
+        found = [entry for entry in self.entries() if matches(entry.key)]
         for entry in found:
             self._remove(entry)
-        return len(found)
+        return len(found) if self._shared is None else self._shared.remove(matches)
 
     def _evict(self, size_octets: int) -> None:
         skips_left, slots = SECOND_CHANCES_MAX, self._slots
@@ -475,38 +475,22 @@ class RRsetCache:
 
     # Sharing with other workers
 
-    def share_answers(
-        self, block: SharedBlock, group: bytes, since_s: float, *, needs_validated: bool
-    ) -> None:
-        """Start to use the answer table of a node with several workers (see `SharedAnswers`)."""
-        self._shared_answers = SharedAnswers(block, group, since_s, needs_validated=needs_validated)
-
-    def ignore_shared_before(self, since_s: float) -> None:
-        """Ignore the shared table's answers from before *since_s*, the time of a flush."""
-        if self._shared_answers is not None:
-            self._shared_answers.since_s = since_s
-
-    def read_shared_answers(self, question: Question, now_s: float) -> bool:
-        """Copy newer entries for *question* from the shared table. Return whether the cache
-        changed."""
-        if self._shared_answers is None:
+    def read_shared(self, keys: Iterable[RRsetKey], now_s: float) -> bool:
+        """Copy the entries under *keys* that are newer in the shared table. Return whether the
+        cache changed."""
+        if self._shared is None:
             return False
         has_changed = False
-        # An address shows that the name exists and is not an alias, whatever type is asked for.
-        for rrtype in dict.fromkeys((question.qtype, CNAME, WHOLE_NAME, A, AAAA)):
-            key = key_of(question.qname, rrtype)
-            entry = self._shared_answers.find(key, self.entry(key), now_s)
-            if entry is not None and not self.has_entry_since(key, learnt_s := learnt_s_of(entry)):
-                has_changed |= self._put(entry, learnt_s)
+        for key in keys:
+            entry, own = find_shared(self._shared, key, now_s), self._entries.get(key)
+            if entry is not None and (own is None or version_of(own) < version_of(entry)):
+                has_changed |= self._store(entry, version_of(entry))
         return has_changed
 
     def note_learnt(self, key: RRsetKey) -> None:
-        """Publish the entry under *key*, which was just received from servers: post it to the
-        shared table, and queue the key for `take_learnt`."""
+        """Queue *key*, whose entry was just received from servers, for `take_learnt`."""
         if self._learnt is not None:
             self._learnt.add(key)
-        if self._shared_answers is not None and (entry := self.entry(key)) is not None:
-            self._shared_answers.post(entry)
 
     def take_learnt(self) -> set[RRsetKey]:
         """Return the keys queued since the last call. The first call starts the queue."""

@@ -45,7 +45,6 @@ KIND_BITS: Final = 0x60
 NEGATIVE: Final = EntryKind.NEGATIVE << KIND_SHIFT
 FAILURE: Final = EntryKind.FAILURE << KIND_SHIFT
 USED: Final = 0x80
-DUE: Final = 0x100
 
 _Packed = tuple[WireName, RRset, int]
 
@@ -64,8 +63,8 @@ _decode_failure: Final = msgspec.msgpack.Decoder(tuple[tuple[int, str], ...]).de
 class RRsetEntry(msgspec.Struct, gc=False):
     """A cached RRset, negative answer or failure, which expires at *expires_s*.
 
-    *state* is a bit field of credibility, security, kind and two flags. USED: the entry was used
-    since the eviction hand last passed. DUE: a prefetch was already requested.
+    *state* is a bit field of credibility, security, kind and the flag USED: the entry was used
+    since the eviction hand last passed.
     """
 
     key: RRsetKey
@@ -122,8 +121,8 @@ class FoundRRset(msgspec.Struct, frozen=True, gc=False):
     """A cache hit. The TTLs in *kept* are reduced to the time remaining.
 
     *is_stale*: the entry has expired, and *ttl_s* is the TTL for stale answers. *is_due*: the entry
-    is in use and expires soon, so it should be prefetched now. This is reported only once per
-    entry. *proofs* belong to an RRset that was expanded from a wildcard.
+    expires soon, so a prefetch renews it. *proofs* belong to an RRset that was expanded from a
+    wildcard.
     """
 
     kept: OwnedRRset | NegativeAnswer
@@ -156,6 +155,12 @@ def pack_rrset(rrset: RRset, ttl_s: int, proofs: tuple[OwnedRRset, ...] = ()) ->
 def pack_negative(negative: NegativeAnswer, ttl_s: int) -> bytes:
     """Serialize a negative answer for the cache, with the TTL *ttl_s*."""
     return _encode((ttl_s, _pack_section(negative.authority)))
+
+
+def unpack_authority(packed: bytes) -> tuple[OwnedRRset, ...]:
+    """Return the RRsets that `pack_negative` has serialized, with their own TTLs."""
+    sets = _decode_absence(packed)[1]
+    return tuple(OwnedRRset(name, rrset, _SECURITIES[proven]) for name, rrset, proven in sets)
 
 
 def _pack_section(section: tuple[OwnedRRset, ...]) -> list[_Packed]:

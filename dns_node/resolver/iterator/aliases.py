@@ -222,9 +222,11 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
         local = found
     if state.handover is not None and question in state.handover.aliases:
         return state.heard.setdefault(question, state.handover.aliases[question])
-    if question is state.question and state.is_refresh:
+    if question is state.question and state.is_refresh and not state.is_prefetch:
         return _synthesize(state, question, None) or (yield from _ask(state, question, local))
     cached = stale_answers.find_cached(state, question)
+    if state.is_prefetch and cached is not None and (cached.is_due or cached.is_stale):
+        cached = None
     if cached is not None and not cached.is_stale:
         if state.steps is not None:
             state.step(f"{question_text(question)} is in the cache for {cached.ttl_s} s more")
@@ -232,7 +234,7 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     known = state.heard.get(question) or _synthesize(state, question, cached)
     if known is not None:
         return known
-    if state.may_ask and (yield from recall(state, question)):
+    if state.may_ask and not state.is_prefetch and (yield from recall(state, question)):
         cached = stale_answers.find_cached(state, question)
         if cached is not None and not cached.is_stale:
             state.step(f"{question_text(question)} is in the shared cache")
@@ -315,7 +317,9 @@ def _ask(
     """Ask servers about *question*. Meanwhile the native core leaves it to Python, so that equal
     questions share their queries and the timer for stale answers."""
     with state.resolver.asking(question):
-        return (yield from _ask_and_validate(state, question, local))
+        result = yield from _ask_and_validate(state, question, local)
+    state.drop_early_queries()
+    return result
 
 
 def _ask_and_validate(

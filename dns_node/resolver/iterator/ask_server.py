@@ -9,6 +9,7 @@ when a server may not have understood the query (`capabilities`).
 from typing import Final
 
 from dns_node.diagnostics.errors import WireError
+from dns_node.resolver.iterator.handover import Exchange
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.trials import evaluate
 from dns_node.resolver.question import Failed, Fault, Question, Replied, UrlServer
@@ -62,20 +63,15 @@ def ask(
     transport: Transport = UDP,
     is_alone: bool = False,
     scope: WireName | None = None,
-    tests_errors: bool = False,
-    is_zone_silent: bool = False,
 ) -> Subtask[Message | UnusableResponse | None]:
     """Ask *name_server* about *question*. Return the response, `UnusableResponse` if it is
     malformed, or None if there is none.
 
     *tries* is how often the server was already asked this question. The timeout grows with *tries*,
-    and is longer when there is no other server to ask (*is_alone*). For *scope* and
-    *tests_errors*, see `Attempt`. *is_zone_silent*: several queries to the servers of the zone have
-    timed out. Raises BudgetExceeded.
+    and is longer when there is no other server to ask (*is_alone*). For *scope*, see
+    `Attempt`. Raises BudgetExceeded.
     """
     time_s = state.query_time_s(name_server, question)
-    # The timeouts of the zone's other servers count too, or a zone with many would run out of time.
-    timeouts = capabilities.SILENT_TRIAL_TIMEOUTS if is_zone_silent else name_server.timeouts
     attempt = first_attempt(
         name_server,
         time_s,
@@ -84,17 +80,33 @@ def ask(
         is_cd=is_cd,
         transport=transport,
         scope=scope,
-        timeouts=timeouts,
+        timeouts=name_server.timeouts,
     )
-    attempt.tests_errors = tests_errors
-    for _ in range(ATTEMPTS_MAX):
+    send_query(state, name_server, question, attempt, tries, is_alone=is_alone)
+    result = process_event(state, name_server, question, attempt, (yield))
+    return (yield from retry(state, name_server, question, attempt, result, tries, is_alone))
+
+
+def retry(
+    state: ResolutionState,
+    name_server: NameServer,
+    question: Question,
+    attempt: Attempt,
+    result: Message | UnusableResponse | bool,
+    tries: int,
+    is_alone: bool,
+) -> Subtask[Message | UnusableResponse | None]:
+    """Send further queries for as long as the *result* of `process_event` calls for them, and then
+    return like `ask`."""
+    attempt.is_repeat = False
+    attempt.timeout_min_s = 0.0
+    for _ in range(ATTEMPTS_MAX - 1):
+        if result is not True:
+            break
         send_query(state, name_server, question, attempt, tries, is_alone=is_alone)
-        event = yield
-        response = process_event(state, name_server, question, attempt, event)
-        if response is not True:
-            state.is_spoof_proof = attempt.is_spoof_proof
-            return response or None
-    return None
+        result = process_event(state, name_server, question, attempt, (yield))
+    state.is_spoof_proof = attempt.is_spoof_proof
+    return None if isinstance(result, bool) else result
 
 
 def send_query(
@@ -105,13 +117,12 @@ def send_query(
     tries: int,
     *,
     is_alone: bool = False,
-) -> int:
-    """Send *question* to *name_server* with the parameters of *attempt*. Return the number that
-    identifies the query within the resolution."""
+) -> Exchange:
+    """Send *question* to *name_server* with the parameters of *attempt*."""
     settings = state.resolver.settings
     qname, now_s = question.qname, state.now_s
     bits = state.resolver.rng(16 + len(qname))
-    timeout_s = _timeout_s(name_server, attempt, tries, is_alone)
+    timeout_s = max(_timeout_s(name_server, attempt, tries, is_alone), attempt.timeout_min_s)
     case_bits = attempt.has = 0
     if attempt.transport is UDP and settings.mixes_case and not attempt.without & CASE:
         case_bits, attempt.has = bits >> 16, CASE
@@ -145,16 +156,15 @@ def send_query(
         is_padded=attempt.transport.is_padded,
     )
     attempt.sent_s, attempt.has_cookie = now_s, False
+    if exchange := state.replay(name_server, question, attempt):
+        attempt.sent_s = exchange.sent_s
+        return exchange
     if state.steps is not None:
         variant = f" {describe_omitted(attempt.without)}" if attempt.without else ""
         state.step(
             f"ask {_server_text(name_server, attempt)} for {question_text(question)}{variant}"
         )
-    is_lower_case = not attempt.has & CASE
-    if exchange := state.replay(name_server, question, attempt.transport, is_lower_case):
-        attempt.sent_s = exchange.sent_s
-        return exchange.ask.number
-    return state.send(name_server, attempt.transport, query, timeout_s, is_lower_case=is_lower_case)
+    return state.send(name_server, question, attempt, query, timeout_s)
 
 
 def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: bool) -> float:
@@ -200,11 +210,14 @@ def process_event(
     *attempt* was changed and the query must be sent again. Raises BudgetExceeded.
     """
     result: Message | UnusableResponse | bool
+    name_server.read_shared()
     if isinstance(event, Failed):
         result = _handle_failure(state, name_server, attempt, event)
     else:
         result = _handle_reply(state, name_server, question, attempt, event)
-    return result is True or evaluate(state, name_server, attempt, result or None)
+    result = result is True or evaluate(state, name_server, attempt, result or None)
+    name_server.write_shared()
+    return result
 
 
 def _handle_reply(

@@ -5,10 +5,14 @@ from functools import partial
 from typing import Final
 
 from dns_node.resolver.iterator import ask_server, parallel
+from dns_node.resolver.iterator.early_keys import ask_for_keys
+from dns_node.resolver.iterator.hedging import Race
 from dns_node.resolver.iterator.local_data import is_elsewhere
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.server_search import Effort, ServerSearch
 from dns_node.resolver.question import Question
+from dns_node.resolver.upstreams.attempt import first_attempt
+from dns_node.resolver.upstreams.capabilities import SILENT_TRIAL_TIMEOUTS
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.ignored_queries import MINIMISED_NAMES, query_kind
 from dns_node.resolver.upstreams.name_servers import NameServer, choose
@@ -31,7 +35,7 @@ from dns_node.wire.rrtypes import NS
 
 TRIES_MAX: Final = 4
 """Maximum number of queries to one server for one question: three retries (RFC 9520 section
-3.1)."""
+3.1). A hedge may repeat the first of them."""
 PARTIAL_TRIES_MAX: Final = 2
 """Maximum number of queries to one server for a minimised name. Some servers never answer such
 names, so the full name is tried early."""
@@ -107,6 +111,7 @@ def ask_zone(
         load.end(client, kind, is_answered=classified is not None)
         if classified is not None:
             load.note_answer(state.now_s, kind)
+            state.resolver.note_few_servers(delegation, len(servers), state.now_s)
         elif not delegation.is_forwarder:
             load.note_failure(state.now_s)
     return classified
@@ -121,7 +126,7 @@ def _reopen(delegation: Delegation, servers: list[NameServer], now_s: float, kin
 
 
 class _ZoneQuery:
-    """Asks the servers of a zone one question, one server after the other."""
+    """Asks the servers of a zone one question, in one race after the other."""
 
     def __init__(
         self,
@@ -147,6 +152,8 @@ class _ZoneQuery:
         self._suspect: NameServer | None = None
         """A public server whose error may be due to mixed case, a cookie or EDNS."""
         self._has_tested = False
+        self._failing: set[NameServer] = set()
+        """The servers with a useless response. They are demoted if another one does better."""
         self._is_served = False
         """Whether a reply has shown that some server serves the zone."""
         self._last_resort: tuple[ClassifiedResponse, NameServer] | None = None
@@ -157,7 +164,7 @@ class _ZoneQuery:
         try:
             while self._has_time() and (name_server := (yield from self._next_server())):
                 timeouts_before = state.timeouts
-                classified = yield from self._ask(name_server)
+                name_server, classified = yield from self._ask(name_server)
                 self._timeouts += state.timeouts - timeouts_before
                 if isinstance(classified, ErrorResponse | UnusableResponse):
                     self._note_unusable(name_server, classified)
@@ -185,12 +192,11 @@ class _ZoneQuery:
         addresses are looked up."""
         state, search, apex = self._state, self._search, self._delegation.apex
         while True:
-            if begun := state.asked_by_core(self._question, search.servers, self._tries):
+            if begun := state.asked_before(self._question, search.servers, self._tries):
                 return begun
             if self._timeouts and (adapted := self._choose(self._adapted_servers(), apex)):
                 return adapted if state.now_s < state.until_s else None
-            joined = self._untried(search.joined_servers())
-            best = self._choose(joined, apex) or self._choose(search.servers, apex)
+            best = self._choose(search.servers, apex)
             tries = _NEVER if best is None else self._tries.get(best, 0)
             if not tries or not (yield from search.find_more(self._effort(tries))):
                 break
@@ -242,10 +248,9 @@ class _ZoneQuery:
         state = self._state
         left = [each for each in servers if self._tries.get(each, 0) < self._tries_max]
         at_s = math.inf if self._is_probe else state.now_s  # A probe ignores backoff.
-        return choose(left, self._tries, apex, at_s, state.resolver.rng, self._kind)
+        return choose(left, self._tries, apex, at_s, self._kind)
 
-    def _ask(self, name_server: NameServer) -> Subtask[ClassifiedResponse | None]:
-        """Return the classified response of one server, None when there is none."""
+    def _begin_race(self, name_server: NameServer) -> Race:
         state, delegation, question = self._state, self._delegation, self._question
         tries = self._tries.get(name_server, 0)
         # A minimised question that servers may not understand is not worth a longer timeout.
@@ -254,25 +259,45 @@ class _ZoneQuery:
             and len(self._search.servers) == 1
             and not state.resolver.unresolved_names(delegation, state.now_s)
         )
-        self._search.note_asking(name_server)
-        response = yield from ask_server.ask(
-            state,
+        # Timeouts of the zone's other servers count too, or a zone with many would run out of time.
+        is_zone_silent = self._timeouts >= SILENT_ZONE_TIMEOUTS
+        attempt = first_attempt(
             name_server,
-            question,
-            tries,
+            state.query_time_s(name_server, question),
             self._kind,
             is_rd=delegation.is_forwarder,
             is_cd=delegation.is_forwarder and state.asks_with_cd,
             transport=delegation.transport,
-            is_alone=is_alone,
             scope=delegation.scope,
-            tests_errors=self._has_tested and name_server == self._suspect,
-            is_zone_silent=self._timeouts >= SILENT_ZONE_TIMEOUTS,
+            timeouts=SILENT_TRIAL_TIMEOUTS if is_zone_silent else name_server.timeouts,
         )
+        attempt.tests_errors = self._has_tested and name_server == self._suspect
+        servers = self._untried(self._search.servers)
+        race = Race(state, delegation, servers, question, self._kind, is_alone)
+        is_first = not self._tries and attempt.trial is None
+        if race.begin(name_server, attempt, tries, may_probe=is_first) and is_first:
+            ask_for_keys(state, delegation, servers, name_server, question)
+        return race
+
+    def _count_try(self, name_server: NameServer) -> None:
         # A kind of question that the server usually ignores is asked only once.
-        self._tries[name_server] = _NEVER if name_server.ignores(self._kind) else tries + 1
+        is_ignored = name_server.ignores(self._kind)
+        self._tries[name_server] = _NEVER if is_ignored else self._tries.get(name_server, 0) + 1
+
+    def _ask(self, first: NameServer) -> Subtask[tuple[NameServer, ClassifiedResponse | None]]:
+        """Run a race that begins with the server *first*. Return the server that has replied and
+        its classified response, or else *first* and None."""
+        state, delegation, question = self._state, self._delegation, self._question
+        race = self._begin_race(first)
+        winner = yield from race.finish()
+        for name_server in race.unanswered:
+            self._count_try(name_server)
+        if winner is None:
+            return first, None
+        name_server, response = winner
+        self._count_try(name_server)
         if response is None or isinstance(response, UnusableResponse):
-            return response
+            return name_server, response
         classified = classify_response(
             response,
             question,
@@ -284,7 +309,7 @@ class _ZoneQuery:
         is_answer = isinstance(classified, PositiveAnswer | NoDataResponse | NxDomainResponse)
         if is_answer and response.flags & AA:
             _add_child_servers(state, delegation, response)
-        return classified
+        return name_server, classified
 
     def _accept(
         self, classified: ClassifiedResponse, name_server: NameServer
@@ -292,6 +317,9 @@ class _ZoneQuery:
         self._is_served = True
         self._state.answered_by = name_server
         self._delegation.note_answer()
+        for failing in self._failing - {name_server}:
+            failing.demote()
+            failing.write_shared()
         if self._lame_tries or self._has_tested:
             name_server.forget_lameness(self._delegation.apex)
         return classified
@@ -319,6 +347,7 @@ class _ZoneQuery:
             self._state.rejected.add((name_server, self._delegation.apex, self._question))
         else:
             self._is_served = True
+            self._failing.add(name_server)
 
     def _note_silence(self) -> None:
         """Start the backoff of the zone, but only if all of its servers are lame or in backoff.

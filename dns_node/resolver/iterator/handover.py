@@ -5,6 +5,8 @@ finished. Where it would send a query that the core has already sent, it uses th
 reply, so that a fallback causes no further traffic.
 """
 
+import math
+
 import msgspec
 
 from dns_node.resolver.budget import Spent
@@ -15,15 +17,23 @@ from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.rrset import WireName
 
 
-class Exchange(msgspec.Struct, frozen=True):
-    """A query that the core made at *sent_s*, and its *reply* if one has arrived. The timeout of
-    *ask* is the time that remains."""
+class Exchange(msgspec.Struct):
+    """A query of *kind* that was made at *sent_s* and times out at *until_s*, and its *reply* if
+    one has arrived. If the core made it, the timeout of *ask* is the time that remains.
+
+    *hedge_s*: the time at which another server is asked too. *is_early*: the query was sent ahead
+    of the step that needs it (`early_keys`).
+    """
 
     name_server: NameServer
     question: Question
     ask: Ask
+    kind: int
     sent_s: float
-    reply: Replied | None
+    until_s: float
+    hedge_s: float = math.inf
+    is_early: bool = False
+    reply: Replied | None = None
 
 
 class Descent(msgspec.Struct, frozen=True):
@@ -46,6 +56,7 @@ class Handover(msgspec.Struct):
 
     - *reason*: one of `diagnostics.metrics.FALLBACK_REASONS`.
     - *exchanges*: the queries of the unfinished steps. *descents*: the positions of those steps.
+    - *background*: the queries that no step is waiting for.
     - *lookups*: the address and key lookups that were in progress.
     - *aliases*: the results for the names of the alias chain before the current name.
     - *errors*, *minimised*: as in `ResolutionState`.
@@ -56,6 +67,7 @@ class Handover(msgspec.Struct):
     reason: str
     spent: Spent
     exchanges: list[Exchange]
+    background: list[Exchange]
     lookups: tuple[Question, ...]
     aliases: dict[Question, LookupResult]
     descents: list[Descent]

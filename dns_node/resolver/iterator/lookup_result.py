@@ -4,6 +4,7 @@ import math
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Entry, Sections
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
@@ -40,7 +41,8 @@ class LookupResult(msgspec.Struct, frozen=True, gc=False):
     """The data for one name and type.
 
     *target* is the name to continue with when the answer holds only aliases.  *ttl_s* is how long
-    the whole result may be cached.  *is_local*: it comes from our own zones.
+    the whole result may be cached.  *is_local*: it comes from our own zones. *is_due*: it comes
+    from a cache entry that is about to expire.
     """
 
     rcode: int
@@ -51,6 +53,7 @@ class LookupResult(msgspec.Struct, frozen=True, gc=False):
     security: Security = Security.INDETERMINATE
     is_stale: bool = False
     is_local: bool = False
+    is_due: bool = False
 
 
 def from_cache(
@@ -72,13 +75,13 @@ def from_cache(
     if found is not None and qtype == DS and _is_unproven_nxdomain(found):
         return None  # It may be from the child zone, which has no authority over its DS.
     if found is not None and not found.is_stale and _may_use(found, needs_validated):
-        return _from_entry(found, found.kept, NOERROR)
+        return replace(_from_entry(found, found.kept, NOERROR), is_due=found.is_due)
     if qtype not in CNAME_EXEMPT_TYPES:
         alias = cache.find_alias(qname, now_s, allows_stale=allows_stale, rrtype=qtype, route=route)
         if alias is not None and _may_use(alias, needs_validated):
             aliased = _from_alias(qname, alias)
             if found is None or not alias.is_stale:
-                return aliased
+                return replace(aliased, is_due=alias.is_due)
     if found is not None and _may_use(found, needs_validated):
         return _from_entry(found, found.kept, NOERROR)
     return None

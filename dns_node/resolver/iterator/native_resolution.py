@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import astuple, replace
 
 from dns_node.resolver.iterator.aliases import resolve
+from dns_node.resolver.iterator.background_queries import is_server_fault
 from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.resolution import Action, Resolution
 from dns_node.resolver.iterator.resolution_state import ResolutionState
@@ -35,6 +36,13 @@ class NativeResolution(Resolution):
         """The numbers of the core's queries that are outstanding with the caller."""
         self.fallback: str | None = None
 
+    @property
+    def next_wake_s(self) -> float | None:
+        """The time at which the caller must call `wake`, or None if no timer is needed."""
+        if self._core is None:
+            return super().next_wake_s
+        return min(self._core.deadline_s(), self._core.hedge_s())
+
     def begin(self, now_s: float) -> list[Action]:
         """Start the resolution; see `Resolution.begin`."""
         if self._handover is not None:
@@ -43,7 +51,13 @@ class NativeResolution(Resolution):
         assert state.resolver.core is not None, "the resolver has a core"
         state.resolver.sync_core(now_s)
         self._core = state.resolver.core.resolve(
-            state.question, state.budget.began_s, spent, state.client, state.is_cd, state.is_refresh
+            state.question,
+            state.budget.began_s,
+            spent,
+            state.client,
+            state.is_cd,
+            state.is_refresh,
+            state.is_prefetch,
         )
         return self._run(self._core, now_s)
 
@@ -53,8 +67,11 @@ class NativeResolution(Resolution):
             return super().feed(event, now_s)
         if isinstance(event, Replied) and not event.near_misses:
             self._sent.remove(event.number)
-            self._core.feed(event.number, event.octets, event.rtt_s)
+            self._core.feed(event.number, event.octets, event.rtt_s, now_s)
             return self._run(self._core, now_s)
+        if self._core.fail_in_background(event.number, is_server_fault(event), now_s):
+            self._sent.remove(event.number)
+            return []
         if isinstance(event, Replied):
             return self._fall_back(self._core, "response", now_s, event)
         return self._fall_back(
@@ -62,9 +79,12 @@ class NativeResolution(Resolution):
         )
 
     def wake(self, now_s: float) -> list[Action]:
-        """Take over a slow resolution from the core; then see `Resolution.wake`."""
-        if self._core is None or now_s < self._core.deadline_s():
+        """Let the core hedge, or take over its slow resolution; see `Resolution.wake`."""
+        if self._core is None:
             return super().wake(now_s)
+        if now_s < self._core.deadline_s():
+            self._core.wake(now_s)
+            return self._run(self._core, now_s)
         return _without_cancelled(
             self._fall_back(self._core, "timeout", now_s) + super().wake(now_s)
         )
@@ -80,13 +100,14 @@ class NativeResolution(Resolution):
         actions: list[Action] | str = core.advance(now_s, self._is_ours)
         if isinstance(actions, str):
             return self._fall_back(core, actions, now_s)
-        self.next_wake_s = core.deadline_s()
         for action in actions:
             if isinstance(action, Ask):
                 self._sent.add(action.number)
             elif isinstance(action, Forget):
                 self._sent.discard(action.number)
             elif isinstance(action, Outcome):
+                if self._sent:
+                    self._main_task.adopt_background(core.handover("", now_s).background)
                 self._close_core(core)
                 self._end(self._main_task, action)
                 self._main_task.resolver.sync_core(now_s)
@@ -108,7 +129,7 @@ class NativeResolution(Resolution):
         handover = core.handover(reason, now_s)
         self._main_task.upstream = core.take_upstream()
         core.close()
-        self._core = self.next_wake_s = None
+        self._core = None
         return self._take_over(handover, now_s, events)
 
     def _take_over(
@@ -122,20 +143,20 @@ class NativeResolution(Resolution):
         self.budget.add(replace(handover.spent, restarts=before.restarts), before)
         state.resume(handover)
         state.next_number = first_number = handover.spent.queries
-        replies = (each.reply for each in handover.exchanges if each.reply is not None)
-        received = {event.number: event for event in (*replies, *events)}
         actions = super().begin(now_s)
-        while numbers := received.keys() & state.outstanding:
-            actions += super().feed(received[min(numbers)], now_s)
+        for event in events:
+            self._sent.remove(event.number)
+            actions += super().feed(event, now_s)
         state.handover = None
-        unwanted = self._sent - received.keys() - state.outstanding.keys()
-        unsent = state.outstanding.keys() - self._sent
+        wanted = state.outstanding.keys() | state.background.keys()
+        unwanted = self._sent - wanted
+        unsent = wanted - self._sent
         return [
             *map(Forget, unwanted),
             *(
                 action
                 for action in _without_cancelled(actions)
-                if not isinstance(action, Ask)
+                if not isinstance(action, Ask | Forget)
                 or action.number >= first_number
                 or action.number in unsent
             ),

@@ -6,13 +6,14 @@ from functools import partial
 from typing import Final
 
 from dns_node.resolver.iterator import ask_server
+from dns_node.resolver.iterator.hedging import begin_probe
 from dns_node.resolver.iterator.local_data import is_elsewhere
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.attempt import Attempt, first_attempt
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.ignored_queries import query_kind
-from dns_node.resolver.upstreams.name_servers import NameServer, choose
+from dns_node.resolver.upstreams.name_servers import NameServer, choose, usable_servers
 from dns_node.resolver.upstreams.response_classifier import classify_response
 from dns_node.resolver.upstreams.response_kinds import (
     ClassifiedResponse,
@@ -65,7 +66,9 @@ def ask(
         name_server, attempt = one.name_server, one.attempt
         response = ask_server.process_event(state, name_server, question, attempt, event)
         if response is True:
-            number = ask_server.send_query(state, name_server, question, attempt, one.tries)
+            number = ask_server.send_query(
+                state, name_server, question, attempt, one.tries
+            ).ask.number
             pending[number] = one
             continue
         if response is not False:
@@ -115,13 +118,16 @@ def _ask_next(
     free = [each for each in delegation.servers if each not in busy]
     now_s = state.now_s
     # The native core has asked enough servers, although it may have cancelled some queries since.
-    is_replay = state.asked_by_core(question, free, tries) is not None
+    is_replay = state.asked_before(question, free, tries) is not None
     while len(pending) < delegation.in_parallel:
-        begun = state.asked_by_core(question, free, tries)
+        begun = state.asked_before(question, free, tries)
         if begun is None and (is_replay or now_s >= state.until_s):
             return
         at_s = math.inf if is_probe else now_s
-        name_server = begun or choose(free, tries, delegation.apex, at_s, state.resolver.rng, kind)
+        if begun is None and len(pending) == len(tries) == delegation.in_parallel - 1:
+            # The last place goes to a server that is worth measuring.
+            begun = begin_probe(state, usable_servers(free, delegation.apex, now_s, kind))
+        name_server = begun or choose(free, tries, delegation.apex, at_s, kind)
         number = ROUNDS_MAX if name_server is None else tries.get(name_server, 0)
         if name_server is None or number >= ROUNDS_MAX:
             return
@@ -138,4 +144,6 @@ def _ask_next(
             timeouts=name_server.timeouts,
         )
         one = _PendingQuery(name_server, attempt, number)
-        pending[ask_server.send_query(state, name_server, question, attempt, number)] = one
+        pending[ask_server.send_query(state, name_server, question, attempt, number).ask.number] = (
+            one
+        )

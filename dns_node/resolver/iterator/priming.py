@@ -25,14 +25,16 @@ def prime(state: ResolutionState) -> Subtask[Delegation]:
     """Send a priming query to a server from the root hints, and return the delegation of the root
     zone (RFC 9609 section 3.1)."""
     resolver = state.resolver
-    hints = resolver.hints
+    hints = resolver.hints.servers
+    start = resolver.rng(16) % (len(hints) or 1)  # The server is chosen at random (section 3.2).
+    hints = hints[start:] + hints[:start]
     question = Question(ROOT, NS)
     tries: dict[NameServer, int] = {}
     for _ in range(TRIES_MAX):
         if resolver.outage.is_on(state.now_s):
             break
-        name_server = state.asked_by_core(question, hints.servers, tries) or choose(
-            hints.servers, tries, ROOT, state.now_s, resolver.rng
+        name_server = state.asked_before(question, hints, tries) or choose(
+            hints, tries, ROOT, state.now_s
         )
         if name_server is None:
             break

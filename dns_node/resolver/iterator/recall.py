@@ -1,7 +1,7 @@
-"""Shares cache entries between workers: fetches them on a local cache miss, and publishes new ones.
+"""Shares cache entries through Redis: fetches them on a local cache miss, and publishes new ones.
 
 The driver of a resolution performs the fetch in response to a `Recall` action
-(`resolver.question`). Nothing is shared if there are no other workers.
+(`resolver.question`). Nothing is shared without a shared cache.
 """
 
 from hashlib import blake2b
@@ -34,19 +34,9 @@ def recall(state: ResolutionState, question: Question) -> Subtask[bool]:
 
 
 def note_learnt(resolver: ResolverState, keys: list[RRsetKey]) -> None:
-    """Publish the cache entries for *keys*, which were just received from servers.
-
-    Workers of this node see them immediately through shared memory (`shared_answers`). The keys are
-    also queued for `take_learnt`, which passes the entries to the shared cache in Redis.
-    """
+    """Queue the *keys* of entries that were just received from servers for `take_learnt`."""
     for key in keys:
         resolver.cache.note_learnt(key)
-
-
-def read_shared_answers(resolver: ResolverState, question: Question, now_s: float) -> bool:
-    """Copy newer entries for *question* from this node's shared table into the cache. Return
-    whether the cache changed."""
-    return resolver.cache.read_shared_answers(question, now_s)
 
 
 def take_learnt(resolver: ResolverState, now_s: float) -> list[RRsetEntry]:

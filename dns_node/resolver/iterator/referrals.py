@@ -4,6 +4,7 @@
 from typing import Final, TypeGuard
 
 from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.iterator import priming
 from dns_node.resolver.iterator.addresses import usable_glue
 from dns_node.resolver.iterator.ask_zone import ask_zone
@@ -12,7 +13,7 @@ from dns_node.resolver.iterator.qname_minimisation import next_name
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.server_search import Effort, ServerSearch
 from dns_node.resolver.iterator.upstream_filter import ask_upstreams
-from dns_node.resolver.question import Question
+from dns_node.resolver.question import Question, Security
 from dns_node.resolver.upstreams.delegation import Delegation, ds_question
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.resolver.upstreams.response_kinds import (
@@ -26,7 +27,7 @@ from dns_node.resolver.upstreams.response_kinds import (
 from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.names import ROOT, is_subdomain, name_text, parent
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import CNAME, DS
+from dns_node.wire.rrtypes import CNAME, DS, NS
 
 DELEGATED_S: Final = 1.0
 """Time allowed for the servers of a delegation from one of our own zones, before the upstreams are
@@ -128,6 +129,9 @@ def _descend(
         elif minimises and not delegation.is_forwarder and len(qname) > len(known):
             name = next_name(qname, known, state.minimised)
             state.minimised += name != qname
+            if name != qname and state.resolver.cache.has_no_data(name, NS, state.now_s):
+                known = name
+                continue
         if name == qname:
             ask = ask_upstreams if delegation.is_forwarder else ask_zone
             classified = yield from ask(state, delegation, question, depth, avoided)
@@ -152,6 +156,7 @@ def _descend(
                 # There are no names below one that does not exist (RFC 8020).
                 return classified, delegation, asked
             if type(classified) is not ReferralResponse:
+                _note_no_cut(state, name, classified)
                 exists = _shows_existence(classified)
                 known = name if exists else known
                 minimises = exists
@@ -267,6 +272,22 @@ def _ask_minimised(
         if classified is not None:
             break
     return asked, classified
+
+
+def _note_no_cut(state: ResolutionState, name: WireName, answer: ClassifiedResponse | None) -> None:
+    """Cache what the *answer* for a minimised *name* shows: that it has no delegation (RFC 9156
+    section 3). The entry is not validated, and its credibility is too low for any client."""
+    match answer:
+        case NoDataResponse(aliases=()):
+            ttl_s = answer.ttl_s
+        case PositiveAnswer(aliases=()):
+            ttl_s = answer.answer[0].rrset.ttl_s
+        case PositiveAnswer() | AliasResponse() if _shows_existence(answer):
+            ttl_s = answer.aliases[0].rrset.ttl_s
+        case _:
+            return
+    negative = NegativeAnswer(name, NS, (), Security.INDETERMINATE)
+    state.resolver.cache.put_negative(negative, ttl_s, Credibility.ADDITIONAL, state.now_s)
 
 
 def _shows_existence(classified: ClassifiedResponse | None) -> bool:

@@ -69,7 +69,9 @@ def _find_fault(state: ResolutionState, upstreams: ServerSet) -> Subtask[Finding
             is_cd=state.asks_with_cd,
             transport=delegation.transport,
         )
-        number = ask_server.send_query(state, server, question, attempt, 2)  # A long timeout.
+        number = ask_server.send_query(
+            state, server, question, attempt, 2
+        ).ask.number  # A long timeout.
         asked[number] = server, question, attempt
     failures: list[Failed] = []
     while asked:

@@ -5,12 +5,14 @@ was not cancelled, and returns one `Outcome`.  Time (Unix time in seconds) is an
 that servers send makes it raise.
 """
 
+import math
 from collections.abc import Iterable
 from typing import Final
 
 from dns_node.resolver.budget import Budget, BudgetExceeded
 from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.iterator.aliases import look_ahead, resolve_from_cache
+from dns_node.resolver.iterator.background_queries import finish_background_query
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.stale_answers import unresolved_targets
 from dns_node.resolver.question import (
@@ -21,6 +23,7 @@ from dns_node.resolver.question import (
     Outcome,
     Question,
     Recall,
+    Security,
     Step,
 )
 from dns_node.resolver.upstreams.name_servers import NameServer
@@ -36,8 +39,8 @@ _NUMBERS_PER_TASK: Final = 1 << 20
 class Resolution:
     """The resolution of one question, made by `Resolver.resolve`.
 
-    It returns exactly one outcome. After a stale outcome (`Outcome.is_stale`) it may continue in
-    order to refresh the cache, so keep sending its queries and feeding it events until `is_over`.
+    It returns exactly one outcome. After that it may continue, to refresh stale data or to measure
+    servers, so keep sending its queries and feeding it events until `is_over`.
     At that point no query is outstanding: any that remained were cancelled with `Forget`.
 
     While the refresh of an expired alias is slow, additional tasks resolve the later names of the
@@ -45,17 +48,28 @@ class Resolution:
     """
 
     __slots__ = (
-        "_has_looked_ahead", "_main_task", "_is_bogus_ahead", "_tasks", "_was_woken", "is_over",
-        "next_wake_s", "outcome",
+        "_has_looked_ahead", "_main_task", "_bogus_ahead", "_tasks", "_was_woken",
+        "_stale_timer_s", "outcome",
     )  # fmt: skip
 
     def __init__(self, state: ResolutionState, part: Subtask[Outcome]):
         self._main_task = state
         self._tasks = {state: part}
-        self.is_over = self._was_woken = self._has_looked_ahead = self._is_bogus_ahead = False
+        self._was_woken = self._has_looked_ahead = False
+        self._bogus_ahead: Outcome | None = None
         self.outcome: Outcome | None = None
-        self.next_wake_s: float | None = None
+        self._stale_timer_s = math.inf
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the outcome was returned and no query is outstanding."""
+        return not self._tasks and not self._main_task.background
+
+    @property
+    def next_wake_s(self) -> float | None:
         """The time at which the caller must call `wake`, or None if no timer is needed."""
+        wake_s = min((self._stale_timer_s, *(state.timer_s for state in self._tasks)))
+        return None if wake_s == math.inf else wake_s
 
     @property
     def question(self) -> Question:
@@ -90,6 +104,8 @@ class Resolution:
     def feed(self, event: Event, now_s: float) -> list[Action]:
         """Process the reply to a query, or its failure, and return the next actions. Events for
         queries that are not outstanding are ignored."""
+        if exchange := self._main_task.background.pop(event.number, None):
+            finish_background_query(exchange, event, now_s)
         for state in self._tasks:
             name_server = state.outstanding.pop(event.number, None)
             if name_server is not None:
@@ -107,13 +123,17 @@ class Resolution:
         return self._advance(state, None, now_s)
 
     def wake(self, now_s: float) -> list[Action]:
-        """Handle the timer for stale answers (RFC 8767), and return the resulting actions.
+        """Handle the timers, and return the resulting actions. Call this at `next_wake_s`; earlier
+        calls do nothing."""
+        actions = self._on_stale_timer(now_s) if now_s >= self._stale_timer_s else []
+        for state in list(self._tasks):
+            if now_s >= state.timer_s:
+                actions += self._advance(state, None, now_s)
+        return actions
 
-        Either start resolving the names after an expired alias, or answer with expired data if the
-        client has waited for long enough. Call this at `next_wake_s`; earlier calls do nothing.
-        """
-        if self.next_wake_s is None or now_s < self.next_wake_s or self.is_over:
-            return []
+    def _on_stale_timer(self, now_s: float) -> list[Action]:
+        """Either start resolving the names after an expired alias, or answer with expired data if
+        the client has waited for long enough (RFC 8767)."""
         state = self._main_task
         state.now_s = now_s
         if state.stale_target is not None and not self._has_looked_ahead:
@@ -133,7 +153,16 @@ class Resolution:
         if self.is_over:
             return []
         error = ExtendedError(OTHER_ERROR, "the resolution was cancelled")
-        return self._close_all() + self._deliver(Outcome(SERVFAIL, errors=(error,)))
+        actions = self._close_all() + self._cancel_background()
+        return actions + self._deliver(Outcome(SERVFAIL, errors=(error,)))
+
+    def _cancel_background(self) -> list[Action]:
+        background = self._main_task.background
+        actions: list[Action] = list(map(Forget, background))
+        for exchange in background.values():
+            exchange.name_server.in_flight -= 1
+        background.clear()
+        return actions
 
     def _advance(self, state: ResolutionState, event: Event | None, now_s: float) -> list[Action]:
         state.now_s = now_s
@@ -142,6 +171,13 @@ class Resolution:
                 next(self._tasks[state])
             else:
                 self._tasks[state].send(event)
+            while state.received:
+                reply = state.received.pop(0)
+                if name_server := state.outstanding.pop(reply.number, None):
+                    name_server.in_flight -= 1
+                    self._tasks[state].send(reply)
+                elif exchange := state.background.pop(reply.number, None):
+                    finish_background_query(exchange, reply, now_s)
         except StopIteration as end:
             return self._end(state, end.value)
         except BudgetExceeded as error:  # The task did not handle this itself.
@@ -150,6 +186,7 @@ class Resolution:
         except Exception:
             # A bug: clean up and let the caller handle it.
             self._close_all()
+            self._cancel_background()
             raise
         actions = state.actions
         state.actions = []
@@ -163,26 +200,31 @@ class Resolution:
         """Finish the task *state* with its *outcome*; return the resulting actions."""
         actions = self._close(state)
         if state is not self._main_task:
-            self._is_bogus_ahead |= state.is_bogus
+            if state.is_bogus:
+                errors = tuple(state.errors.values())
+                self._bogus_ahead = Outcome(SERVFAIL, security=Security.BOGUS, errors=errors)
             return actions + self._answer_at_once(state.now_s) if self._was_woken else actions
+        if outcome.is_stale and self._bogus_ahead is not None:
+            outcome = self._bogus_ahead  # There may have been no time to ask for the target again.
         if not outcome.is_stale:
             actions += self._close_all()
-        self.next_wake_s = None
+        self._stale_timer_s = math.inf
         return actions + self._deliver(outcome)
 
     def _deliver(self, outcome: Outcome) -> list[Action]:
         if self.outcome is not None:
             return []
-        self.outcome, self.next_wake_s = outcome, None
+        self.outcome, self._stale_timer_s = outcome, math.inf
         return [outcome]
 
     def _close(self, state: ResolutionState) -> list[Action]:
         """End a task; return the actions that cancel its queries."""
         self._tasks.pop(state).close()
-        self.is_over = not self._tasks
+        state.drop_early_queries()
         for number in list(state.outstanding):
             state.forget(number)
         asked = {action.number for action in state.actions if isinstance(action, Ask)}
+        asked -= state.background.keys()
         return [
             # Queries made and cancelled within one step were never sent.
             action
@@ -191,7 +233,7 @@ class Resolution:
         ]
 
     def _close_all(self) -> list[Action]:
-        self.next_wake_s = None
+        self._stale_timer_s = math.inf
         return [action for state in list(self._tasks) for action in self._close(state)]
 
     # ---- stale answers
@@ -202,11 +244,11 @@ class Resolution:
 
     def _schedule_wake(self) -> None:
         if self.outcome is not None or self._was_woken:
-            self.next_wake_s = None
+            self._stale_timer_s = math.inf
         elif self._main_task.stale_target is not None and not self._has_looked_ahead:
-            self.next_wake_s = self._client_deadline_s(0.5)
+            self._stale_timer_s = self._client_deadline_s(0.5)
         else:
-            self.next_wake_s = self._client_deadline_s()
+            self._stale_timer_s = self._client_deadline_s()
 
     def _look_ahead(self, now_s: float) -> list[Action]:
         self._has_looked_ahead = True
@@ -225,7 +267,7 @@ class Resolution:
     def _answer_at_once(self, now_s: float) -> list[Action]:
         """Return the actions that answer the client from cached data, including stale data. Return
         none if the data is incomplete or a newer response was bogus."""
-        is_bogus = self._is_bogus_ahead or any(state.is_bogus for state in self._tasks)
+        is_bogus = self._bogus_ahead or any(state.is_bogus for state in self._tasks)
         if self.outcome is not None or is_bogus:
             return []
         self._main_task.now_s = now_s

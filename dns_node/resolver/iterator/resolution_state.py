@@ -5,7 +5,8 @@ one of those queries. The resolution logic therefore reads sequentially and neve
 """
 
 import math
-from collections.abc import Callable, Container, Generator, Sequence
+from collections.abc import Callable, Container, Generator, Iterable, Sequence
+from copy import copy
 from typing import TypeVar
 
 from msgspec.structs import replace
@@ -22,13 +23,15 @@ from dns_node.resolver.question import (
     Outcome,
     Question,
     Recall,
+    Replied,
     Step,
 )
 from dns_node.resolver.upstreams.address_table import Addresses
+from dns_node.resolver.upstreams.attempt import Attempt
+from dns_node.resolver.upstreams.capabilities import CASE
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
-from dns_node.wire.transport import Transport
 
 T = TypeVar("T")
 Subtask = Generator[None, Event, T]
@@ -44,6 +47,9 @@ class ResolutionState:
     - *client*: the client's netblock, empty for this node's own lookups.
     - *sought*: the question being resolved now: first the client's, then each alias target.
     - *actions*: actions not yet returned to the driver. *outstanding*: queries that await a reply.
+    - *background*: queries that no step waits for. *early*: those that a later step may take over.
+    - *received*: replies that had arrived before a step took over their queries.
+    - *timer_s*: the time at which the task is resumed without an event.
     - *errors*: extended errors for the outcome. *steps*: the `WHY` trace, or None if not requested.
     - *in_progress*: the stack of address and key lookups, used to detect loops.
     - *minimised*: number of minimised queries so far (RFC 9156).
@@ -71,10 +77,12 @@ class ResolutionState:
         "actions",
         "address_lookups",
         "answered_by",
+        "background",
         "began_s",
         "budget",
         "client",
         "delegations",
+        "early",
         "errors",
         "failed_lookups",
         "find_addresses",
@@ -87,6 +95,7 @@ class ResolutionState:
         "is_cd",
         "is_known_failure",
         "is_limited",
+        "is_prefetch",
         "is_recalling",
         "is_refresh",
         "is_renewing",
@@ -99,6 +108,7 @@ class ResolutionState:
         "outstanding",
         "postponed",
         "question",
+        "received",
         "rejected",
         "resolver",
         "sought",
@@ -106,6 +116,7 @@ class ResolutionState:
         "steps",
         "timeouts",
         "timeouts_max",
+        "timer_s",
         "until_s",
         "upstream",
         "validates",
@@ -120,6 +131,7 @@ class ResolutionState:
         *,
         is_cd: bool = False,
         is_refresh: bool = False,
+        is_prefetch: bool = False,
         wants_steps: bool = False,
         local: LocalData | None = None,
         budget: Budget | None = None,
@@ -135,10 +147,15 @@ class ResolutionState:
         if resolver.fallback is not None:
             self.until_s = min((now_s + self.until_s) / 2, self.budget.began_s + FALLBACK_S)
         self.is_cd = is_cd
-        self.is_refresh = is_refresh
+        self.is_refresh = is_refresh or is_prefetch
+        self.is_prefetch = is_prefetch
         self.local = local
         self.actions: list[Ask | Forget | Recall | Outcome] = []
         self.outstanding: dict[int, NameServer] = {}
+        self.background: dict[int, Exchange] = {}
+        self.early: list[Exchange] = []
+        self.received: list[Replied] = []
+        self.timer_s = math.inf
         self.errors: dict[int, ExtendedError] = {}
         self.steps: list[Step] | None = [] if wants_steps else None
         self.in_progress: list[Question] = []
@@ -176,6 +193,7 @@ class ResolutionState:
             client=self.client,
         )
         other.heard, other.steps, other.began_s = self.heard, self.steps, self.began_s
+        other.background = self.background
         return other
 
     @property
@@ -207,13 +225,12 @@ class ResolutionState:
     def send(
         self,
         name_server: NameServer,
-        transport: Transport,
+        question: Question,
+        attempt: Attempt,
         query: bytes,
         timeout_s: float,
-        *,
-        is_lower_case: bool,
-    ) -> int:
-        """Send *query* to *name_server*; return its number.  Raises BudgetExceeded."""
+    ) -> Exchange:
+        """Send *query* to *name_server*. Raises BudgetExceeded."""
         budget = self.budget
         budget.charge_query(self.now_s)
         left_s = self.until_s - self.now_s
@@ -225,52 +242,91 @@ class ResolutionState:
         self.outstanding[number] = name_server
         name_server.asked += 1
         name_server.in_flight += 1
-        server = name_server.server
-        self.actions.append(Ask(number, server, transport, query, timeout_s, is_lower_case))
-        return number
+        server, is_lower_case = name_server.server, not attempt.has & CASE
+        ask = Ask(
+            number, server, attempt.transport, query, timeout_s, is_lower_case, attempt.is_repeat
+        )
+        self.actions.append(ask)
+        return Exchange(
+            name_server, question, ask, attempt.kind, self.now_s, self.now_s + timeout_s
+        )
+
+    def detach(self, exchange: Exchange) -> None:
+        """Stop waiting for the outstanding query *exchange*, but leave it in the background."""
+        del self.outstanding[exchange.ask.number]
+        self.background[exchange.ask.number] = exchange
+
+    def drop_early_queries(self) -> None:
+        """Let no step take over the early queries any more."""
+        while self.early:
+            self.early.pop().is_early = False
+
+    def adopt_background(self, exchanges: Iterable[Exchange]) -> None:
+        """Take over the background queries of the native core."""
+        for each in map(copy, exchanges):
+            if each.is_early:
+                self.early.append(each)
+            if each.reply is None:
+                each.name_server.in_flight += 1
+                self.background[each.ask.number] = each
+                self.actions.append(replace(each.ask, is_counted=True))
 
     def resume(self, handover: Handover) -> None:
         """Adopt the progress of the native core. The replay consumes a copy of *handover*."""
         exchanges, descents = list(handover.exchanges), list(handover.descents)
         self.handover = replace(handover, exchanges=exchanges, descents=descents)
         self.errors = {error.code: error for error in handover.errors}
+        self.adopt_background(handover.background)
         self.minimised = handover.minimised
         self.address_lookups = set(handover.address_lookups)
 
-    def asked_by_core(
+    def sent_before(self, question: Question) -> list[Exchange]:
+        """Return the queries for *question* that a step can take over: those of the native core
+        before it fell back, and the early ones."""
+        of_core = self.handover.exchanges if self.handover else []
+        early = [each for each in self.early if each.is_early]
+        return [each for each in of_core + early if each.question == question]
+
+    def asked_before(
         self, question: Question, servers: Sequence[NameServer], tried: Container[NameServer]
     ) -> NameServer | None:
-        """Return a server among *servers*, and not in *tried*, that the native core has asked
-        about *question* before it fell back."""
-        for each in self.handover.exchanges if self.handover else ():
-            server = each.name_server
-            if each.question == question and server in servers and server not in tried:
-                return server
-        return None
+        """Return a server among *servers*, and not in *tried*, that has a query of
+        `sent_before`."""
+        asked = (each.name_server for each in self.sent_before(question))
+        return next((each for each in asked if each in servers and each not in tried), None)
 
     def query_time_s(self, name_server: NameServer | None, question: Question) -> float:
-        """Return when the native core has sent *question* to *name_server* (None: to any server),
-        or else the current time. A replayed query must get the parameters of that time."""
-        for each in self.handover.exchanges if self.handover else ():
-            if each.question == question and name_server in (None, each.name_server):
+        """Return when *question* was sent before to *name_server* (None: to any server), or else
+        the current time. A replayed query must get the parameters of that time."""
+        for each in self.sent_before(question):
+            if each.name_server == name_server or (name_server is None and not each.is_early):
                 return each.sent_s
         return self.now_s
 
     def replay(
-        self, name_server: NameServer, question: Question, transport: Transport, is_lower_case: bool
+        self, name_server: NameServer, question: Question, attempt: Attempt
     ) -> Exchange | None:
-        """If the native core has already sent this query, make it outstanding and return it."""
-        exchanges = self.handover.exchanges if self.handover else []
-        wanted = name_server, question, transport, is_lower_case
-        for each in exchanges:
-            ask = each.ask
-            if (each.name_server, each.question, ask.transport, ask.is_lower_case) == wanted:
-                exchanges.remove(each)
-                self.outstanding[ask.number] = name_server
-                name_server.in_flight += 1
-                self.actions.append(replace(ask, is_counted=True))
+        """If this query was sent before, make it outstanding and return it."""
+        wanted = name_server, attempt.transport, not attempt.has & CASE
+        for each in self.sent_before(question):
+            if (each.name_server, each.ask.transport, each.ask.is_lower_case) == wanted:
+                self._take_over(each)
                 return each
         return None
+
+    def _take_over(self, exchange: Exchange) -> None:
+        number = exchange.ask.number
+        self.outstanding[number] = exchange.name_server
+        if self.handover is not None and not exchange.is_early:
+            self.handover.exchanges.remove(exchange)
+        exchange.is_early = False
+        if self.background.pop(number, None) is not None:
+            return
+        exchange.name_server.in_flight += 1
+        if exchange.reply is None:
+            self.actions.append(replace(exchange.ask, is_counted=True))
+        else:
+            self.received.append(exchange.reply)
 
     def forget(self, number: int) -> None:
         """Cancel the query *number* if it is outstanding."""

@@ -1,18 +1,25 @@
 """The resolver of one worker."""
 
+from collections.abc import Iterator
+
 from dns_node.resolver.budget import Budget
+from dns_node.resolver.cache.rrset_entry import RRsetEntry
+from dns_node.resolver.cache.shared_entries import fresh_entries
+from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.iterator.aliases import resolve
 from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.native_resolution import NativeResolution
 from dns_node.resolver.iterator.own_lookups import find_addresses
 from dns_node.resolver.iterator.resolution import Resolution
-from dns_node.resolver.iterator.resolution_state import ResolutionState
+from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.resolver_state import LocalData, ResolverState
-from dns_node.resolver.question import Question
-from dns_node.wire.codes import IN
+from dns_node.resolver.iterator.server_search import ServerSearch
+from dns_node.resolver.question import Outcome, Question
+from dns_node.resolver.upstreams.delegation import Delegation
+from dns_node.wire.codes import IN, NOERROR
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, A
+from dns_node.wire.rrtypes import AAAA, NS, A
 
 
 class Resolver(ResolverState):
@@ -26,6 +33,7 @@ class Resolver(ResolverState):
         is_cd: bool = False,
         wants_steps: bool = False,
         is_refresh: bool = False,
+        is_prefetch: bool = False,
         local: LocalData | None = None,
         budget: Budget | None = None,
         client: bytes = b"",
@@ -35,7 +43,8 @@ class Resolver(ResolverState):
 
         - *is_cd*: the client does its own validation, so it also gets bogus data (RFC 4035
           section 3.2.2).
-        - *is_refresh*: ignore the cached answer to the question itself (prefetch).
+        - *is_refresh*: ignore the cached answer to the question itself.
+        - *is_prefetch*: ignore the cached parts of the alias chain that are about to expire.
         - *local* looks names up in our own zones: the question itself, alias targets and name
           servers.
         - *budget*: the remaining budget, if this resolution continues the work for a client
@@ -51,6 +60,7 @@ class Resolver(ResolverState):
             find_addresses,
             is_cd=is_cd,
             is_refresh=is_refresh,
+            is_prefetch=is_prefetch,
             wants_steps=wants_steps,
             local=local,
             budget=budget,
@@ -59,6 +69,20 @@ class Resolver(ResolverState):
         if self.core is None or wants_steps or question.qclass != IN:
             return Resolution(state, resolve(state))
         return NativeResolution(state, handover)
+
+    def look_up_more_servers(self, now_s: float, local: LocalData | None) -> Iterator[Resolution]:
+        """Yield resolutions for the background. Each looks up another name server of a zone that is
+        in use, because that server may be nearer, and can stand in for the known ones."""
+
+        def look_up(state: ResolutionState, delegation: Delegation) -> Subtask[Outcome]:
+            yield from ServerSearch(state, delegation, 0, now_s).look_up_one()
+            return Outcome(NOERROR)
+
+        for apex in self.take_incomplete_zones():
+            if delegation := self.delegations.find(apex, now_s):
+                question = Question(apex, NS)
+                state = ResolutionState(self, question, now_s, find_addresses, local=local)
+                yield Resolution(state, look_up(state, delegation))
 
     def zone_asked(self, qname: WireName, now_s: float) -> WireName | None:
         """Return the apex of the zone whose servers would be asked first for *qname*, None when it
@@ -70,11 +94,19 @@ class Resolver(ResolverState):
         """Clear the recorded failures of all servers. Called after a network outage, which was not
         their fault."""
         for server in self.name_servers:
+            server.read_shared()
             server.forget_failures()
+            server.write_shared()
         for delegations in (self.delegations, self.fallback):
             for delegation in delegations or ():
                 delegation.note_answer()
                 delegation.load.forget_failures()
+
+    def dump(self, now_s: float) -> Iterator[RRsetEntry]:
+        """Yield the unexpired RRsets and negative answers of all workers."""
+        if self.shared is None:
+            return self.cache.dump(now_s)
+        return fresh_entries(self.shared.table(Kind.RRSET), now_s)
 
     def flush(self, apex: WireName | None = None) -> int:
         """Remove everything cached about *apex* and the names below it, or about all names if

@@ -12,6 +12,8 @@ from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.cache.native_rrset_cache import NativeRRsetCache
 from dns_node.resolver.cache.rrset_cache import RRsetCache
+from dns_node.resolver.cache.shared_memory import SharedState
+from dns_node.resolver.cache.shared_store import Kind, SharedTable
 from dns_node.resolver.question import Question, Server
 from dns_node.resolver.settings import Mode, ResolverSettings
 from dns_node.resolver.table_sizes import table_sizes
@@ -43,6 +45,9 @@ IsOwn = Callable[[Server], bool]
 
 OUTSTANDING_MAX = 256
 
+SERVERS_WANTED: Final = 4
+"""Number of addresses from which no more name servers of a zone are looked up in the background."""
+INCOMPLETE_ZONES_MAX: Final = 8
 FALLBACK_S: Final = 1.5
 """How long to wait for forwarders before falling back to recursion, so that the client still gets
 an answer in time."""
@@ -64,7 +69,8 @@ class UpstreamCheck(NamedTuple):
 class ResolverState:
     """The state shared by all resolutions of one worker. Times are Unix times in seconds.
 
-    With *native*, the module of the native core, the state is kept in the core's tables.
+    With *native*, the module of the native core, the state is kept in the core's tables. With
+    *shared*, the other workers of the node use and extend it too.
     """
 
     def __init__(
@@ -74,44 +80,51 @@ class ResolverState:
         is_own: IsOwn = lambda _server: False,
         *,
         native: Any = None,
+        shared: SharedState | None = None,
     ):
+        def table(kind: Kind, variant: bytes = b"") -> SharedTable | None:
+            return shared.table(kind, native, variant) if shared else None
+
+        workers = shared.workers if shared else 1
+        sizes = table_sizes(settings.cache, is_native=native is not None, workers=workers)
+        self.shared = shared
         self.settings = settings
         self.rng = rng
         self.is_own = is_own
         self.local_name_servers = Networks(settings.local_name_servers)
         make_cache = partial(NativeRRsetCache, native) if native else RRsetCache
         self.cache: RRsetCache = make_cache(
-            settings.cache.rrsets_mib << 20,
+            sizes.rrsets,
             settings.cache,
             trusts_unproven_nxdomain=not settings.validates,
+            shared=table(Kind.RRSET),
         )
-        self.validator = Validator(settings, native) if settings.validates else None
+        self.validator = Validator(settings, native, shared) if settings.validates else None
         self.group = b""
         """The ID of the cache-sharing group (`recall.group_of`). Only resolvers in the same group
         exchange cache entries."""
         self.has_others = False
-        """Whether there are other workers whose caches can be consulted
-        (`resolver.iterator.recall`)."""
+        """Whether the cache in Redis can be consulted (`resolver.iterator.recall`)."""
         self.overdue: set[tuple[Question, bool]] = set()
         """The (question, CD flag) pairs whose resolution is taking so long that further clients get
         a stale answer immediately (RFC 8767)."""
-        sizes = table_sizes(settings.cache, is_native=native is not None)
         make_servers = native.NameServers if native else NameServers
-        self.name_servers: NameServers = make_servers(sizes.servers)
+        self.name_servers: NameServers = make_servers(sizes.servers, table(Kind.SERVER))
         make_addresses = native.AddressTable if native else AddressTable
-        self.addresses: AddressTable = make_addresses(sizes.addresses)
+        self.addresses: AddressTable = make_addresses(sizes.addresses, table(Kind.ADDRESS))
         is_recursive = settings.mode is Mode.RECURSIVE or not settings.upstreams
         has_root = is_recursive or settings.falls_back
         self.outage = Outage(is_used=has_root)
         make_delegations = native.Delegations if native else Delegations
-        self.delegations: Delegations = make_delegations(sizes.delegations)
+        self.delegations: Delegations = make_delegations(sizes.delegations, table(Kind.DELEGATION))
         self.fallback: Delegations | None = None
         """The delegations used to fall back to recursion when the forwarders fail, or None if
         fallback is disabled."""
         if settings.falls_back and not is_recursive:
-            self.fallback = make_delegations(sizes.delegations)
+            self.fallback = make_delegations(sizes.delegations, table(Kind.DELEGATION, b"fallback"))
         self.upstream_checks: dict[tuple[WireName, NameServer], UpstreamCheck] = {}
         """Whether each forwarder recently refused or signed a test query, by suffix and server."""
+        self._incomplete_zones: set[WireName] = set()
         self.hint_addresses: dict[WireName, tuple[bytes, ...]] = {}
         self.outstanding_max = OUTSTANDING_MAX
         """Maximum number of questions waiting for the servers of one zone. It is a fraction of the
@@ -142,6 +155,7 @@ class ResolverState:
             is_own=lambda address, port: is_own(Server(address, port)),
             strategy_s=strategy_s,
             rng_key=self.rng(128).to_bytes(16, "big"),
+            shared_queries=self.shared and self.shared.queries,
         )
         return core
 
@@ -201,13 +215,28 @@ class ResolverState:
             if name not in glue or not is_subdomain(name, delegation.apex):
                 for found in self.addresses.find(name, now_s).values():
                     rdatas += found.rdatas
-        return list(dict.fromkeys((*delegation.servers, *self.servers_at(rdatas))))
+        servers = list(dict.fromkeys((*delegation.servers, *self.servers_at(rdatas))))
+        for server in servers:
+            server.read_shared()
+        return servers
 
     def unresolved_names(self, delegation: Delegation, now_s: float) -> tuple[WireName, ...]:
         """Return the name servers of *delegation* that have neither glue nor a current lookup."""
         glue = delegation.glue
         names = (name for name in delegation.names if name not in glue)
         return tuple(name for name in names if not self.addresses.find(name, now_s))
+
+    def note_few_servers(self, delegation: Delegation, known: int, now_s: float) -> None:
+        """Remember a zone that has answered, if only a few of its addresses were *known* and more
+        can be looked up. If none was known, the zone may never be asked again."""
+        has_room = len(self._incomplete_zones) < INCOMPLETE_ZONES_MAX
+        if has_room and 0 < known < SERVERS_WANTED and self.unresolved_names(delegation, now_s):
+            self._incomplete_zones.add(delegation.apex)
+
+    def take_incomplete_zones(self) -> set[WireName]:
+        """Return and forget the zones of `note_few_servers`, and those of the native core."""
+        zones, self._incomplete_zones = self._incomplete_zones, set()
+        return zones if self.core is None else zones | self.core.take_incomplete_zones()
 
     def has_other_servers(
         self, delegation: Delegation, servers: frozenset[NameServer], now_s: float

@@ -240,7 +240,7 @@ def _ask_any(
             known, state.now_s, kind, is_rd=is_rd, is_cd=is_cd, transport=delegation.transport
         )
         # Count this as a retry, so that an unknown server also gets a long timeout.
-        number = ask_server.send_query(state, known, question, attempt, ASKED_BEFORE)
+        number = ask_server.send_query(state, known, question, attempt, ASKED_BEFORE).ask.number
         asked[number] = known, attempt
     failures: list[Failed] = []
     finding, has_reply = None, False
@@ -263,7 +263,7 @@ def _ask_any(
         elif accepts_any:
             return Finding()
         elif response:
-            number = ask_server.send_query(state, known, question, attempt, ASKED_BEFORE)
+            number = ask_server.send_query(state, known, question, attempt, ASKED_BEFORE).ask.number
             asked[number] = known, attempt
     if has_reply:
         return finding or Finding(Cause.ERRORS, "truncated replies, and none over TCP")

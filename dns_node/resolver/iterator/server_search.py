@@ -11,17 +11,17 @@ loops can't cause a deadlock, and one client's exhausted budget does not fail ot
 import math
 from collections.abc import Iterator
 from enum import IntEnum
+from itertools import product
 from typing import Final
 
+from dns_node.resolver.cache.shared_entries import answer_keys
 from dns_node.resolver.iterator.addresses import usable_addresses
 from dns_node.resolver.iterator.lookup_result import from_cache
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.address_table import Addresses
 from dns_node.resolver.upstreams.delegation import Delegation
-from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.names import is_subdomain, name_text, parent
-from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
 
@@ -75,21 +75,10 @@ class ServerSearch:
                 break  # The known servers get another try first.
         return len(self.servers) > known
 
-    def joined_servers(self) -> list[NameServer]:
-        """Return the server that another question is asking for the same lookup, if any."""
-        state = self._state
-        if not self._depth or self._delegation.servers:
-            return []
-        address = state.resolver.addresses.asked(state.in_progress[-1].qname, state.now_s)
-        return [each for each in self.servers if address_octets(each.server.address) == address]
-
-    def note_asking(self, name_server: NameServer) -> None:
-        """Let other questions join the lookups that are about to wait for *name_server*."""
-        state = self._state
-        if self._depth and not self._delegation.servers:
-            address = address_octets(name_server.server.address)
-            for question in state.in_progress[-self._depth :]:
-                state.resolver.addresses.note_asking(question.qname, address, state.now_s)
+    def look_up_one(self) -> Subtask[None]:
+        """Look up one name server that has no address yet. Raises BudgetExceeded."""
+        if question := self._next_lookup(Effort.MISSING):
+            yield from self._look_up(question)
 
     def _add_known_servers(self) -> None:
         servers = self._state.resolver.servers_of(self._delegation, self.began_s)
@@ -120,9 +109,7 @@ class ServerSearch:
         for question in state.handover.lookups if state.handover else ():
             if question in ranks:  # The native core has begun it.
                 return question
-        best_rank = min(ranks.values())
-        best = [question for question, rank in ranks.items() if rank == best_rank]
-        return best[state.resolver.rng(16) % len(best)]
+        return min(ranks, key=lambda question: ranks[question])
 
     def _lookups_of(self, name: WireName) -> Iterator[tuple[Question, Effort]]:
         """Yield the lookups that may find new addresses of *name*, each with its level."""
@@ -157,10 +144,13 @@ class ServerSearch:
         """Return the sort key of a lookup within its level."""
         state, name = self._state, question.qname
         has_slow_hoster = any(parent(each.qname) == parent(name) for each in state.postponed)
-        is_under_way = state.resolver.addresses.asked(name, state.now_s) is not None
         is_begun = (self._delegation.apex, name) in state.address_lookups
         is_unreachable = self._is_unreachable(question.qtype)
-        return has_slow_hoster, not is_begun, is_unreachable, not is_under_way, question.qtype != A
+        is_same_hoster = any(
+            zone == self._delegation.apex and parent(other) == parent(name)
+            for zone, other in state.address_lookups
+        )
+        return has_slow_hoster, not is_begun, is_unreachable, question.qtype != A, is_same_hoster
 
     def _is_unreachable(self, rrtype: int) -> bool:
         return self._state.resolver.name_servers.is_unreachable(rrtype == AAAA, self._state.now_s)
@@ -190,9 +180,23 @@ class ServerSearch:
         known = table.find(name, state.now_s).get(question.qtype)
         if not found.rdatas and known is not None and known.is_glue:
             found = Addresses(known.rdatas, known.expires_s)  # Some names exist only as glue.
-        for rrtype in (A, AAAA) if found.is_glue else (question.qtype,):
-            rdatas = tuple(each for each in found.rdatas if _TYPE_OF_SIZE[len(each)] == rrtype)
-            table.put(name, rrtype, Addresses(rdatas, found.expires_s, found.is_glue))
+        if found.is_glue:
+            self._store_glue(name, found)
+        else:
+            table.put(name, question.qtype, found)
+
+    def _store_glue(self, name: WireName, found: Addresses) -> None:
+        """Store the glue *found* of *name*, and the glue that the same referral has for the zone's
+        other name servers."""
+        state, glue = self._state, {name: found.rdatas}
+        hoster = state.delegations.deepest(name, state.now_s)
+        if hoster is not None and hoster.expires_s == found.expires_s:
+            for other in state.resolver.unresolved_names(self._delegation, state.now_s):
+                if parent(other) == parent(name) and other in hoster.glue:
+                    glue[other] = hoster.glue[other]
+        for owner, rrtype in product(glue, (A, AAAA)):
+            rdatas = tuple(each for each in glue[owner] if _TYPE_OF_SIZE[len(each)] == rrtype)
+            state.resolver.addresses.put(owner, rrtype, Addresses(rdatas, found.expires_s, True))
 
     def _stale_addresses(self, question: Question) -> Addresses | None:
         """Return the expired addresses, so that a zone outlives an outage of its hoster's zone (RFC
@@ -200,6 +204,7 @@ class ServerSearch:
         state = self._state
         if is_subdomain(question.qname, self._delegation.apex):
             return None
+        state.resolver.cache.read_shared(answer_keys(question), state.now_s)
         cached = from_cache(
             state.resolver.cache,
             question,

@@ -15,9 +15,9 @@ from collections.abc import Iterator
 
 import msgspec
 
+from dns_node.resolver.cache.shared_entries import answer_keys, other_keys
 from dns_node.resolver.iterator.ask_server import question_text
 from dns_node.resolver.iterator.lookup_result import LookupResult, from_cache
-from dns_node.resolver.iterator.recall import read_shared_answers
 from dns_node.resolver.iterator.resolution_state import ResolutionState
 from dns_node.resolver.question import ExtendedError, Outcome, Question
 from dns_node.wire.codes import NXDOMAIN
@@ -27,10 +27,16 @@ from dns_node.wire.edns_codes import STALE_ANSWER, STALE_NXDOMAIN_ANSWER
 def find_cached(state: ResolutionState, question: Question) -> LookupResult | None:
     """Return the cached result for *question*, fresh or stale, or None.
 
-    Before a stale result is returned, the other workers are checked for a newer one.
+    Unless this worker has a result with time to live, the other workers may have a newer one.
     """
-    cached = _from_own_cache(state, question)
-    if cached and cached.is_stale and read_shared_answers(state.resolver, question, state.now_s):
+    cache, cached = state.resolver.cache, _from_own_cache(state, question)
+    if cached is not None and not (cached.is_stale or cached.is_due):
+        return cached
+    if cache.read_shared(answer_keys(question), state.now_s):
+        cached = _from_own_cache(state, question)
+    if cached is not None and not cached.is_stale:
+        return cached
+    if cache.read_shared(other_keys(question, has_stale=cached is not None), state.now_s):
         return _from_own_cache(state, question)
     return cached
 

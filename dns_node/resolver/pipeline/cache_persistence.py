@@ -1,6 +1,7 @@
 """The resolver's files, which outlive a restart: the RRset cache and the trust anchors.
 
-They are in the data directory and belong to this node alone; each worker has its own.
+They are in the data directory and belong to this node alone. Worker 0 saves the cache of all
+workers. Each worker loads the files with its number, which older releases wrote for all of them.
 """
 
 import contextlib
@@ -38,22 +39,21 @@ class ResolverFiles:
         self._report = report
 
     def dump(
-        self, cache: RRsetCache, settings: ResolverSettings, now_s: float, partition: bytes = b"",
+        self, entries: Iterable[RRsetEntry], settings: ResolverSettings, partition: bytes = b"",
         number: int = 0,
     ) -> int:  # fmt: skip
-        """Save the unexpired entries of *cache* to disk. Return the file's size, or 0 on failure.
+        """Save the *entries* of a cache to disk. Return the file's size, or 0 on failure.
 
         *number* distinguishes the files of a worker's resolvers. The file is tagged with a digest
         of *settings* and *partition*, so that only an equivalent resolver loads it.
         """
-        blocks = compose_blocks(cache.dump(now_s))
+        blocks = compose_blocks(entries)
         name = f"{self._cache_name}-{number}" if number else self._cache_name
         return self._write(self._folder / name, chain((_digest_of(settings, partition),), blocks))
 
-    def remove_view_files(self) -> None:
-        """Remove this worker's cache files for the resolvers of views. File number 0, for the
-        clients in no view, is kept."""
-        for path in self._view_files():
+    def remove_other_files(self) -> None:
+        """Remove all cache files but this worker's number 0, for the clients in no view."""
+        for path in set(self._folder.glob("cache-*")) - {self._folder / self._cache_name}:
             with contextlib.suppress(OSError):  # `dump` reports a folder that can't be written.
                 path.unlink()
 

@@ -9,6 +9,7 @@ from typing import Any, Final, assert_never
 
 import msgspec
 
+from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.feeds.generated_zones import CANARY
 from dns_node.resolver.feeds.policy_tables import zone_row
 from dns_node.resolver.from_config import wire_name
@@ -96,8 +97,6 @@ def _flush(resolving: Resolving, pipelines: Pipelines, request: FlushCache) -> d
     if resolving.sharing is not None:
         link = resolving.sharing.link
         link.flushed_ms = max(link.flushed_ms, request.at_ms or 0)
-    for resolver in resolvers:
-        resolver.cache.ignore_shared_before(resolving.now_s)
     match request.what:
         case "all":
             removed = messages.flush_all() + sum(each.flush() for each in resolvers)
@@ -126,15 +125,17 @@ def _manage_cache(
         return {}
     messages, resolvers = pipelines.first.messages, pipelines.resolvers
     caches = [each.cache for each in resolvers]
+    rrsets, rrset_octets = resolving.others.rrsets_size(resolvers)
+    cuts = resolving.others.size(resolvers, Kind.DELEGATION)
     return {
         "messages": len(messages),
         "message octets": messages.size_octets,
-        "rrsets": sum(map(len, caches)),
-        "rrset octets": sum(cache.size_octets for cache in caches),
+        "rrsets": rrsets,
+        "rrset octets": rrset_octets,
         "rrset hits": sum(cache.hits for cache in caches),
         "rrset misses": sum(cache.misses for cache in caches),
         "evictions": sum(cache.evictions for cache in caches),
-        "cuts": sum(len(each.delegations) for each in resolvers),
+        "cuts": cuts[0] if cuts else sum(len(each.delegations) for each in resolvers),
         "servers": sum(len(each.name_servers) for each in resolvers),
     }
 

@@ -36,7 +36,9 @@ class LazyResolver:
         worker: int,
         listening: Iterable[tuple[str, int]],
         count_waiting: Callable[[], int] = lambda: 0,
+        memory_file: int | None = None,
     ):
+        self._memory_file = memory_file
         self._answering = answering
         self._arguments = clock, data_directory, worker, listening, count_waiting
         self._settings = Networks(()), RecursionSection()
@@ -70,7 +72,9 @@ class LazyResolver:
         if self.loaded is None:
             from dns_node.resolver.pipeline.worker_resolver import Resolving
 
-            self.loaded = Resolving(self._answering, *self._arguments)
+            self.loaded = Resolving(
+                self._answering, *self._arguments, memory_file=self._memory_file
+            )
             try:
                 self.apply(*self._settings)
             finally:

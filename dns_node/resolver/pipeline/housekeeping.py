@@ -7,6 +7,7 @@ from typing import Any, Final
 from dns_node.cluster.replication.ticker import until_next
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.resolver.pipeline.native_pipeline import NativePipeline
+from dns_node.resolver.pipeline.other_workers import OtherWorkers
 from dns_node.resolver.pipeline.view_pipelines import Pipelines
 from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.transports.stage_times import Stage
@@ -55,7 +56,9 @@ class Housekeeper:
         on_sweep: Callable[[float], None],
         has_work: Callable[[], object],
         native_pipeline: Callable[[], NativePipeline | None],
+        others: OtherWorkers,
     ):
+        self._others = others
         self._pipelines = pipelines
         self._asks = asks
         self._counters = counters
@@ -93,7 +96,12 @@ class Housekeeper:
 
     def _activity(self) -> tuple[int, ...]:
         numbers = self._counters.numbers
-        return numbers[_UDP], numbers[_TCP], len(self._asks)
+        return (
+            numbers[_UDP],
+            numbers[_TCP],
+            len(self._asks),
+            self._others.rrsets_size(self._pipelines.resolvers)[0],
+        )
 
     def _tick(self) -> None:
         # Without queries no prefetch becomes due, so skip to the next tick that sweeps.
@@ -153,9 +161,8 @@ class Housekeeper:
     def show(self) -> None:
         """Update the metrics for cache sizes and upstream queries."""
         messages = self._pipelines.first.messages
-        caches = [resolver.cache for resolver in self._pipelines.resolvers]
-        octets = sum(cache.size_octets for cache in caches)
-        numbers = (len(messages), messages.size_octets, sum(map(len, caches)), octets)
+        rrsets = self._others.rrsets_size(self._pipelines.resolvers)
+        numbers = (len(messages), messages.size_octets, *rrsets)
         for index, number in zip(_GAUGES, numbers, strict=True):
             self._counters.put(index, number)
         native = self._native_pipeline()

@@ -322,6 +322,7 @@ class Pipeline:
         *,
         is_cd: bool = False,
         is_refresh: bool = False,
+        is_prefetch: bool = False,
         wants_steps: bool = False,
         budget: Budget | None = None,
         local: Sections | None = None,
@@ -356,6 +357,7 @@ class Pipeline:
             is_cd=is_cd,
             wants_steps=wants_steps,
             is_refresh=is_refresh,
+            is_prefetch=is_prefetch,
             local=look_up,
             budget=budget,
             client=shared.client,
@@ -519,7 +521,7 @@ class Pipeline:
             # silent.
             shared = self.questions.open(step.question, is_cd, take)
             resolution = self.resolution(
-                shared, step.question, is_cd=is_cd, is_refresh=True, handover=handover
+                shared, step.question, is_cd=is_cd, is_prefetch=True, handover=handover
             )
             self.questions.begin(shared, resolution)
         elif (

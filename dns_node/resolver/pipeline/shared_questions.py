@@ -199,13 +199,14 @@ class Questions:
     def _add_timer(self, wake_s: float, shared: SharedQuestion) -> None:
         self._number += 1
         heapq.heappush(self._wakes, (wake_s, self._number, shared))
-        if self._timer is None:
-            self._set_timer(wake_s)
-        elif wake_s < self._timer_s:
-            self._timer.cancel()
-            self._set_timer(wake_s)
+        self._set_timer(wake_s)
 
     def _set_timer(self, wake_s: float) -> None:
+        """Make sure that the timer fires no later than *wake_s*."""
+        if self._timer is not None:
+            if self._timer_s <= wake_s:
+                return
+            self._timer.cancel()
         self._timer_s = wake_s
         self._timer = self._clock.callLater(
             max(0.0, wake_s - self._clock.seconds()), self._on_timer
@@ -216,17 +217,18 @@ class Questions:
         now_s = self._clock.seconds()
         wakes = self._wakes
         while wakes and (wakes[0][0] <= now_s or wakes[0][2].resolution is None):
-            shared = heapq.heappop(wakes)[2]
+            wake_s, _, shared = heapq.heappop(wakes)
             resolution = shared.resolution
-            if resolution is None:
+            if resolution is None or wake_s != shared.wake_s:
                 continue
+            shared.wake_s = None
             try:
                 actions = resolution.wake(now_s)
             except Exception as error:
                 self._on_internal_error(shared, error)
                 continue
             self._execute(shared, actions)
-        if wakes and self._timer is None:
+        if wakes:
             self._set_timer(wakes[0][0])
 
 

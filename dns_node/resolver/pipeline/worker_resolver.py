@@ -15,6 +15,7 @@ from dns_node.config.recursion import RecursionSection as Section
 from dns_node.config.views_section import is_resolving
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.access import Networks
+from dns_node.dns.answer.pool_answer import ANYBODY
 from dns_node.native_module import loaded_module
 from dns_node.resolver.cache.cached_replies import Messages, PythonMessages
 from dns_node.resolver.cache.message_cache import PREFETCH, Prefetch
@@ -36,6 +37,7 @@ from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
 from dns_node.resolver.pipeline.housekeeping import Housekeeper
 from dns_node.resolver.pipeline.local_zones import ZoneWatch
 from dns_node.resolver.pipeline.native_pipeline import NativePipeline
+from dns_node.resolver.pipeline.other_workers import OtherWorkers
 from dns_node.resolver.pipeline.pipeline import FAULT, Pipeline
 from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion
 from dns_node.resolver.pipeline.sharing import Sharing, counting_link
@@ -55,6 +57,7 @@ from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.question import Outcome
 from dns_node.resolver.settings import ResolverSettings
+from dns_node.resolver.table_sizes import table_sizes
 from dns_node.resolver.upstreams.datagrams import Datagrams
 from dns_node.resolver.upstreams.outage import EXPLANATION
 from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
@@ -76,7 +79,8 @@ class Resolving:
     the node needs it for a lookup of its own.
 
     *clock* is the reactor; *listening* are the node's own DNS addresses and ports. *count_waiting*
-    returns the number of client datagrams queued in the sockets.
+    returns the number of client datagrams queued in the sockets. *memory_file* is the descriptor
+    of the memory that the workers of the node share.
     """
 
     def __init__(
@@ -88,7 +92,9 @@ class Resolving:
         listening: Iterable[tuple[str, int]] = (),
         count_waiting: Callable[[], int] = lambda: 0,
         native: Any = None,
+        memory_file: int | None = None,
     ):
+        self.others = OtherWorkers(memory_file, answering.block, clock, answering.report)
         self.answering = answering
         self._own = OwnAddresses(listening)
         self._module = native
@@ -248,11 +254,17 @@ class Resolving:
     def core_changed(self) -> None:
         """Move the caches into the native core after it was loaded, or out of it after it has
         failed."""
+        self._rebuild_resolvers()
+
+    def _rebuild_resolvers(self) -> None:
         if self.pipelines is not None:
             before = self.pipelines.resolvers
             self.pipelines.renew(self._resolver)
             for old, new in zip(before, self.pipelines.resolvers, strict=True):
-                new.cache.load(old.cache.dump(self.now_s), self.now_s)
+                if old.shared is None or new.shared is None:
+                    new.cache.load(old.dump(self.now_s), self.now_s)
+            if self.others.workers == 1 and self.others.is_first:
+                self.others.clear()  # From now on, no flush reaches the shared entries.
             self._assign_resolvers(self.pipelines)
         if self._settings:
             self._use_messages(self._settings[""], True)
@@ -310,11 +322,11 @@ class Resolving:
         """Write the RRset caches into their files; return the size in octets."""
         if self._files is None or self.pipelines is None:
             return 0
-        self._files.remove_view_files()
+        if not self.others.is_first:
+            return 0
+        self._files.remove_other_files()
         return sum(
-            self._files.dump(
-                resolver.cache, resolver.settings, self.now_s, partition.octets, number
-            )
+            self._files.dump(resolver.dump(self.now_s), resolver.settings, partition.octets, number)
             for number, (resolver, partition) in enumerate(self.pipelines.partitions.items())
         )
 
@@ -331,7 +343,9 @@ class Resolving:
         counters, report = answering.counters, answering.report
         links = self.datagrams, self.streams, clock
         self._bootstrap = Bootstrap(*links, self._own, counters, report)
-        self._asks = asks = OutgoingQueries(*links, self._bootstrap.named_servers)
+        self._asks = asks = OutgoingQueries(
+            *links, self._bootstrap.named_servers, lambda: self.others.queries
+        )
         link = None if self._directory is None else counting_link(clock, self._directory, counters)
         streams = Streams(clock, ignores_dates=True)
         lenient = OutgoingQueries(self.datagrams, streams, clock, self._bootstrap.named_servers)
@@ -360,6 +374,7 @@ class Resolving:
             self._on_sweep,
             self._has_work,
             lambda: self._native_pipeline,
+            self.others,
         )
         self._housekeeper.start()
         with contextlib.suppress(StoreError):  # The worker's periodic check reports this.
@@ -369,15 +384,14 @@ class Resolving:
     def _resolver(self, settings: ResolverSettings, partition: CachePartition) -> Resolver:
         own, native = self._own, self._module if self.answering.native is None else loaded_module()
         resolver = Resolver(
-            settings, self._rng, lambda server: (server.address, server.port) in own, native=native
+            settings,
+            self._rng,
+            lambda server: (server.address, server.port) in own,
+            native=native,
+            shared=self.others.state_for(settings, partition, native),
         )
-        block = self.answering.block
-        resolver.outage.shared = block.outage
+        resolver.outage.shared = self.answering.block.outage
         resolver.group = group_of(settings, partition.octets)
-        if block.workers > 1:
-            resolver.cache.share_answers(
-                block, resolver.group, self.now_s, needs_validated=settings.validates
-            )
         if resolver.validator is not None and self._files is not None:
             resolver.validator.load_anchor_rows(self._files.anchors())
         before = None if self.pipeline is None else self.pipeline.resolver.validator
@@ -430,7 +444,8 @@ class Resolving:
     def _use_messages(self, settings: ResolverSettings, is_new: bool) -> None:
         """Select the message cache: the native core's if there is one, else a Python one. Empty it
         if *is_new*."""
-        core, size_octets_max = self.answering.native, settings.cache.messages_mib << 20
+        core, workers = self.answering.native, self.others.workers
+        size_octets_max = table_sizes(settings.cache, is_native=True, workers=workers).messages
         if core is not None:
             stale_s = settings.cache.stale_max_s
             messages: Messages = NativeMessageCache(
@@ -480,6 +495,8 @@ class Resolving:
         if now_s < self._last_tick_s - CLOCK_STEP_S:
             self._reset(self.pipelines)
         self._last_tick_s = now_s
+        if self.others.recount():
+            self._rebuild_resolvers()
         start_s, end_s = self._policy_span_s
         if self._policy_section is not None and not start_s <= time.time() < end_s:
             self._use_policy(self.pipelines, self._policy_section)
@@ -493,6 +510,10 @@ class Resolving:
             self.sharing.look(now_s, resolvers)
         for pipeline in self.pipelines:
             pipeline.is_asked |= pipeline.resolver.sync_core(now_s)
+            local = partial(pipeline.zones.look_up, asker=ANYBODY)
+            for resolution in pipeline.resolver.look_up_more_servers(now_s, local):
+                shared = pipeline.questions.open(resolution.question, False, _ignore)
+                pipeline.questions.begin(shared, resolution)
 
     def _reset(self, pipelines: Pipelines) -> None:
         """Forget everything after the clock was set back.  Cached failures, pauses and deadlines
@@ -500,6 +521,7 @@ class Resolving:
         _log.info("the clock was set back; the resolver starts over with empty caches")
         self._stop_questions(pipelines.first)
         self.answering.block.outage[0] = 0
+        self.others.clear()
         pipelines.renew(self._resolver)
         self._assign_resolvers(pipelines)
         self._assign_scopes()

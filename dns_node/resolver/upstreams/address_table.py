@@ -10,15 +10,15 @@ from typing import Final
 
 import msgspec
 
+from dns_node.resolver.cache.rrset_entry import key_of
+from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.question import ALLOCATION_OCTETS
 from dns_node.wire.names import is_subdomain
 from dns_node.wire.rrset import WireName
-
-UNDER_WAY_S: Final = 2.0
-"""Time after its last query for which a lookup counts as under way. So a lookup that is abandoned
-needs no cleanup."""
+from dns_node.wire.rrtypes import AAAA, A
 
 _ENTRY_OCTETS: Final = 256
+_decode: Final = msgspec.msgpack.Decoder(tuple[tuple[bytes, ...], float, int]).decode
 
 
 class Addresses(msgspec.Struct, frozen=True, gc=False):
@@ -35,57 +35,60 @@ def address_text(octets: bytes) -> str:
     return str(ipaddress.ip_address(octets))
 
 
-class _Entry(msgspec.Struct, gc=False):
-    by_type: dict[int, Addresses] = {}
-    asked: bytes = b""
-    asked_until_s: float = 0.0
+_Entry = dict[int, Addresses]
 
 
 class AddressTable:
-    """The table of one resolver. The name that was used least recently is evicted first."""
+    """The table of one resolver, in front of *shared*, the table of all workers. The name that was
+    used least recently is evicted first."""
 
-    def __init__(self, size_octets_max: int):
+    def __init__(self, size_octets_max: int, shared: SharedTable | None = None):
+        self._shared = shared
         self._entries: OrderedDict[WireName, _Entry] = OrderedDict()
         self._size_octets = 0
         self._size_octets_max = size_octets_max
 
     def find(self, name: WireName, now_s: float) -> dict[int, Addresses]:
         """Return the unexpired addresses of *name* by type, A before AAAA."""
+        if self._shared is not None:
+            self._read_shared(self._shared, name, now_s)
         entry = self._entries.get(name)
         if entry is None:
             return {}
         self._entries.move_to_end(name)
-        by_type = sorted(entry.by_type.items())
+        by_type = sorted(entry.items())
         return {rrtype: found for rrtype, found in by_type if found.expires_s > now_s}
 
     def put(self, name: WireName, rrtype: int, addresses: Addresses) -> None:
-        """Store the result of a lookup of type A or AAAA, which has ended."""
-        entry = self._take(name)
-        entry.by_type[rrtype] = addresses
-        entry.asked_until_s = 0.0
-        self._store(name, entry)
+        """Store the result of a lookup of type A or AAAA."""
+        if self._shared is not None:
+            fields = addresses.rdatas, float(addresses.expires_s), int(addresses.is_glue)
+            self._shared.put(key_of(name, rrtype), msgspec.msgpack.encode(fields))
+        self._store(name, self._take(name) | {rrtype: addresses})
 
-    def note_asking(self, name: WireName, address: bytes, now_s: float) -> None:
-        """Record that a lookup of *name* is asking the server at *address*."""
-        entry = self._take(name)
-        entry.asked = address
-        entry.asked_until_s = now_s + UNDER_WAY_S
-        self._store(name, entry)
-
-    def asked(self, name: WireName, now_s: float) -> bytes | None:
-        """Return the address that a lookup of *name* is asking, or None if none is under way."""
-        entry = self._entries.get(name)
-        return entry.asked if entry is not None and entry.asked_until_s > now_s else None
+    def _read_shared(self, shared: SharedTable, name: WireName, now_s: float) -> None:
+        """Copy the addresses of *name* that only other workers have."""
+        for rrtype in (A, AAAA):
+            own = self._entries.get(name, {}).get(rrtype)
+            if own is not None and own.expires_s > now_s:
+                continue
+            if packed := shared.get(key_of(name, rrtype)):
+                rdatas, expires_s, is_glue = _decode(packed)
+                if expires_s > now_s:
+                    found = Addresses(rdatas, expires_s, bool(is_glue))
+                    self._store(name, self._take(name) | {rrtype: found})
 
     def flush(self, apex: WireName) -> None:
         """Remove the names at and below *apex*."""
+        if self._shared is not None:
+            self._shared.remove(lambda key: is_subdomain(key[:-2], apex))
         for name in [name for name in self._entries if is_subdomain(name, apex)]:
             self._take(name)
 
     def _take(self, name: WireName) -> _Entry:
         entry = self._entries.pop(name, None)
         if entry is None:
-            return _Entry()
+            return {}
         self._size_octets -= _size_octets(name, entry)
         return entry
 
@@ -97,5 +100,5 @@ class AddressTable:
 
 
 def _size_octets(name: WireName, entry: _Entry) -> int:
-    addresses = sum(len(found.rdatas) for found in entry.by_type.values())
+    addresses = sum(len(found.rdatas) for found in entry.values())
     return _ENTRY_OCTETS + len(name) + addresses * ALLOCATION_OCTETS

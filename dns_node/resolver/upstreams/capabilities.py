@@ -11,6 +11,7 @@ between them. An attacker would have to win two races in a row, each with a new 
 downgrade expires after a while.
 """
 
+from collections.abc import Sequence
 from enum import IntEnum
 from typing import Final
 
@@ -115,6 +116,23 @@ class Capabilities:
             self._settled_until_s = {}
         until_s = self.until_s if self.without(now_s) else now_s + REMEMBERED_S
         self._settled_until_s[scope] = until_s
+
+    def export(self) -> tuple[float, ...]:
+        """Return the part that other workers get. It leaves out the scopes of routes."""
+        settled = self._settled_until_s or {}
+        settled_s = settled.get(b"", 0.0), settled.get(ROOT, 0.0)
+        return self._without, self.until_s, self._was_silent, self.is_heard, *settled_s
+
+    def merge(self, exported: Sequence[float]) -> None:
+        """Add the `export` of another worker."""
+        without, until_s, was_silent, is_heard, *settled_s = exported
+        if until_s > self.until_s:
+            self._without = int(without)
+            self.until_s = until_s
+            self._was_silent = bool(was_silent)
+        self.is_heard |= bool(is_heard) and not was_silent
+        settled = {b"": settled_s[0], ROOT: settled_s[1]}
+        self._settled_until_s = (self._settled_until_s or {}) | settled
 
     def note_failed_trial(self, scope: WireName, now_s: float) -> None:
         """Record that a query with fewer features has got no better response."""

@@ -14,7 +14,12 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from dns_node.resolver.question import ALLOCATION_OCTETS, Question
+import msgspec
+
+from dns_node.resolver.cache.negative_answers import NegativeAnswer
+from dns_node.resolver.cache.rrset_entry import pack_negative, unpack_authority
+from dns_node.resolver.cache.shared_store import SharedTable
+from dns_node.resolver.question import ALLOCATION_OCTETS, Question, Security
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.resolver.upstreams.zone_load import FORWARDER_CLIENTS_MAX, ZoneLoad
 from dns_node.resolver.validator.claim import Claim
@@ -29,6 +34,14 @@ _ENTRY_OCTETS: Final = 512
 
 CUT_FAILURE_S: Final = 5.0
 CUT_FAILURE_MAX_S: Final = 60.0
+
+_PackedDs = tuple[bytes, int, int, float, int]
+"""The RRsets, whether they are DS records, the length of the parent's name, the time of the
+referral, and the memory of the RRsets."""
+_PackedGlue = list[tuple[WireName, tuple[bytes, ...]]]
+_decode: Final = msgspec.msgpack.Decoder(
+    tuple[float, tuple[WireName, ...], _PackedGlue, list[_PackedDs]]
+).decode
 
 
 class Delegation:
@@ -136,12 +149,14 @@ class Delegation:
 
 
 class Delegations:
-    """The delegations learnt from referrals, and the configured ones, which never expire."""
+    """The delegations learnt from referrals, and the configured ones, which never expire. The
+    learnt ones are also in *shared*, the table of all workers."""
 
     create = Delegation
     """Constructs a delegation of the class that this table holds, without storing it."""
 
-    def __init__(self, size_octets_max: int) -> None:
+    def __init__(self, size_octets_max: int, shared: SharedTable | None = None) -> None:
+        self._shared = shared
         self._size_octets_max = size_octets_max
         self._learnt: dict[WireName, Delegation] = {}
         self._configured: dict[WireName, Delegation] = {}
@@ -183,15 +198,19 @@ class Delegations:
 
     def find(self, apex: WireName, now_s: float) -> Delegation | None:
         """Return the configured or unexpired cached delegation at exactly *apex*, or None."""
-        found = self._configured.get(apex)
-        if found is not None:
-            return found
-        found = self._learnt.get(apex)
-        if found is None:
+        return self._configured.get(apex) or self._find_learnt(apex, now_s)
+
+    def _find_learnt(self, apex: WireName, now_s: float) -> Delegation | None:
+        if own := self._learnt.get(apex):
+            if own.expires_s > now_s:
+                return own
+            self._forget(own)
+        if self._shared is None or (packed := self._shared.get(apex)) is None:
             return None
+        found = _unpack(apex, packed)
         if found.expires_s <= now_s:
-            self._forget(found)
             return None
+        self._store(found)
         return found
 
     def is_learnt(self, delegation: Delegation) -> bool:
@@ -204,23 +223,14 @@ class Delegations:
         A delegation whose servers failed and whose backoff has ended is skipped, so that the parent
         zone is asked for a fresh referral.
         """
-        learnt, configured = self._learnt, self._configured
-        offset = 0
-        while True:
-            suffix = name[offset:] if offset else name
-            found = learnt.get(suffix)
-            if found is not None:
-                if found.expires_s <= now_s:
-                    self._forget(found)
-                elif not found.failures or found.failed_until_s > now_s:
-                    found.is_used = True
-                    return found
-                # Its servers failed the last time: the parent zone may know better ones.
-            if configured and (found := configured.get(suffix)) is not None:
+        for suffix in ancestors(name):
+            found = self._find_learnt(suffix, now_s)
+            if found is not None and (not found.failures or found.failed_until_s > now_s):
+                found.is_used = True
                 return found
-            if not name[offset]:
-                return None
-            offset += name[offset] + 1
+            if suffix in self._configured:
+                return self._configured[suffix]
+        return None
 
     def put(self, delegation: Delegation) -> None:
         """Store the delegation from a referral, and evict entries that were not used lately when
@@ -228,9 +238,14 @@ class Delegations:
 
         Recorded failures remain unless the servers have changed.
         """
-        apex = delegation.apex
-        if apex in self._configured:
+        if delegation.apex in self._configured:
             return
+        if self._shared is not None and not delegation.servers:
+            self._shared.put(delegation.apex, _pack(delegation))
+        self._store(delegation)
+
+    def _store(self, delegation: Delegation) -> None:
+        apex = delegation.apex
         old = self._learnt.get(apex)
         if old is not None:
             self._forget(old)
@@ -275,6 +290,8 @@ class Delegations:
             found = [each for each in self._learnt.values() if is_subdomain(each.apex, apex)]
         for delegation in found:
             self._forget(delegation)
+        if self._shared is not None:
+            return self._shared.remove(lambda key: is_subdomain(key, apex or ROOT))
         return len(found)
 
     def sweep(self, now_s: float, entries_max: int) -> int:
@@ -298,3 +315,27 @@ class Delegations:
 def ds_question(apex: WireName) -> Question:
     """Return the question for the DS of *apex*."""
     return Question(apex, DS, IN)
+
+
+def _pack(delegation: Delegation) -> bytes:
+    ds: list[_PackedDs] = []
+    if (claim := delegation.ds) is not None:
+        rrsets = claim.answer + claim.authority
+        packed = pack_negative(
+            NegativeAnswer(delegation.apex, DS, rrsets, Security.INDETERMINATE), 0
+        )
+        size_octets = sum(owned.data_octets for owned in rrsets)
+        said_s = float(claim.said_s or 0)
+        ds.append((packed, int(bool(claim.answer)), len(claim.zone or ROOT), said_s, size_octets))
+    glue = list(delegation.glue.items())
+    return msgspec.msgpack.encode((float(delegation.expires_s), delegation.names, glue, ds))
+
+
+def _unpack(apex: WireName, packed: bytes) -> Delegation:
+    expires_s, names, glue, ds = _decode(packed)
+    claim = None
+    for packed_rrsets, is_signed, zone_octets, said_s, _ in ds:
+        rrsets = unpack_authority(packed_rrsets)
+        answer, proofs = (rrsets, ()) if is_signed else ((), rrsets)
+        claim = Claim(ds_question(apex), 0, answer, proofs, apex[-zone_octets:], said_s=said_s)
+    return Delegation(apex, names, (), expires_s, ds=claim, glue=dict(glue))

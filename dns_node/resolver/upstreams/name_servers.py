@@ -9,10 +9,12 @@ with ``==``, not with ``is``.
 """
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+import struct
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from dns_node.dns.answer.access import Networks
+from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.question import Server
 from dns_node.resolver.upstreams.capabilities import Capabilities
 from dns_node.resolver.upstreams.ignored_queries import (
@@ -45,10 +47,16 @@ STREAM_TIMEOUT_S: Final = 2.0
 UNKNOWN_RTT_S: Final = 0.12
 """The expected round trip of a server that was never asked: better than a slow server, worse than a
 good one."""
-BAND_S: Final = 0.03
-"""Servers at most this much slower than the fastest count as equal; one of them is picked at
-random."""
-
+RISE: Final = 1.1
+"""The factor by which one reply can raise a server's expected time. A single slow reply says little
+about distance: a forwarder may have had to ask other servers."""
+UNKNOWN_OVERDUE_S: Final = 0.2
+"""Time after which the reply of a server is overdue if its round-trip time is unknown."""
+JITTER_S: Final = 0.01
+PROBE_S: Final = 1.0
+"""Minimum interval between two probes of a server. Each timeout multiplies it by four."""
+PROBE_ONE_IN: Final = 32
+"""One query in so many is accompanied by a probe of a server that was measured before."""
 LAME_S: Final = 60.0
 OVER_TCP_S: Final = 600.0
 
@@ -57,6 +65,7 @@ _PRIVATE: Final = Networks((
     "192.168.0.0/16", "::1", "fc00::/7", "fe80::/10",
 ))  # fmt: skip
 
+_SHARED: Final = struct.Struct("<11d")
 FAMILY_FAILURES_MAX: Final = 3
 FAMILY_PAUSE_S: Final = 60.0
 
@@ -90,6 +99,8 @@ class NameServer:
     """The state of one upstream server, identified by address and port. Times are in seconds of the
     caller's clock.
 
+    - *expected_s*: about the shortest of the recent round trips, with a penalty for failures since
+      the last reply. It ranks the servers. *probed_s*: time of the last probe.
     - *timeouts*: number of consecutive unanswered queries.
     - *failed_s*, *replied_s*: time of the last timeout and of the last reply.
     - *ignored*: the kinds of queries that the server drops.
@@ -100,9 +111,11 @@ class NameServer:
     """
 
     __slots__ = (
+        "_shared",
         "answered",
         "asked",
         "client_cookie",
+        "expected_s",
         "failed_s",
         "family",
         "in_flight",
@@ -111,6 +124,7 @@ class NameServer:
         "capabilities",
         "over_tcp_until_s",
         "paused_until_s",
+        "probed_s",
         "replied_s",
         "rtt_s",
         "rtt_variation_s",
@@ -120,11 +134,16 @@ class NameServer:
         "timeouts",
     )
 
-    def __init__(self, server: Server, family: Family | None = None):
+    def __init__(
+        self, server: Server, family: Family | None = None, shared: SharedTable | None = None
+    ):
+        self._shared = shared
         self.server = server
         self.family = family or Family()
         self.rtt_s = -1.0
         self.rtt_variation_s = 0.0
+        self.expected_s = UNKNOWN_RTT_S
+        self.probed_s = 0.0
         self.timeouts = 0
         self.ignored: IgnoredQueries | None = None
         self.failed_s = self.replied_s = 0.0
@@ -134,6 +153,34 @@ class NameServer:
         self.capabilities = Capabilities()
         self.is_private = not server.is_named and _PRIVATE.lists(server.address.partition("%")[0])
         self.asked = self.answered = self.in_flight = 0
+        if shared is not None:
+            # Workers that share a query must expect the same cookie in its reply.
+            self.client_cookie = shared.hash(self._key)
+
+    @property
+    def _key(self) -> bytes:
+        server = self.server
+        is_plain = type(server) is Server and not server.tls_name and "%" not in server.address
+        return (server.endpoint if is_plain else repr(server)).encode()
+
+    def read_shared(self) -> None:
+        """Take over what other workers have learnt about the server's distance and capabilities."""
+        if self._shared is None or (packed := self._shared.get(self._key)) is None:
+            return
+        numbers = _SHARED.unpack(packed)
+        self.rtt_s, self.rtt_variation_s, self.expected_s = numbers[:3]
+        self.probed_s, self.replied_s = numbers[3:5]
+        self.capabilities.merge(numbers[5:])
+        if self.replied_s > self.failed_s:
+            self.timeouts = 0
+            self.failed_s = self.paused_until_s = 0.0
+
+    def write_shared(self) -> None:
+        """Let other workers know what has changed since `read_shared`."""
+        if self._shared is not None:
+            distance = self.rtt_s, self.rtt_variation_s, self.expected_s
+            numbers = *distance, self.probed_s, self.replied_s, *self.capabilities.export()
+            self._shared.put(self._key, _SHARED.pack(*numbers))
 
     def timeout_s(self, tries: int, *, is_alone: bool = False) -> float:
         """Return how long to wait for a reply after *tries* earlier queries for the same question.
@@ -149,6 +196,13 @@ class NameServer:
         timeout_s *= 1 << min(doublings, 4)
         return timeout_s if timeout_s < TIMEOUT_MAX_S else TIMEOUT_MAX_S
 
+    @property
+    def overdue_s(self) -> float:
+        """The time after which a query is more likely lost than slow."""
+        if self.rtt_s < 0.0:
+            return UNKNOWN_OVERDUE_S
+        return self.rtt_s + max(self.rtt_s / 4, 4 * self.rtt_variation_s) + JITTER_S
+
     def note_reply(self, rtt_s: float, kind: int = ADDRESS_QUERIES) -> None:
         """Record a reply to a query of *kind* after *rtt_s* (RFC 6298 section 2)."""
         self.answered += 1
@@ -160,9 +214,10 @@ class NameServer:
         self.failed_s = 0.0
         self.paused_until_s = 0.0
         if self.rtt_s < 0.0:
-            self.rtt_s = rtt_s
+            self.rtt_s = self.expected_s = rtt_s
             self.rtt_variation_s = rtt_s / 2
         else:
+            self.expected_s = min(rtt_s, self.expected_s * RISE + JITTER_S / 100)
             difference_s = rtt_s - self.rtt_s
             self.rtt_s += difference_s / 8
             self.rtt_variation_s += (abs(difference_s) - self.rtt_variation_s) / 4
@@ -179,10 +234,15 @@ class NameServer:
             return
         self.failed_s = now_s
         self.timeouts += 1
+        self.demote()
         if self.rtt_s < 0.0 and self.timeouts == 1:
             self.family.note_unreachable(now_s)  # Some networks silently drop a whole family.
         if self.timeouts >= SILENT_MAX and self.ignored.suggest_outage:
             self.paused_until_s = now_s + pause_s(self.timeouts)
+
+    def demote(self) -> None:
+        """Prefer other servers until this one replies again."""
+        self.expected_s += FIRST_TIMEOUT_S
 
     def is_silent(self, since_s: float, now_s: float) -> bool:
         """Return whether the server has gone unusually long without a reply, given that queries
@@ -195,6 +255,7 @@ class NameServer:
         """Clear the server's timeouts and backoff. Called when they had another cause, such as a
         network outage."""
         self.timeouts = 0
+        self.expected_s = min(self.expected_s, self.rtt_s if self.rtt_s >= 0.0 else UNKNOWN_RTT_S)
         self.failed_s = self.paused_until_s = 0.0
         self.ignored = None
 
@@ -246,17 +307,13 @@ class NameServer:
         server changes the letter case of questions."""
         return self.over_tcp_until_s > now_s
 
-    @property
-    def expected_s(self) -> float:
-        """The expected response time, with a penalty for recent timeouts. Used to rank servers."""
-        rtt_s = self.rtt_s if self.rtt_s >= 0.0 else UNKNOWN_RTT_S
-        return rtt_s + self.timeouts * FIRST_TIMEOUT_S
-
 
 class NameServers:
-    """All known servers, in at most *size_octets_max* of memory."""
+    """All known servers, in at most *size_octets_max* of memory. *shared* is the table of all
+    workers."""
 
-    def __init__(self, size_octets_max: int) -> None:
+    def __init__(self, size_octets_max: int, shared: SharedTable | None = None) -> None:
+        self._shared = shared
         self._servers_max = size_octets_max // SERVER_OCTETS
         self._known: dict[Server, NameServer] = {}
         self._families = Family(), Family()
@@ -274,7 +331,7 @@ class NameServers:
             if len(self._known) >= self._servers_max:
                 self._evict()
             family = None if server.is_named else self._families[":" in server.address]
-            known = self._known[server] = NameServer(server, family)
+            known = self._known[server] = NameServer(server, family, self._shared)
         return known
 
     def is_unreachable(self, is_ipv6: bool, now_s: float) -> bool:
@@ -298,15 +355,14 @@ def choose(
     tries: dict[NameServer, int],
     apex: WireName | None,
     now_s: float,
-    rng: Callable[[int], int],
     kind: int = ADDRESS_QUERIES,
 ) -> NameServer | None:
     """Return the server among *candidates* to query next for the zone at *apex*, or None if all are
     lame or in backoff (completely, or for queries of *kind*). Without *apex*, lameness is ignored.
 
-    *tries* counts how often each server was already asked this question. The fastest of the
-    least-tried servers is chosen, and *rng* breaks ties. About one time in twenty, speed is
-    ignored, so that the measured round-trip times stay current.
+    *tries* counts how often each server was already asked this question. The nearest of the
+    least-tried servers is chosen, and the first of them after a tie. So concurrent questions choose
+    the same server, and can share one query.
     """
     usable: list[NameServer] = []
     fewest = math.inf
@@ -320,10 +376,31 @@ def choose(
             fewest, usable = number, [candidate]
         elif number == fewest:
             usable.append(candidate)
-    if len(usable) <= 1:
-        return usable[0] if usable else None
-    random = rng(32)
-    if random % 20:
-        limit_s = min(candidate.expected_s for candidate in usable) + BAND_S
-        usable = [candidate for candidate in usable if candidate.expected_s <= limit_s]
-    return usable[(random >> 8) % len(usable)]
+    return min(usable, key=lambda candidate: candidate.expected_s, default=None)
+
+
+def choose_probe(candidates: Sequence[NameServer], now_s: float, random: int) -> NameServer | None:
+    """Return a server whose distance is worth measuring, if there is one: a server that is new or
+    has failed, or now and then, depending on *random*, any other."""
+    is_any = random % PROBE_ONE_IN == PROBE_ONE_IN - 1
+    due = (
+        each
+        for each in candidates
+        if (is_any or each.rtt_s < 0.0 or each.timeouts)
+        and now_s >= each.probed_s + PROBE_S * 4 ** min(each.timeouts, 4)
+    )
+    return min(due, key=lambda each: each.probed_s, default=None)
+
+
+def usable_servers(
+    servers: Iterable[NameServer], apex: WireName, now_s: float, kind: int
+) -> list[NameServer]:
+    """Return the *servers* that are not lame, in backoff or in an unreachable address family, the
+    nearest first."""
+    usable = (
+        each
+        for each in servers
+        if each.family.last_until_s <= now_s
+        and not (each.is_paused(now_s, kind) or each.is_lame(apex, now_s, kind))
+    )
+    return sorted(usable, key=lambda each: each.expected_s)

@@ -23,6 +23,7 @@ from dns_node.resolver.question import Ask, Event, Failed, Replied, Server
 from dns_node.resolver.upstreams.datagrams import DatagramQuery, Datagrams
 from dns_node.resolver.upstreams.faults import OverloadError, classify
 from dns_node.resolver.upstreams.named_servers import NamedQuery, NamedServers
+from dns_node.resolver.upstreams.shared_queries import Claim, JoinedQuery, SharedQueries
 from dns_node.resolver.upstreams.streams import OnFailure, OnReply, StreamQuery, Streams
 from dns_node.wire.transport import UDP
 
@@ -43,6 +44,7 @@ LINGER_S: Final = 3.0
 """Time for which a late UDP reply is still accepted after its query has timed out."""
 
 Take = Callable[[Event], None]
+_Inquiry = DatagramQuery | StreamQuery | NamedQuery | JoinedQuery
 Key = TypeVar("Key")
 
 _HEADER_OCTETS: Final = 12
@@ -68,7 +70,7 @@ class _Transmission:
     def __init__(self, query: bytes, sent_s: float):
         self.query = query
         self.sent_s = sent_s
-        self.inquiry: DatagramQuery | StreamQuery | NamedQuery | None = None
+        self.inquiry: _Inquiry | None = None
 
 
 class _Flight:
@@ -82,6 +84,7 @@ class _Flight:
 
     __slots__ = (
         "client", "is_overdue", "key", "linger", "replied", "resend", "sent", "server", "tickets",
+        "claim",
     )  # fmt: skip
 
     def __init__(self, key: object, server: Server, client: bytes):
@@ -92,17 +95,25 @@ class _Flight:
         self.tickets: list[Ticket] = []
         self.is_overdue = False
         self.replied: tuple[_Transmission, bytes, float] | None = None
+        self.claim: Claim | None = None
         self.linger: Any = None
         self.resend: Any = None
 
 
 class OutgoingQueries:
     """Sends and tracks one worker's outgoing queries. *clock* is the reactor, or a fake one in
-    tests. Without *named*, all servers must have an IP address."""
+    tests. Without *named*, all servers must have an IP address. *shared* returns the queries of
+    the other workers, if there are any."""
 
     def __init__(
-        self, datagrams: Datagrams, streams: Streams, clock: Any, named: NamedServers | None = None
+        self,
+        datagrams: Datagrams,
+        streams: Streams,
+        clock: Any,
+        named: NamedServers | None = None,
+        shared: Callable[[], SharedQueries | None] = lambda: None,
     ):
+        self._shared = shared
         self._named = named
         self._datagrams = datagrams
         self._streams = streams
@@ -137,7 +148,7 @@ class OutgoingQueries:
                 overload = OverloadError("too many queries wait for this server")
                 return self._refused(ask, flight, take, overload)
             try:
-                self._send(ask, flight)
+                self._send_or_join(ask, flight)
             except OSError as error:
                 return self._refused(ask, flight, take, error)
             self._flights[key] = flight
@@ -202,6 +213,41 @@ class OutgoingQueries:
     def _has_capacity(self, server: Server) -> bool:
         return self._unanswered[server] < SERVER_DATAGRAMS_MAX
 
+    def _send_or_join(self, ask: Ask, flight: _Flight) -> None:
+        """Send the first query of *flight*, unless another worker has sent the same."""
+        if shared := self._shared():
+            sent = _Transmission(ask.query, self._clock.seconds())
+            begun = shared.begin(_shared_key(ask), partial(self._on_joined, ask, flight, sent))
+            if isinstance(begun, JoinedQuery):
+                sent.inquiry = begun
+                self.joined += 1
+                self._note_sent(flight, sent)
+                return
+            flight.claim = begun
+        self._send(ask, flight)
+
+    def _on_joined(
+        self, ask: Ask, flight: _Flight, sent: _Transmission, reply: bytes, rtt_s: float
+    ) -> None:
+        if reply:
+            sent.sent_s = self._clock.seconds() - rtt_s
+            self._on_reply(flight, sent, _as_reply_to(ask.query, reply))
+            return
+        self._cancel_sent(flight, sent)
+        if not flight.tickets:
+            self._end_flight(flight)
+        elif not flight.sent:
+            try:
+                self._send_or_join(ask, flight)
+            except OSError as error:
+                self._on_failure(flight, None, error)
+
+    def _release(self, flight: _Flight, reply: bytes = b"", rtt_s: float = 0.0) -> None:
+        """Pass the *reply*, or the lack of one, to the workers that have joined *flight*."""
+        claim, flight.claim = flight.claim, None
+        if claim is not None and (shared := self._shared()):
+            shared.finish(claim, reply, rtt_s)
+
     def _send(self, ask: Ask, flight: _Flight) -> None:
         sent = _Transmission(ask.query, self._clock.seconds())
         on_reply = partial(self._on_reply, flight, sent)
@@ -235,6 +281,7 @@ class OutgoingQueries:
         return ticket
 
     def _end_flight(self, flight: _Flight) -> None:
+        self._release(flight)
         if self._flights.get(flight.key) is flight:
             del self._flights[flight.key]
         if flight.linger is not None:
@@ -253,17 +300,22 @@ class OutgoingQueries:
         _decrement(self._unanswered_of, (flight.server, flight.client))
         self._cancel(sent.inquiry)
 
-    def _cancel(self, inquiry: DatagramQuery | StreamQuery | NamedQuery | None) -> None:
+    def _cancel(self, inquiry: _Inquiry | None) -> None:
         if isinstance(inquiry, DatagramQuery):
             self._datagrams.forget(inquiry)
         elif isinstance(inquiry, NamedQuery):
             inquiry.cancel()
+        elif isinstance(inquiry, JoinedQuery):
+            if shared := self._shared():
+                shared.forget(inquiry)
         elif inquiry is not None:
             self._streams.forget(inquiry)
 
     def _on_reply(self, flight: _Flight, sent: _Transmission, octets: bytes) -> None:
         flight.replied = (sent, octets, max(0.0, self._clock.seconds() - sent.sent_s))
         near_misses = _near_misses(flight)
+        if not near_misses:
+            self._release(flight, octets, flight.replied[2])
         for each in list(flight.sent):
             self._cancel_sent(flight, each)
         if flight.linger is None:
@@ -317,13 +369,14 @@ class OutgoingQueries:
     def _add_deadline(self, deadline_s: float, ticket: Ticket) -> None:
         self._number += 1
         heapq.heappush(self._deadlines, (deadline_s, self._number, ticket))
-        if self._timer is None:
-            self._set_timer(deadline_s)
-        elif deadline_s < self._timer_s:
-            self._timer.cancel()
-            self._set_timer(deadline_s)
+        self._set_timer(deadline_s)
 
     def _set_timer(self, deadline_s: float) -> None:
+        """Make sure that the timer fires no later than *deadline_s*."""
+        if self._timer is not None:
+            if self._timer_s <= deadline_s:
+                return
+            self._timer.cancel()
         self._timer_s = deadline_s
         delay_s = max(0.0, deadline_s - self._clock.seconds())
         self._timer = self._clock.callLater(delay_s, self._on_timer)
@@ -344,7 +397,7 @@ class OutgoingQueries:
             else:
                 self._let_linger(ticket, flight)
             ticket.take(Failed(ticket.ask.number, True, "", near_misses))
-        if deadlines and self._timer is None:
+        if deadlines:
             self._set_timer(deadlines[0][0])
 
 
@@ -371,7 +424,21 @@ def flight_key(ask: Ask) -> object:
     in lower case."""
     query, end = ask.query, _name_end(ask.query)
     message = query[2:_HEADER_OCTETS] + query[_HEADER_OCTETS:end].lower() + query[end:]
-    return ask.server, ask.transport, ask.is_lower_case, message
+    return ask.server, ask.transport, ask.is_lower_case, ask.is_repeat, message
+
+
+def _shared_key(ask: Ask) -> bytes:
+    """Return a key like `flight_key` for other workers, which may have another server cookie."""
+    query, end = ask.query, _name_end(ask.query)
+    route = f"{ask.server} {ask.transport.name} {ask.is_lower_case} {ask.is_repeat}".encode()
+    type_and_opt, client_cookie = query[end : end + 14], query[end + 20 : end + 28]
+    return (
+        route
+        + query[2:_HEADER_OCTETS]
+        + query[_HEADER_OCTETS:end].lower()
+        + type_and_opt
+        + client_cookie
+    )
 
 
 def _as_reply_to(query: bytes, octets: bytes) -> bytes:

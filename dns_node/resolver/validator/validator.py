@@ -9,6 +9,8 @@ import msgspec
 from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
 from dns_node.dns.dnssec.records import DsRecord
 from dns_node.resolver.budget import Budget
+from dns_node.resolver.cache.shared_memory import SharedState
+from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.table_sizes import table_sizes
@@ -39,16 +41,20 @@ class Validator:
     With the module *native*, statuses and proofs are kept in the core's validator, `self.native`.
     """
 
-    def __init__(self, settings: ResolverSettings, native: Any = None):
+    def __init__(
+        self, settings: ResolverSettings, native: Any = None, shared: SharedState | None = None
+    ):
         self.settings = settings
         self.native: Any = None
-        sizes = table_sizes(settings.cache, is_native=native is not None)
+        workers = shared.workers if shared else 1
+        sizes = table_sizes(settings.cache, is_native=native is not None, workers=workers)
+        table = shared.table(Kind.ZONE_STATUS, native) if shared else None
         if native is None or not settings.validates:
-            zone_statuses = ZoneStatusCache(sizes.zone_statuses)
+            zone_statuses = ZoneStatusCache(sizes.zone_statuses, table)
             self._aggressive_cache = AggressiveCache(settings, sizes.proofs)
         else:
             encoded = msgspec.json.encode(settings)
-            self.native = native.Validator(encoded, sizes.zone_statuses, sizes.proofs)
+            self.native = native.Validator(encoded, sizes.zone_statuses, sizes.proofs, table)
             zone_statuses = self.native.zone_statuses(lru_cache(_LOADED_KEYS_MAX)(ZoneKey))
             self._aggressive_cache = self.native.aggressive_cache()
         self.negative_anchors = NegativeAnchors(settings.negative_anchors, self.native)
@@ -116,6 +122,12 @@ class Validator:
     def cached_status(self, zone: WireName, now_s: float) -> ZoneStatus | None:
         """Return the cached status of *zone*, or None."""
         return self._state.zone_statuses.find(zone, now_s)
+
+    def is_validated_from(self, zone: WireName, name: WireName, now_s: float) -> bool:
+        """Return whether the chain of trust for *name* begins at or above its ancestor *zone*."""
+        anchor = self.anchors.closest(name)
+        is_exempt = self.negative_anchors.closest(name, now_s) is not None
+        return anchor is not None and len(anchor) <= len(zone) and not is_exempt
 
     def explain(self, name: WireName, now_s: float) -> tuple[str, ...]:
         """Return the known status of the zones at and above *name*, from the top down, as lines for

@@ -7,6 +7,7 @@ from typing import Final
 import msgspec
 
 from dns_node.dns.dnssec.keys import ZoneKey
+from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.question import ExtendedError, Security
 from dns_node.wire.names import is_subdomain
 from dns_node.wire.rrset import WireName
@@ -19,6 +20,9 @@ FAILURE_TTL_S_MAX: Final = 300
 _ENTRY_OCTETS: Final = 256
 _KEY_OCTETS: Final = 2048
 """Estimated memory of a loaded public key and its cache of verified signatures."""
+_decode: Final = msgspec.msgpack.Decoder(
+    tuple[Security, float, float, list[bytes], list[tuple[int, bytes]], int]
+).decode
 
 
 class ZoneStatus(msgspec.Struct, frozen=True, gc=False):
@@ -47,14 +51,26 @@ class ZoneStatus(msgspec.Struct, frozen=True, gc=False):
 
 
 class ZoneStatusCache:
-    """The status of recently used zones; the least recently used is evicted first."""
+    """The status of recently used zones, in front of *shared*, the table of all workers. The least
+    recently used is evicted first."""
 
-    def __init__(self, size_octets_max: int):
+    def __init__(self, size_octets_max: int, shared: SharedTable | None = None):
+        self._shared = shared
         self._size_octets, self._size_octets_max = 0, size_octets_max
         self._held: OrderedDict[WireName, ZoneStatus] = OrderedDict()
 
     def find(self, zone: WireName, now_s: float) -> ZoneStatus | None:
         """Return the current status of *zone*, None when it is unknown."""
+        own = self._find_own(zone, now_s)
+        if own is not None or self._shared is None or not (packed := self._shared.get(zone)):
+            return own
+        status = _unpack(zone, packed)
+        if now_s >= status.expires_s:
+            return None
+        self._store(status)
+        return status
+
+    def _find_own(self, zone: WireName, now_s: float) -> ZoneStatus | None:
         status = self._held.get(zone)
         if status is None or now_s >= status.expires_s:
             return None
@@ -63,27 +79,53 @@ class ZoneStatusCache:
 
     def put(self, status: ZoneStatus) -> None:
         """Store the status of a zone."""
-        self.forget(status.zone)
+        if self._shared is not None:
+            self._shared.put(status.zone, _pack(status))
+        self._store(status)
+
+    def _store(self, status: ZoneStatus) -> None:
+        self._remove(status.zone)
         self._held[status.zone] = status
         self._size_octets += status.size_octets
         while self._size_octets > self._size_octets_max:
-            self.forget(next(iter(self._held)))
+            self._remove(next(iter(self._held)))
 
     def forget(self, zone: WireName) -> None:
         """Remove the status of *zone*."""
+        if self._shared is not None:
+            self._shared.put(zone, b"")
+        self._remove(zone)
+
+    def _remove(self, zone: WireName) -> None:
         if (status := self._held.pop(zone, None)) is not None:
             self._size_octets -= status.size_octets
 
     def flush(self, apex: WireName | None) -> None:
         """Remove the zones at and below *apex*, or all zones if *apex* is None."""
+        if self._shared is not None:
+            self._shared.remove(lambda zone: apex is None or is_subdomain(zone, apex))
         for zone in [zone for zone in self._held if apex is None or is_subdomain(zone, apex)]:
-            self.forget(zone)
+            self._remove(zone)
 
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check the first *entries_max* entries, remove the expired ones and move the others to the
         end. Return the number removed."""
         before = len(self._held)
         for zone in list(islice(self._held, entries_max)):
-            if self.find(zone, now_s) is None:
-                self.forget(zone)
+            if self._find_own(zone, now_s) is None:
+                self._remove(zone)
         return before - len(self._held)
+
+
+def _pack(status: ZoneStatus) -> bytes:
+    times_s = float(status.expires_s), float(status.made_s)
+    keys = [key.rdata for key in status.keys]
+    errors = [(status.error.code, status.error.text.encode())] if status.error else []
+    return msgspec.msgpack.encode((status.security, *times_s, keys, errors, int(status.is_cut)))
+
+
+def _unpack(zone: WireName, packed: bytes) -> ZoneStatus:
+    security, expires_s, made_s, rdatas, errors, is_cut = _decode(packed)
+    keys = tuple(map(ZoneKey, rdatas))
+    error = next((ExtendedError(code, text.decode()) for code, text in errors), None)
+    return ZoneStatus(zone, security, expires_s, made_s, keys, error, bool(is_cut))

@@ -91,6 +91,8 @@ pub enum Counter {
     RecursionPolicy,
     /// Queries sent to servers.
     UpstreamQueries,
+    /// Queries to servers that were not answered in time.
+    UpstreamTimeouts,
     /// Queries sent to servers over TCP, TLS, HTTPS or QUIC.
     UpstreamStreams,
     /// Stage listener: in it now.
@@ -197,7 +199,7 @@ pub enum Counter {
 
 /// Their names in Python.
 #[rustfmt::skip]
-pub const NAMES: [&str; 95] = [
+pub const NAMES: [&str; 96] = [
     "queries_udp", "queries_tcp", "queries_ipv6", "replies_udp", "replies_tcp", "dropped",
     "noerror", "formerr", "servfail", "nxdomain", "notimp", "refused", "other_rcodes", "truncated",
     "nodata", "edns_queries", "send_failures", "batches", "received_octets", "sent_octets",
@@ -206,19 +208,19 @@ pub const NAMES: [&str; 95] = [
     "latency_sum_us", "recursion_questions", "recursion_in_flight", "recursion_answered",
     "recursion_native", "recursion_joined", "recursion_over_worker", "recursion_over_client",
     "recursion_over_name", "recursion_over_fruitless", "recursion_secure", "recursion_policy",
-    "upstream_queries", "upstream_streams", "stage_listener_in_flight", "stage_listener_done",
-    "stage_listener_sum_us", "stage_listener_10us", "stage_listener_100us", "stage_listener_1000us",
-    "stage_listener_10000us", "stage_listener_100000us", "stage_listener_1000000us",
-    "stage_listener_10000000us", "stage_listener_over", "stage_zone_manager_in_flight",
-    "stage_zone_manager_done", "stage_zone_manager_sum_us", "stage_zone_manager_10us",
-    "stage_zone_manager_100us", "stage_zone_manager_1000us", "stage_zone_manager_10000us",
-    "stage_zone_manager_100000us", "stage_zone_manager_1000000us", "stage_zone_manager_10000000us",
-    "stage_zone_manager_over", "stage_resolver_in_flight", "stage_resolver_done",
-    "stage_resolver_sum_us", "stage_resolver_10us", "stage_resolver_100us", "stage_resolver_1000us",
-    "stage_resolver_10000us", "stage_resolver_100000us", "stage_resolver_1000000us",
-    "stage_resolver_10000000us", "stage_resolver_over", "stage_sender_in_flight",
-    "stage_sender_done", "stage_sender_sum_us", "stage_sender_10us", "stage_sender_100us",
-    "stage_sender_1000us", "stage_sender_10000us", "stage_sender_100000us",
+    "upstream_queries", "upstream_timeouts", "upstream_streams", "stage_listener_in_flight",
+    "stage_listener_done", "stage_listener_sum_us", "stage_listener_10us", "stage_listener_100us",
+    "stage_listener_1000us", "stage_listener_10000us", "stage_listener_100000us",
+    "stage_listener_1000000us", "stage_listener_10000000us", "stage_listener_over",
+    "stage_zone_manager_in_flight", "stage_zone_manager_done", "stage_zone_manager_sum_us",
+    "stage_zone_manager_10us", "stage_zone_manager_100us", "stage_zone_manager_1000us",
+    "stage_zone_manager_10000us", "stage_zone_manager_100000us", "stage_zone_manager_1000000us",
+    "stage_zone_manager_10000000us", "stage_zone_manager_over", "stage_resolver_in_flight",
+    "stage_resolver_done", "stage_resolver_sum_us", "stage_resolver_10us", "stage_resolver_100us",
+    "stage_resolver_1000us", "stage_resolver_10000us", "stage_resolver_100000us",
+    "stage_resolver_1000000us", "stage_resolver_10000000us", "stage_resolver_over",
+    "stage_sender_in_flight", "stage_sender_done", "stage_sender_sum_us", "stage_sender_10us",
+    "stage_sender_100us", "stage_sender_1000us", "stage_sender_10000us", "stage_sender_100000us",
     "stage_sender_1000000us", "stage_sender_10000000us", "stage_sender_over", "recursion_blocked",
     "message_cache_failures", "rrset_cache_hits", "blocked_noerror", "blocked_refused",
     "blocked_other",

@@ -12,8 +12,6 @@ const FORMAT: u64 = 1;
 const CELLS_AT: usize = 4096 / 8;
 const AREAS_AT: usize = CELLS_AT + CELLS;
 const AREA_SIZE: usize = 122_880 / 8;
-/// The shared answer table, which follows the areas if there are several.
-const BOARD_SIZE: usize = 32_768 * 256 / 8;
 const NOTICES_AT: usize = 64 / 8;
 const NOTICES: u64 = 64;
 const NOTICE_SIZE_OCTETS: usize = 288;
@@ -84,12 +82,6 @@ impl<'m> SharedBlock<'m> {
         &self.numbers[CELLS_AT..AREAS_AT]
     }
 
-    /// Return the shared answer table, or None if the node has only one worker.
-    pub fn answers(&self) -> Option<&'m [AtomicU64]> {
-        let start = self.numbers.len().checked_sub(BOARD_SIZE)?;
-        (start > AREAS_AT).then(|| &self.numbers[start..])
-    }
-
     /// Write *notice* into this worker's ring, over the oldest.
     pub fn put_notice(&self, notice: &Notice<'_>) {
         let mut octets = [0; NOTICE_SIZE_OCTETS];
@@ -128,8 +120,7 @@ impl<'m> SharedBlock<'m> {
 
     /// What all workers have in one place of *table*, together.
     pub fn sum(&self, table: Table, slot: usize) -> u64 {
-        let areas = self.numbers.len() - AREAS_AT;
-        let workers = areas.checked_sub(BOARD_SIZE).unwrap_or(areas) / AREA_SIZE;
+        let workers = (self.numbers.len() - AREAS_AT) / AREA_SIZE;
         let at = AREAS_AT + table as usize + slot / 4;
         (0..workers)
             .map(|worker| self.numbers[at + worker * AREA_SIZE].load(Ordering::Relaxed))

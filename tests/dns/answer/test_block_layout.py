@@ -15,7 +15,6 @@ SOURCE = Path(__file__).resolve().parents[3] / "native" / "core" / "src" / "shar
     ("native", "name"),
     [
         ("AREA_SIZE", "AREA_SIZE_OCTETS"),
-        ("BOARD_SIZE", "ANSWERS_SIZE_OCTETS"),
         ("QUESTION_SLOTS", "SLOTS"),
         *((name, name) for name in ("FORMAT", "NOTICES", "NOTICE_SIZE_OCTETS")),
         *((f"{part}_AT",) * 2 for part in ("CELLS", "NOTICES", "QUESTIONS", "CLIENTS", "NAMES")),

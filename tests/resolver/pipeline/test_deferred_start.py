@@ -14,7 +14,7 @@ HERE = ("127.0.0.1", 53)
 class NotedResolving:
     """Stands for `Resolving`: notes the questions that it is given."""
 
-    def __init__(self, answering, *_):
+    def __init__(self, answering, *_, memory_file):
         self.answering, self.taken = answering, []
 
     def apply(self, clients, _section):

@@ -1,33 +1,18 @@
 """Four workers on one port: the limits are those of the node."""
 
-import contextlib
-import os
-
 import pytest
 
-from dns_node.processes.supervisor.slots import make_block
 from tests.resolver.pipeline.clients import addresses, replies_of, send_many, until
 from tests.resolver.pipeline.upstream import Upstream, stub
-from tests.transports.worker_process import WorkerProcess
+from tests.transports.worker_process import workers_of_node
 
 pytestmark = pytest.mark.slow
 
 
-@contextlib.contextmanager
 def four(own_zones, server, **limits):
-    """Yield four workers on one port, of which the kernel chooses one for each socket."""
-    block = make_block(4)
+    """Return four workers on one port, of which the kernel chooses one for each socket."""
     settings = stub(server, limits={"discard_ms": 60_000, "time_ms": 60_000, **limits})
-    with contextlib.ExitStack() as stack:
-        stack.callback(os.close, block)
-        first = stack.enter_context(WorkerProcess(own_zones, block_fd=block, **settings))
-        others = [
-            stack.enter_context(
-                WorkerProcess(own_zones, number=number, block_fd=block, port=first.port, **settings)
-            )
-            for number in (1, 2, 3)
-        ]
-        yield [first, *others]
+    return workers_of_node(own_zones, 4, share_port=True, **settings)
 
 
 def total(workers, name):

@@ -206,24 +206,25 @@ def test_limits_hold_for_what_the_core_asks(native_worker):
         assert sum(reply is not None for reply in replies_of(sockets, 1)) == 30
 
 
+def test_the_core_repeats_a_lost_query_itself(native_worker):
+    with Upstream() as server, native_worker(stub(server)) as worker:
+        ask(worker, "first.example.")
+        known = natively(worker)
+        server.to_lose = 1
+        assert addresses(ask(worker, "web.example."))
+        assert server.asked.count(("web.example.", 1)) == 2
+        assert natively(worker) == known + 1
+
+
 @pytest.mark.parametrize("truncates", [False, True])
 def test_what_the_core_can_not_answer_python_does(native_worker, truncates):
     with Upstream() as server, native_worker(stub(server)) as worker:
         ask(worker, "first.example.")
         ask(worker, "second.example.")
         known = natively(worker)
-        if truncates:
-            server.truncates = True
-        else:
-            server.address = "192.0.2.2"
-            server.delay_s = None
-            asked = len(server.asked)
-            [waits] = send_many(worker, ["web.example."])
-            until(lambda: len(server.asked) > asked, "the core has asked")
-            server.delay_s = 0.0
-            assert addresses(replies_of([waits])[0]) == ["192.0.2.2"]
-            assert len(server.asked) == asked + 2, "Python asks too"
+        server.truncates, server.to_lose = truncates, 0 if truncates else 2
         assert addresses(ask(worker, "web.example."))
+        assert truncates or server.asked.count(("web.example.", 1)) == 3, "Python asks too"
         assert natively(worker) == known
         assert worker.count()["recursion_in_flight"] == 0
 

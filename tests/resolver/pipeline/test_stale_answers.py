@@ -1,17 +1,13 @@
 """Stale answers of real workers end when a newer answer is known (RFC 8767)."""
 
-import contextlib
-import os
-
 import dns.rcode
 import pytest
 
-from dns_node.processes.supervisor.slots import make_block
 from dns_node.transports.native_core import CHOICE_VARIABLE, NATIVE, PYTHON
 from tests.needs import need
 from tests.resolver.pipeline.clients import addresses, ask, codes, outlive, until
 from tests.resolver.pipeline.upstream import Upstream, stub
-from tests.transports.worker_process import WorkerProcess
+from tests.transports.worker_process import WorkerProcess, workers_of_node
 
 pytestmark = pytest.mark.long
 
@@ -50,13 +46,10 @@ def test_the_stale_answer_is_the_latest_whoever_has_asked_for_it(own_zones):
 
 
 def test_a_ttl_of_0_that_one_worker_hears_ends_the_stale_answer_of_another(own_zones):
-    with Upstream(ttl_s=1) as server, contextlib.ExitStack() as stack:
-        block, settings = make_block(2), stub(server, **PATIENT)
-        stack.callback(os.close, block)
-        first, second = (
-            stack.enter_context(WorkerProcess(own_zones, number=number, block_fd=block, **settings))
-            for number in (0, 1)
-        )
+    with (
+        Upstream(ttl_s=1) as server,
+        workers_of_node(own_zones, 2, **stub(server, **PATIENT)) as (first, second),
+    ):
         ask(first, "ftp.example.")
         outlive(ask(first, "web.example."))
         server.address, server.ttl_s = "192.0.2.2", 0

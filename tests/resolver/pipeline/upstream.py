@@ -49,7 +49,7 @@ class Upstream:
     other has an address.
 
     *delay_s* passes before each reply; None: nothing is answered, and never a question of a type in
-    *ignored_types*.  While it *holds*, replies wait.
+    *ignored_types*.  While it *holds*, replies wait. It ignores the next *to_lose* datagrams.
     *asked* are (qname, type) in their order, *in_flight_max* the most that were unanswered at once.
     """
 
@@ -57,7 +57,7 @@ class Upstream:
         self.delay_s, self.ttl_s, self.rcode, self.truncates = delay_s, ttl_s, rcode, truncates
         self.asked = []
         self.ports = []
-        self.over_tcp = 0
+        self.over_tcp = self.to_lose = 0
         self.address = "192.0.2.1"
         self.holds = False
         self.ignored_types = set()
@@ -141,7 +141,8 @@ class Upstream:
                     query = self._take(octets, peer[1], False)
                     self.in_flight += 1
                     self.in_flight_max = max(self.in_flight, self.in_flight_max)
-                    is_ignored = query.question[0].rdtype in self.ignored_types
+                    is_ignored = query.question[0].rdtype in self.ignored_types or self.to_lose
+                    self.to_lose = max(0, self.to_lose - 1)
                     if self.delay_s is not None and not is_ignored:
                         reply = self.reply_to(query).to_wire()
                         self._waiting.append((time.monotonic() + self.delay_s, reply, peer))

@@ -1,18 +1,17 @@
 """RRset caches, and what is put into them."""
 
-import mmap
 import os
 import weakref
 
 import msgspec
 import pytest
 
-from dns_node.dns.answer.block_layout import block_size_octets, compose_head
-from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.native_rrset_cache import NativeRRsetCache
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.cache.rrset_cache import RRsetCache
+from dns_node.resolver.cache.shared_memory import SharedMemory, SharedState
+from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.settings import CacheSettings
 from dns_node.system.memory_file import create_memory_file
@@ -29,25 +28,33 @@ OTHER = owned("www.example.com", "A", "192.0.2.2")
 needs_native = pytest.mark.skipif(native is None, reason="the native core is not built")
 
 
-def python_cache(size_octets_max=1 << 20, *, trusts=True, **settings) -> RRsetCache:
-    return RRsetCache(size_octets_max, CacheSettings(**settings), trusts_unproven_nxdomain=trusts)
-
-
-def native_cache(size_octets_max=1 << 20, *, trusts=True, **settings) -> NativeRRsetCache:
-    return NativeRRsetCache(
-        native, size_octets_max, CacheSettings(**settings), trusts_unproven_nxdomain=trusts
+def python_cache(size_octets_max=1 << 20, *, trusts=True, shared=None, **settings) -> RRsetCache:
+    return RRsetCache(
+        size_octets_max,
+        CacheSettings(**settings),
+        trusts_unproven_nxdomain=trusts,
+        shared=shared and shared.table(Kind.RRSET),
     )
 
 
-def new_block() -> SharedBlock:
-    """Return the shared memory block of a node with two workers."""
-    descriptor = create_memory_file("block")
-    os.write(descriptor, compose_head(bytes(range(16))))
-    os.ftruncate(descriptor, block_size_octets(2))
-    block = SharedBlock(mmap.mmap(descriptor, 0))
-    block.descriptor = descriptor
-    weakref.finalize(block, os.close, descriptor)
-    return block
+def native_cache(
+    size_octets_max=1 << 20, *, trusts=True, shared=None, **settings
+) -> NativeRRsetCache:
+    return NativeRRsetCache(
+        native,
+        size_octets_max,
+        CacheSettings(**settings),
+        trusts_unproven_nxdomain=trusts,
+        shared=shared and shared.table(Kind.RRSET, native),
+    )
+
+
+def new_shared(store_octets=1 << 20) -> SharedState:
+    """Return the shared state of a node with two workers."""
+    descriptor = create_memory_file("resolver")
+    memory = SharedMemory(descriptor, bytes(range(16)), store_octets)
+    weakref.finalize(memory, os.close, descriptor)
+    return SharedState(memory, 2, b"")
 
 
 def negative(

@@ -77,8 +77,6 @@ def test_entries_of_any_octets_are_taken_or_refused(cache_of, key, packed, expir
 
 
 def test_files_have_the_tag_of_release_1_1_0_so_that_its_files_are_loaded(tmp_path):
-    ResolverFiles(tmp_path, 0, None, None).dump(
-        RRsetCache(1 << 20), resolver_settings(read({})), 0.0
-    )
+    ResolverFiles(tmp_path, 0, None, None).dump((), resolver_settings(read({})))
     tag = (tmp_path / "resolver" / "cache-0").read_bytes()[:16]
     assert tag.hex() == "e0966a72c22ada5725e7dfebaac1c08e"

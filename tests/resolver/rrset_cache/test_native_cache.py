@@ -3,14 +3,18 @@
 import math
 from operator import methodcaller as call
 from random import Random
+from types import SimpleNamespace
 
 import pytest
+from msgspec.structs import replace
 
 from dns_node.resolver.cache.cache_file import compose_blocks, parse_blocks
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
-from dns_node.resolver.cache.rrset_entry import DUE, USED, key_of
+from dns_node.resolver.cache.rrset_entry import USED, key_of
+from dns_node.resolver.cache.shared_entries import answer_keys
 from dns_node.resolver.iterator.lookup_result import from_cache
+from dns_node.resolver.iterator.stale_answers import find_cached
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
 from dns_node.wire.codes import YXDOMAIN
 from dns_node.wire.names import ROOT, ancestors
@@ -21,7 +25,7 @@ from tests.resolver.rrset_cache.caches import (
     SOA,
     native_cache,
     needs_native,
-    new_block,
+    new_shared,
     python_cache,
     secure,
 )
@@ -60,11 +64,11 @@ def random_operation(rng, question, route, now_s):
         call("find", owner, rrtype, now_s, credibility_min=credibility, **search): 20,
         call("find_alias", owner, now_s, rrtype=rrtype, **search): 10,
         call("find_refresh_failure", question, now_s, is_cd=flag, route=route): 8,
-        call("read_shared_answers", question, now_s): 5,
+        call("read_shared", answer_keys(question), now_s): 5,
         call("sweep", now_s, rng.randrange(40)): 3,
         call("take_learnt"): 2,
         call("stop_publishing"): 1,
-        call("ignore_shared_before", now_s): 0.3,
+        call("has_no_data", owner, rrtype, now_s): 3,
         call("flush_name", owner): 0.3,
         call("flush_subtree", owner): 0.3,
         call("flush_type", rrtype, owner if flag else None): 0.5,
@@ -74,10 +78,7 @@ def random_operation(rng, question, route, now_s):
 
 
 def contents(cache):
-    rows = [
-        (each.key, each.packed, each.expires_s, each.state & ~(USED | DUE))
-        for each in cache.entries()
-    ]
+    rows = [(each.key, each.packed, each.expires_s, each.state & ~USED) for each in cache.entries()]
     return rows, len(cache), cache.size_octets, cache.hits, cache.misses, cache.evictions
 
 
@@ -85,11 +86,15 @@ def compare_lookups(reference, core, question, route, now_s, needs_validated):
     """Check the lookups of the native resolver; return the kind of the cached result."""
     options = {"needs_validated": needs_validated, "route": route}
     fresh = from_cache(reference, question, now_s, **options)
-    expected = fresh if fresh and fresh.rcode != YXDOMAIN else None
+    expected = replace(fresh, is_due=False) if fresh and fresh.rcode != YXDOMAIN else None
     assert core.look_up(question, now_s, needs_validated, route) == expected
-    cached = from_cache(reference, question, now_s, allows_stale=True, **options)
-    if cached and cached.is_stale and reference.read_shared_answers(question, now_s):
-        cached = from_cache(reference, question, now_s, allows_stale=True, **options)
+    state = SimpleNamespace(
+        resolver=SimpleNamespace(cache=reference),
+        delegations=SimpleNamespace(route=lambda _: route),
+        now_s=now_s,
+        validates=needs_validated,
+    )
+    cached = find_cached(state, question)
     expected = cached is not None and (cached.is_stale or cached.rcode == YXDOMAIN or cached)
     assert core.find_cached(question, now_s, needs_validated, route) == expected
     return cached and ("stale" if cached.is_stale else "alias" if cached.target else "fresh")
@@ -115,14 +120,12 @@ def new_workers(seed):
         "negative_ttl_max_s": 25,
         "stale_max_s": 60,
     }
-    blocks, workers = [new_block(), new_block()], []
+    blocks, workers = [new_shared(), new_shared()], []
     for order in (blocks, blocks[::-1]):
         pair = [
-            cache_of(size_octets, trusts=not validates, **settings)
-            for cache_of in (python_cache, native_cache)
+            cache_of(size_octets, trusts=not validates, shared=shared, **settings)
+            for cache_of, shared in zip((python_cache, native_cache), order, strict=True)
         ]
-        for cache, block in zip(pair, order, strict=True):
-            cache.share_answers(block, b"group", 0, needs_validated=validates)
         workers.append(pair)
     return workers
 

@@ -30,12 +30,10 @@ def test_a_stale_absence_is_told_too(cache_of):
     assert found.is_stale and found.kept.is_nxdomain
 
 
-def test_what_is_used_again_at_the_end_of_its_life_is_due_once(cache_of):
-    cache = cache_of()
+def test_an_entry_is_due_in_the_configured_part_of_its_life(cache_of):
+    cache = cache_of(prefetch_percent=20)
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     assert not cache.find(WWW, 1, 0).is_due
-    assert not cache.find(WWW, 1, 269).is_due
-    assert cache.find(WWW, 1, 271).is_due
-    assert not cache.find(WWW, 1, 272).is_due
-    cache.put(ADDRESS, Credibility.AUTHORITATIVE, 273)
-    assert not cache.find(WWW, 1, 273 + 271).is_due, "it was not used before"
+    assert not cache.find(WWW, 1, 238).is_due
+    assert cache.find(WWW, 1, 240).is_due
+    assert cache.find(WWW, 1, 299).is_due

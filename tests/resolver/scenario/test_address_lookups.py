@@ -13,7 +13,7 @@ zone com. at 192.0.2.1
   site NS a.hoster.
   site NS b.hoster.
   site NS c.hoster.
-zone hoster. at 198.18.0.1,198.18.0.2,198.18.0.3
+zone hoster. at 198.18.0.1,198.18.0.2,198.18.0.3,198.18.0.4,198.18.0.5
   * A 192.0.2.9
 zone site.com. at 192.0.2.9 undelegated
   * A 192.0.2.80
@@ -23,12 +23,14 @@ flood 20 n{i}.site.com. A 0.2
 
 
 @pytest.mark.usefixtures("both_paths")
-def test_a_burst_of_questions_asks_one_server_for_one_address():
+def test_a_burst_of_questions_shares_the_queries_of_one_lookup():
     player = Player(parse("burst", BURST))
     player.play()
     assert all(exchange.outcome.answer for exchange in player.exchanges)
     queries = {query for exchange in player.exchanges for query in exchange.log}
-    assert len([query for query in queries if query[0].startswith("198.18.")]) == 1
+    alone = Player(parse("one", BURST.replace("flood 20", "flood 1")))
+    alone.play()
+    assert {query for query in queries if "hoster" in query[2]} <= set(alone.exchanges[0].log)
 
 
 @pytest.mark.usefixtures("both_paths")

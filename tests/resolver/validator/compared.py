@@ -31,13 +31,13 @@ def new_validator(settings: ResolverSettings) -> Validator:
 
 def zone_status_cache(is_native: bool, size_octets_max: int):
     if is_native:
-        return native.Validator(_DEFAULTS, size_octets_max, 0).zone_statuses(ZoneKey)
+        return native.Validator(_DEFAULTS, size_octets_max, 0, None).zone_statuses(ZoneKey)
     return ZoneStatusCache(size_octets_max)
 
 
 def aggressive_cache(is_native: bool, size_octets_max: int):
     if is_native:
-        return native.Validator(_DEFAULTS, 0, size_octets_max).aggressive_cache()
+        return native.Validator(_DEFAULTS, 0, size_octets_max, None).aggressive_cache()
     return AggressiveCache(ResolverSettings(), size_octets_max)
 
 

@@ -2,22 +2,18 @@
 
 use std::cell::RefCell;
 use std::collections::HashSet;
-use std::os::fd::RawFd;
 use std::rc::Rc;
-use std::sync::atomic::AtomicU64;
 
-use dns_node_core::mapping::map_numbers;
 use dns_node_core::resolver::cache::rrset_cache::{self, Cached, Found};
 use dns_node_core::resolver::cache::rrset_entry::{compose_key, parse_key, Key, RRsetEntry, State};
-use dns_node_core::resolver::cache::shared_answers::SharedAnswers;
 use dns_node_core::resolver::cache::stale_entries::Search;
 use dns_node_core::resolver::question::{
     ancestors, Credibility, LookupResult, Name, OwnedRRset, Question, Security,
 };
-use dns_node_core::shared_block::SharedBlock;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
+use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{construct, field, from_json, Object, Value};
 
 /// The key, data, expiry time and state of an entry.
@@ -39,10 +35,12 @@ impl RRsetCache {
         size_octets_max: usize,
         settings: &[u8],
         trusts_unproven_nxdomain: bool,
+        shared: Option<&SharedTable>,
     ) -> PyResult<Self> {
         let settings = from_json(settings)?;
-        let cache =
+        let mut cache =
             rrset_cache::RRsetCache::new(size_octets_max, settings, trusts_unproven_nxdomain);
+        cache.shared = table_of(shared);
         Ok(RRsetCache { inner: Rc::new(RefCell::new(cache)) })
     }
 
@@ -202,7 +200,7 @@ impl RRsetCache {
     ) -> PyResult<Option<Object<'py>>> {
         let (py, question) = (question.py(), Question::from_python(question)?);
         let result = self.inner.borrow_mut().look_up(&question, now_s, needs_validated, route);
-        result.map(|result| to_lookup_result(py, result)).transpose()
+        result.map(|result| to_lookup_result(py, result, false)).transpose()
     }
 
     /// Return the fresh result, or else whether the cache has a result that only Python serves.
@@ -216,7 +214,8 @@ impl RRsetCache {
         let (py, question) = (question.py(), Question::from_python(question)?);
         let cached = self.inner.borrow_mut().find_cached(&question, now_s, needs_validated, route);
         match cached {
-            Cached::Fresh(result) => to_lookup_result(py, result),
+            Cached::Fresh(result) => to_lookup_result(py, result, false),
+            Cached::Due(result) => to_lookup_result(py, result, true),
             other => (other == Cached::Stale).to_python(py),
         }
     }
@@ -239,17 +238,17 @@ impl RRsetCache {
     }
 
     fn flush_name(&self, owner: &[u8]) -> usize {
-        self.inner.borrow_mut().flush(|entry| entry.owner() == owner)
+        self.inner.borrow_mut().flush(|key| key.0 == owner)
     }
 
     fn flush_subtree(&self, apex: &[u8]) -> usize {
-        self.inner.borrow_mut().flush(|entry| ancestors(entry.owner()).any(|name| name == apex))
+        self.inner.borrow_mut().flush(|key| ancestors(key.0).any(|name| name == apex))
     }
 
     fn flush_type(&self, rrtype: u16, owner: Option<&[u8]>) -> usize {
-        self.inner.borrow_mut().flush(|entry| {
-            entry.rrtype == rrtype && owner.is_none_or(|owner| entry.owner() == owner)
-        })
+        self.inner
+            .borrow_mut()
+            .flush(|key| key.1 == rrtype && owner.is_none_or(|owner| key.0 == owner))
     }
 
     fn flush_all(&self) -> usize {
@@ -260,27 +259,15 @@ impl RRsetCache {
         self.inner.borrow_mut().sweep(now_s, slots_max)
     }
 
-    fn share_answers(
-        &self,
-        table: &AnswerTable,
-        group: Vec<u8>,
-        since_s: f64,
-        needs_validated: bool,
-    ) {
-        let AnswerTable { table, hash_key } = *table;
-        let shared = SharedAnswers { table, hash_key, group, since_s, needs_validated };
-        self.inner.borrow_mut().shared_answers = Some(shared);
+    fn has_no_data(&self, owner: &[u8], rrtype: u16, now_s: f64) -> bool {
+        self.inner.borrow_mut().has_no_data(owner, rrtype, now_s)
     }
 
-    fn ignore_shared_before(&self, since_s: f64) {
-        if let Some(shared) = &mut self.inner.borrow_mut().shared_answers {
-            shared.since_s = since_s;
-        }
-    }
-
-    fn read_shared_answers(&self, question: &Object<'_>, now_s: f64) -> PyResult<bool> {
-        let question = Question::from_python(question)?;
-        Ok(self.inner.borrow_mut().read_shared_answers(&question, now_s))
+    fn read_shared(&self, keys: Vec<Vec<u8>>, now_s: f64) -> PyResult<bool> {
+        let mut cache = self.inner.borrow_mut();
+        keys.iter().try_fold(false, |has_changed, key| {
+            Ok(cache.read_shared(to_key(key)?, now_s) || has_changed)
+        })
     }
 
     fn note_learnt(&self, key: &[u8]) -> PyResult<()> {
@@ -306,23 +293,6 @@ impl RRsetCache {
     }
 }
 
-/// The answer table in the node's shared memory block. It stays mapped until the process ends.
-#[pyclass(frozen)]
-struct AnswerTable {
-    table: &'static [AtomicU64],
-    hash_key: [u8; 16],
-}
-
-#[pymethods]
-impl AnswerTable {
-    #[new]
-    fn new(descriptor: RawFd) -> PyResult<Self> {
-        let missing = || PyValueError::new_err("the shared memory block has no answer table");
-        let block = SharedBlock::new(map_numbers(descriptor)?, 0).ok_or_else(missing)?;
-        Ok(AnswerTable { table: block.answers().ok_or_else(missing)?, hash_key: *block.hash_key() })
-    }
-}
-
 fn to_row(entry: &RRsetEntry) -> Row {
     (compose_key(entry.key()), entry.packed().to_vec(), entry.expires_s, entry.state.to_bits())
 }
@@ -336,15 +306,24 @@ fn to_credibility(number: usize) -> PyResult<Credibility> {
     credibility.ok_or_else(|| PyValueError::new_err("unknown credibility"))
 }
 
-fn to_lookup_result(py: Python<'_>, result: LookupResult) -> PyResult<Object<'_>> {
+fn to_lookup_result(py: Python<'_>, result: LookupResult, is_due: bool) -> PyResult<Object<'_>> {
     let (answer, authority) = (result.answer.to_python(py)?, result.authority.to_python(py)?);
     let security = result.security.to_python(py)?;
-    let fields = (result.rcode, answer, authority, result.target, result.ttl_s, security);
+    let fields = (
+        result.rcode,
+        answer,
+        authority,
+        result.target,
+        result.ttl_s,
+        security,
+        false,
+        false,
+        is_due,
+    );
     construct!(py, "dns_node.resolver.iterator.lookup_result", "LookupResult", fields)
 }
 
 /// Add the classes and functions of this file to *module*.
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
-    module.add_class::<AnswerTable>()?;
     module.add_class::<RRsetCache>()
 }

@@ -1,13 +1,15 @@
 //! The classes `Resolver` and `Resolution`: the core's iterator, with its I/O done by Python.
 
+use std::collections::HashSet;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::task::Poll;
 
 use dns_node_core::resolver::budget::{Allowance, Budget};
 use dns_node_core::resolver::fallback::Fallback;
+use dns_node_core::resolver::iterator::exchange::{Exchange, Role};
 use dns_node_core::resolver::iterator::progress::Descent;
-use dns_node_core::resolver::iterator::resolution_state::{Action, Exchange, ResolutionState};
+use dns_node_core::resolver::iterator::resolution_state::{Action, Purpose, ResolutionState};
 use dns_node_core::resolver::iterator::{resolution, resolver};
 use dns_node_core::resolver::question::{LookupResult, Name, Outcome, Question};
 use dns_node_core::resolver::upstreams::datagrams::Ask;
@@ -20,6 +22,7 @@ use pyo3::types::PyDict;
 
 use crate::parts::networks;
 use crate::resolver::cache::RRsetCache;
+use crate::resolver::shared::SharedQueries;
 use crate::resolver::upstreams::{delegations_of, name_servers_of, AddressTable};
 use crate::resolver::validator::Validator;
 use crate::resolver::values::{construct, from_json, Object, Value, QUESTION};
@@ -48,6 +51,7 @@ impl Resolver {
         is_own: Py<PyAny>,
         strategy_s: f64,
         rng_key: [u8; 16],
+        shared_queries: Option<&SharedQueries>,
     ) -> PyResult<Self> {
         let is_own = move |address: SocketAddr| {
             let arguments = (address.ip().to_string(), address.port());
@@ -66,10 +70,12 @@ impl Resolver {
             local_name_servers: networks(&local_name_servers)?,
             own_addresses: resolver::OwnAddresses::new(is_own),
             strategy_s,
+            shared_queries: shared_queries.map(|queries| queries.0.clone()),
             rng: Rng::new(&rng_key),
             outstanding_max: Default::default(),
             paused_for: Default::default(),
             asked_by_python: Default::default(),
+            incomplete_zones: Default::default(),
             answered: Default::default(),
         };
         Ok(Resolver { inner: Rc::new(inner) })
@@ -99,7 +105,13 @@ impl Resolver {
         answered.iter().map(|(question, at_s)| Ok((question.to_python(py)?, *at_s))).collect()
     }
 
+    /// Return and forget the zones of which another name server should be looked up.
+    fn take_incomplete_zones(&self) -> HashSet<Name> {
+        self.inner.incomplete_zones.take()
+    }
+
     /// Return the resolution of *question*, for a client whose budget has already *spent* some work.
+    #[allow(clippy::too_many_arguments)]
     fn resolve(
         &self,
         question: &Object<'_>,
@@ -108,9 +120,15 @@ impl Resolver {
         client: &[u8],
         is_cd: bool,
         is_refresh: bool,
+        is_prefetch: bool,
     ) -> PyResult<Resolution> {
         let question = Question::from_python(question)?;
-        let state = ResolutionState::new(self.inner.clone(), began_s, client, is_cd, is_refresh);
+        let purpose = match (is_prefetch, is_refresh) {
+            (true, _) => Purpose::Prefetch,
+            (false, true) => Purpose::Refresh,
+            (false, false) => Purpose::Client,
+        };
+        let state = ResolutionState::new(self.inner.clone(), began_s, client, is_cd, purpose);
         for (allowance, spent) in allowances(&state.budget).into_iter().zip(spent) {
             allowance.spent.set(spent);
         }
@@ -146,8 +164,24 @@ impl Resolution {
     }
 
     /// Store the reply to the query *number*.
-    fn feed(&mut self, number: usize, octets: Vec<u8>, rtt_s: f64) -> PyResult<()> {
-        self.open()?.state.feed(number, octets, rtt_s);
+    fn feed(&mut self, number: usize, octets: Vec<u8>, rtt_s: f64, now_s: f64) -> PyResult<()> {
+        self.open()?.state.feed(number, octets, rtt_s, now_s);
+        Ok(())
+    }
+
+    /// End the failed query *number*; return False if the resolution must fall back instead.
+    fn fail_in_background(&mut self, number: usize, is_fault: bool, now_s: f64) -> PyResult<bool> {
+        Ok(self.open()?.state.fail_in_background(number, is_fault, now_s))
+    }
+
+    /// Return the time of the next hedge; infinite for none.
+    fn hedge_s(&mut self) -> PyResult<f64> {
+        Ok(self.open()?.state.hedge_s())
+    }
+
+    /// Let the next call of `advance` send the hedge that is due.
+    fn wake(&mut self, now_s: f64) -> PyResult<()> {
+        self.open()?.state.wake(now_s);
         Ok(())
     }
 
@@ -202,7 +236,8 @@ pub fn ask_to_python<'py>(py: Python<'py>, ask: &Ask, now_s: f64) -> PyResult<Ob
     let server = ask.server.to_python(py)?.getattr(intern!(py, "server"))?;
     let timeout_s = (ask.timeout_s - (now_s - ask.sent_s)).clamp(0.0, ask.timeout_s);
     let (transport, is_lower_case) = (ask.transport.to_python(py)?, ask.features & CASE == 0);
-    let fields = (ask.number, server, transport, &ask.query, timeout_s, is_lower_case);
+    let fields =
+        (ask.number, server, transport, &ask.query, timeout_s, is_lower_case, ask.is_repeat);
     construct!(py, QUESTION, "Ask", fields)
 }
 
@@ -217,7 +252,17 @@ fn exchange_to_python<'py>(
         construct!(py, QUESTION, "Replied", fields)
     });
     let (server, question) = (ask.server.to_python(py)?, ask.question.to_python(py)?);
-    let fields = (server, question, ask_to_python(py, ask, now_s)?, ask.sent_s, reply.transpose()?);
+    let fields = (
+        server,
+        question,
+        ask_to_python(py, ask, now_s)?,
+        ask.kind,
+        ask.sent_s,
+        exchange.until_s(),
+        exchange.hedge_s,
+        exchange.role == Role::Early,
+        reply.transpose()?,
+    );
     construct!(py, HANDOVER, "Exchange", fields)
 }
 
@@ -247,11 +292,13 @@ pub fn handover_to_python<'py>(
     now_s: f64,
 ) -> PyResult<Object<'py>> {
     let (exchanges, progress) = (state.exchanges.borrow(), state.progress.borrow());
-    let exchanges = exchanges[progress.current_name.queries..]
-        .iter()
-        .filter(|each| each.is_outstanding || each.reply.is_some())
-        .map(|each| exchange_to_python(py, each, now_s))
-        .collect::<PyResult<Vec<_>>>()?;
+    let select = |first: usize, is_awaited: bool| {
+        exchanges[first..]
+            .iter()
+            .filter(|each| each.is_live() && (each.role == Role::Awaited) == is_awaited)
+            .map(|each| exchange_to_python(py, each, now_s))
+            .collect::<PyResult<Vec<_>>>()
+    };
     let lookups = state.in_progress.borrow().to_python(py)?;
     let aliases = PyDict::new(py);
     for (question, result) in &progress.aliases {
@@ -264,7 +311,8 @@ pub fn handover_to_python<'py>(
     let fields = (
         reason,
         spent_to_python(py, &state.budget)?,
-        exchanges,
+        select(progress.current_name.queries, true)?,
+        select(0, false)?,
         lookups,
         aliases,
         descents,

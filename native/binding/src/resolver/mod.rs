@@ -5,6 +5,7 @@ pub mod iterator;
 pub mod messages;
 pub mod pipeline;
 pub mod policy;
+pub mod shared;
 pub mod upstreams;
 pub mod validator;
 pub mod values;
@@ -18,6 +19,7 @@ pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
     messages::register(module)?;
     pipeline::register(module)?;
     policy::register(module)?;
+    shared::register(module)?;
     upstreams::register(module)?;
     validator::register(module)
 }

@@ -2,11 +2,10 @@
 
 use std::os::fd::{IntoRawFd, RawFd};
 use std::rc::Rc;
-use std::time::Duration;
 
 use dns_node_core::clock::Now;
 use dns_node_core::resolver::fallback::Fallback;
-use dns_node_core::resolver::iterator::resolution_state::ResolutionState;
+use dns_node_core::resolver::iterator::resolution_state::{Purpose, ResolutionState};
 use dns_node_core::resolver::pipeline::questions::Questions;
 use dns_node_core::resolver::pipeline::task::{Scope, Task};
 use dns_node_core::serve::Server;
@@ -93,7 +92,7 @@ impl Pipeline {
     fn stop<'py>(&self, py: Python<'py>, now_s: f64) -> PyResult<Option<Object<'py>>> {
         self.with(py, |questions| {
             questions.configure(Vec::new());
-            questions.expire(Duration::ZERO);
+            questions.fall_back_all();
         });
         let server = &mut self.core.borrow_mut(py).server;
         let work = take_work(py, server, now_s);
@@ -150,7 +149,8 @@ fn fallback_to_python<'py>(
     let key = (key.qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope);
     // After new settings, a client may belong to another view. It must not take along what the
     // servers of its old view have said, so its question starts afresh.
-    let fresh = ResolutionState::new(task.scope.resolver.clone(), now_s, &[], false, false);
+    let fresh =
+        ResolutionState::new(task.scope.resolver.clone(), now_s, &[], false, Purpose::Client);
     let state = if is_current { &task.resolution.state } else { &fresh };
     let handover = handover_to_python(py, state, reason.label(), now_s)?;
     let mut waiters = Vec::new();

@@ -18,6 +18,7 @@ use dns_node_core::resolver::validator::zone_status::ZoneStatus;
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 
+use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{construct, field, from_json, Object, Value};
 
 const CLAIM: &str = "dns_node.resolver.validator.claim";
@@ -33,11 +34,16 @@ pub struct Validator {
 #[pymethods]
 impl Validator {
     #[new]
-    fn new(settings: &[u8], status_octets_max: usize, proof_octets_max: usize) -> PyResult<Self> {
+    fn new(
+        settings: &[u8],
+        status_octets_max: usize,
+        proof_octets_max: usize,
+        shared: Option<&SharedTable>,
+    ) -> PyResult<Self> {
         let settings = from_json(settings)?;
-        let inner =
-            validation::Validator::new(&settings, status_octets_max, proof_octets_max).into();
-        Ok(Validator { inner })
+        let inner = validation::Validator::new(&settings, status_octets_max, proof_octets_max);
+        inner.zone_statuses().shared = table_of(shared);
+        Ok(Validator { inner: inner.into() })
     }
 
     fn zone_statuses(&self, load_key: Py<PyAny>) -> ZoneStatusCache {

@@ -8,7 +8,7 @@ use std::mem::{size_of_val, zeroed};
 use std::net::UdpSocket;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::ptr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Sockets that one call tells of.
 pub const EVENTS_MAX: usize = 64;
@@ -18,12 +18,12 @@ pub const CLOCK: u64 = u64::MAX;
 /// The token of `Watch::set_alert`.
 const ALERT: u64 = CLOCK - 1;
 
-/// A set of sockets that are watched, and a clock that ticks when it is wound up.
+/// A set of sockets that are watched, and a timer.
 pub struct Watch {
     epoll: OwnedFd,
     clock: File,
     events: Box<[libc::epoll_event; EVENTS_MAX]>,
-    is_ticking: bool,
+    due: Option<Instant>,
     alert: File,
     is_alert: bool,
 }
@@ -42,7 +42,7 @@ impl Watch {
         // SAFETY: as above.
         let alert = unsafe { owned(libc::eventfd(0, libc::EFD_CLOEXEC | libc::EFD_NONBLOCK))? };
         let (clock, alert) = (File::from(clock), File::from(alert));
-        let watch = Watch { epoll, clock, events, is_ticking: false, alert, is_alert: false };
+        let watch = Watch { epoll, clock, events, due: None, alert, is_alert: false };
         watch.add(watch.alert.as_raw_fd(), ALERT)?;
         watch.add(watch.clock.as_raw_fd(), CLOCK)?;
         Ok(watch)
@@ -98,23 +98,28 @@ impl Watch {
         self.events[number].u64
     }
 
-    /// Have the clock tick every *period* from now on, or not at all.
-    pub fn wind_up(&mut self, period: Option<Duration>) {
-        if self.is_ticking == period.is_some() {
+    /// Make sure that the clock ticks no later than *due*.
+    pub fn wind_up(&mut self, due: Instant) {
+        if self.due.is_some_and(|earlier| earlier <= due) {
             return;
         }
-        self.is_ticking = period.is_some();
-        let every = libc::timespec {
-            tv_sec: 0,
-            tv_nsec: period.map_or(0, |period| libc::c_long::from(period.subsec_nanos() as i32)),
+        self.due = Some(due);
+        // A delay of zero would stop the clock.
+        let delay = due.saturating_duration_since(Instant::now()).max(Duration::from_micros(1));
+        let times = libc::itimerspec {
+            it_interval: libc::timespec { tv_sec: 0, tv_nsec: 0 },
+            it_value: libc::timespec {
+                tv_sec: delay.as_secs() as _,
+                tv_nsec: libc::c_long::from(delay.subsec_nanos() as i32),
+            },
         };
-        let times = libc::itimerspec { it_interval: every, it_value: every };
         // SAFETY: the kernel reads the times during the call.
         unsafe { libc::timerfd_settime(self.clock.as_raw_fd(), 0, &times, ptr::null_mut()) };
     }
 
     /// Take note that the clock has ticked.
     pub fn hear_clock(&mut self) {
+        self.due = None;
         // Nothing is to be read where two looks told of one tick.
         let _ = (&self.clock).read(&mut [0; 8]);
     }

@@ -31,7 +31,11 @@ impl Server {
         let age_max =
             Duration::from_millis(self.settings.config.recursion.limits.discard_ms.into());
         if let Some(questions) = &mut self.questions {
-            questions.receive(now.s, age_max);
+            let timeouts = questions.receive(now.s, age_max);
+            if timeouts > 0 {
+                self.tally.add(Counter::UpstreamTimeouts, timeouts);
+                self.write_tally();
+            }
         }
         self.run_questions(now, witness);
     }

@@ -9,6 +9,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
 
+use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{construct, field, Object, Value};
 
 const MODULE: &str = "dns_node.resolver.upstreams.address_table";
@@ -34,8 +35,9 @@ pub struct AddressTable(pub Rc<RefCell<native::AddressTable>>);
 #[pymethods]
 impl AddressTable {
     #[new]
-    fn new(size_octets_max: usize) -> Self {
-        AddressTable(Rc::new(native::AddressTable::new(size_octets_max).into()))
+    #[pyo3(signature = (size_octets_max, shared=None))]
+    fn new(size_octets_max: usize, shared: Option<&SharedTable>) -> Self {
+        AddressTable(Rc::new(native::AddressTable::new(size_octets_max, table_of(shared)).into()))
     }
 
     fn find<'py>(&self, py: Python<'py>, name: &[u8], now_s: f64) -> PyResult<Bound<'py, PyDict>> {
@@ -55,15 +57,6 @@ impl AddressTable {
         };
         self.0.borrow_mut().put(name, rrtype, addresses);
         Ok(())
-    }
-
-    fn note_asking(&self, name: &[u8], address: &Object<'_>, now_s: f64) -> PyResult<()> {
-        self.0.borrow_mut().note_asking(name, IpAddr::from_python(address)?, now_s);
-        Ok(())
-    }
-
-    fn asked<'py>(&self, py: Python<'py>, name: &[u8], now_s: f64) -> PyResult<Object<'py>> {
-        self.0.borrow().asked(name, now_s).to_python(py)
     }
 
     fn flush(&self, apex: &[u8]) {

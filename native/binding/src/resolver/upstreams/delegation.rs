@@ -9,6 +9,7 @@ use dns_node_core::transport::Transport;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyIterator};
 
+use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{Object, Value};
 
 type Dict<'py> = Bound<'py, PyDict>;
@@ -39,8 +40,9 @@ pub fn delegations_of(object: &Object<'_>) -> PyResult<Rc<native::Delegations>> 
 #[pymethods]
 impl Delegations {
     #[new]
-    fn new(size_octets_max: usize) -> Self {
-        Delegations(Rc::new(native::Delegations::new(size_octets_max)))
+    #[pyo3(signature = (size_octets_max, shared=None))]
+    fn new(size_octets_max: usize, shared: Option<&SharedTable>) -> Self {
+        Delegations(Rc::new(native::Delegations::new(size_octets_max, table_of(shared))))
     }
 
     #[staticmethod]

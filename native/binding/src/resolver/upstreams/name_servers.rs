@@ -10,6 +10,7 @@ use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::PyIterator;
 
+use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::upstreams::transports;
 use crate::resolver::values::{construct, field, Object, Value, QUESTION};
 
@@ -25,8 +26,9 @@ pub fn name_servers_of(object: &Object<'_>) -> PyResult<Rc<native::NameServers>>
 #[pymethods]
 impl NameServers {
     #[new]
-    fn new(size_octets_max: usize) -> Self {
-        NameServers(Rc::new(native::NameServers::new(size_octets_max)))
+    #[pyo3(signature = (size_octets_max, shared=None))]
+    fn new(size_octets_max: usize, shared: Option<&SharedTable>) -> Self {
+        NameServers(Rc::new(native::NameServers::new(size_octets_max, table_of(shared))))
     }
 
     fn __len__(&self) -> usize {
@@ -95,6 +97,8 @@ methods_with_cells! {
     NameServer {
         answered: u64,
         rtt_s: f64,
+        expected_s: f64,
+        probed_s: f64 => set_probed_s,
         timeouts: u32,
         asked: u64 => set_asked,
         in_flight: i64 => set_in_flight,
@@ -151,8 +155,20 @@ methods_with_cells! {
     }
 
     #[getter]
-    fn expected_s(&self) -> f64 {
-        self.0.expected_s()
+    fn overdue_s(&self) -> f64 {
+        self.0.overdue_s()
+    }
+
+    fn read_shared(&self) {
+        self.0.read_shared();
+    }
+
+    fn write_shared(&self) {
+        self.0.write_shared();
+    }
+
+    fn demote(&self) {
+        self.0.demote();
     }
 
     #[pyo3(signature = (tries, *, is_alone=false))]
@@ -268,15 +284,18 @@ methods_with_cells! {
     }
 }
 
-/// Return the server that the core would query first, so that tests can compare it with Python.
+/// Return the servers that the core would query first and would probe, for comparison in tests.
 #[pyfunction]
 pub fn choose_server<'py>(
     candidates: &Object<'py>,
     apex: &[u8],
     now_s: f64,
-    random: u32,
+    random: u64,
     kind: u8,
-) -> PyResult<Object<'py>> {
+) -> PyResult<(Object<'py>, Object<'py>)> {
     let servers: Vec<_> = Value::from_python(candidates)?;
-    native::choose(&servers, apex, now_s, random, kind).to_python(candidates.py())
+    let first = native::choose(&servers, apex, now_s, kind);
+    let probe =
+        native::choose_probe(&native::usable_servers(&servers, apex, now_s, kind), now_s, random);
+    Ok((first.to_python(candidates.py())?, probe.to_python(candidates.py())?))
 }

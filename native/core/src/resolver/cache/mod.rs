@@ -4,5 +4,5 @@ pub mod entry_table;
 pub mod packing;
 pub mod rrset_cache;
 pub mod rrset_entry;
-pub mod shared_answers;
+pub mod shared_store;
 pub mod stale_entries;

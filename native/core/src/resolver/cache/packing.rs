@@ -1,8 +1,10 @@
 //! The MessagePack data of cache entries, octet for octet as `dns_node.resolver.cache.rrset_entry`
 //! writes it.
 
-use rmp::decode::{read_array_len, read_bin_len, read_int};
-use rmp::encode::{write_array_len, write_bin, write_uint, ByteBuf};
+use std::net::IpAddr;
+
+use rmp::decode::{read_array_len, read_bin_len, read_f64, read_int};
+use rmp::encode::{write_array_len, write_bin, write_f64, write_uint, ByteBuf};
 
 use crate::resolver::question::{OwnedRRset, Security};
 
@@ -14,7 +16,7 @@ const INITIAL_CAPACITY_OCTETS: usize = 512;
 pub fn pack_rrset(rrset: &OwnedRRset, proofs: &[OwnedRRset], ttl_s: u32) -> Vec<u8> {
     let mut writer = Writer::new();
     writer.rrset(rrset, proofs, ttl_s);
-    writer.0.into_vec()
+    writer.finish()
 }
 
 /// Serialize a negative answer with the TTL *ttl_s*.
@@ -23,7 +25,7 @@ pub fn pack_negative(authority: &[OwnedRRset], ttl_s: u32) -> Vec<u8> {
     writer.array(2);
     writer.number(ttl_s);
     writer.section(authority);
-    writer.0.into_vec()
+    writer.finish()
 }
 
 /// Decode the RRset and the proofs of `pack_rrset`; return None if they are malformed.
@@ -48,26 +50,44 @@ pub fn unpack_negative(packed: &[u8]) -> Option<(u32, Vec<OwnedRRset>)> {
 }
 
 /// An encoder. Writes to a `ByteBuf` can't fail, so their results are ignored.
-struct Writer(ByteBuf);
+pub(crate) struct Writer(ByteBuf);
 
 impl Writer {
-    fn new() -> Self {
+    pub fn new() -> Self {
         Writer(ByteBuf::with_capacity(INITIAL_CAPACITY_OCTETS))
     }
 
-    fn array(&mut self, items: usize) {
+    pub fn finish(self) -> Vec<u8> {
+        self.0.into_vec()
+    }
+
+    pub fn time(&mut self, time_s: f64) {
+        let _ = write_f64(&mut self.0, time_s);
+    }
+
+    pub fn addresses(&mut self, ips: &[IpAddr]) {
+        self.array(ips.len());
+        for ip in ips {
+            match ip {
+                IpAddr::V4(ip) => self.octets(&ip.octets()),
+                IpAddr::V6(ip) => self.octets(&ip.octets()),
+            }
+        }
+    }
+
+    pub fn array(&mut self, items: usize) {
         let _ = write_array_len(&mut self.0, items as u32);
     }
 
-    fn number(&mut self, number: u32) {
+    pub fn number(&mut self, number: u32) {
         let _ = write_uint(&mut self.0, number.into());
     }
 
-    fn octets(&mut self, octets: &[u8]) {
+    pub fn octets(&mut self, octets: &[u8]) {
         let _ = write_bin(&mut self.0, octets);
     }
 
-    fn rdatas(&mut self, rdatas: &[Vec<u8>]) {
+    pub fn rdatas(&mut self, rdatas: &[Vec<u8>]) {
         self.array(rdatas.len());
         rdatas.iter().for_each(|rdata| self.octets(rdata));
     }
@@ -97,29 +117,33 @@ impl Writer {
 }
 
 /// A decoder, which holds the octets not yet read.
-struct Reader<'a>(&'a [u8]);
+pub(crate) struct Reader<'a>(pub &'a [u8]);
 
 impl<'a> Reader<'a> {
-    fn array(&mut self) -> Option<usize> {
+    pub fn array(&mut self) -> Option<usize> {
         read_array_len(&mut self.0).ok().map(|items| items as usize)
     }
 
-    fn number(&mut self) -> Option<u32> {
+    pub fn time(&mut self) -> Option<f64> {
+        read_f64(&mut self.0).ok()
+    }
+
+    pub fn number(&mut self) -> Option<u32> {
         read_int(&mut self.0).ok()
     }
 
-    fn octets(&mut self) -> Option<&'a [u8]> {
+    pub fn octets(&mut self) -> Option<&'a [u8]> {
         let size = read_bin_len(&mut self.0).ok()?;
         let (octets, rest) = self.0.split_at_checked(size as usize)?;
         self.0 = rest;
         Some(octets)
     }
 
-    fn list<T>(&mut self, read: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
+    pub fn list<T>(&mut self, read: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
         (0..self.array()?).map(|_| read(self)).collect()
     }
 
-    fn rdatas(&mut self) -> Option<Vec<Vec<u8>>> {
+    pub fn rdatas(&mut self) -> Option<Vec<Vec<u8>>> {
         self.list(|reader| reader.octets().map(<[u8]>::to_vec))
     }
 

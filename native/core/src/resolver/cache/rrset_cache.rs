@@ -4,19 +4,20 @@
 
 mod failures;
 mod lookup;
+mod shared_entries;
 
 use std::collections::HashSet;
 use std::mem::take;
 
+use crate::name::name_size;
 use crate::resolver::cache::entry_table::EntryTable;
 use crate::resolver::cache::packing::{pack_negative, pack_rrset};
 pub use crate::resolver::cache::rrset_entry::WHOLE_NAME;
-use crate::resolver::cache::rrset_entry::{Key, Kind, RRsetEntry, State};
-use crate::resolver::cache::shared_answers::SharedAnswers;
+use crate::resolver::cache::rrset_entry::{parse_key, Key, Kind, RRsetEntry, State};
+use crate::resolver::cache::shared_store::SharedTable;
 use crate::resolver::cache::stale_entries::find_superseded;
-use crate::resolver::question::{Credibility, LookupResult, Name, OwnedRRset, Question, Security};
+use crate::resolver::question::{Credibility, LookupResult, Name, OwnedRRset, Security};
 use crate::resolver::settings::CacheSettings;
-use crate::rrtypes::{A, AAAA, CNAME};
 
 const RRSET_SIZE_OCTETS_MAX: usize = 65_536;
 const PROOFS_SIZE_OCTETS_MAX: usize = 4096;
@@ -27,6 +28,8 @@ const SECOND_CHANCES_MAX: usize = 32;
 pub enum Cached {
     /// An unexpired result.
     Fresh(LookupResult),
+    /// An unexpired result that is about to expire.
+    Due(LookupResult),
     /// A result that only Python serves: stale data, or YXDOMAIN from a cached DNAME.
     Stale,
     /// Nothing usable.
@@ -42,7 +45,7 @@ pub struct Found {
     pub ttl_s: u32,
     /// Whether the entry has expired.
     pub is_stale: bool,
-    /// Whether the entry should be prefetched now. This is reported once per entry.
+    /// Whether the entry is about to expire, so that a prefetch renews it.
     pub is_due: bool,
 }
 
@@ -55,7 +58,7 @@ pub struct RRsetCache {
     /// The number of entries removed for lack of room.
     pub evictions: u64,
     /// The table shared with this node's other workers, if there are any.
-    pub shared_answers: Option<SharedAnswers>,
+    pub shared: Option<SharedTable>,
     /// The keys of new entries not yet published to Redis, or None if publishing is off.
     pub learnt: Option<HashSet<(Name, u16)>>,
     size_octets_max: usize,
@@ -78,7 +81,7 @@ impl RRsetCache {
             hits: 0,
             misses: 0,
             evictions: 0,
-            shared_answers: None,
+            shared: None,
             learnt: None,
             size_octets_max,
             settings,
@@ -165,7 +168,23 @@ impl RRsetCache {
         entry.is_fresh(now_s) && is_from_the_past && !is_ended && self.store(entry, now_s)
     }
 
+    /// Store a new *entry*, here and in the shared table.
     fn store(&mut self, entry: RRsetEntry, now_s: f64) -> bool {
+        let is_accepted = self.make_room_for(&entry, now_s);
+        if is_accepted {
+            self.publish(&entry, now_s);
+            self.entries.insert(entry);
+        }
+        is_accepted
+    }
+
+    /// Store an *entry* from the shared table.
+    fn store_copy(&mut self, entry: RRsetEntry, now_s: f64) -> bool {
+        self.make_room_for(&entry, now_s).then(|| self.entries.insert(entry)).is_some()
+    }
+
+    /// Return whether *entry* may be stored. If so, remove what it replaces or displaces.
+    fn make_room_for(&mut self, entry: &RRsetEntry, now_s: f64) -> bool {
         if entry.size_octets() > RRSET_SIZE_OCTETS_MAX.min(self.size_octets_max / 4) {
             return false;
         }
@@ -176,56 +195,40 @@ impl RRsetCache {
             }
             self.entries.remove(slot);
         }
-        for slot in find_superseded(&self.entries, &entry) {
+        for slot in find_superseded(&self.entries, entry) {
             let old = self.entries.remove(slot);
-            self.entries.insert(RRsetEntry::tombstone(old.key(), old.state, old.learnt_s()));
+            let tombstone = RRsetEntry::tombstone(old.key(), old.state, old.learnt_s());
+            self.publish(&tombstone, now_s);
+            self.entries.insert(tombstone);
         }
         self.evict(entry.size_octets());
-        self.entries.insert(entry);
         true
     }
 
-    /// Publish an entry that was just received from servers: post it to the shared table, and
-    /// queue its key for Redis.
+    /// Queue the key of an entry that was just received from servers for Redis.
     pub fn note_learnt(&mut self, owner: &[u8], rrtype: u16) {
         if let Some(learnt) = &mut self.learnt {
             learnt.insert((owner.to_vec(), rrtype));
         }
-        let Some(shared) = &self.shared_answers else { return };
-        if let Some(entry) = self.entries.get((owner, rrtype)) {
-            shared.post(entry);
-        }
     }
 
-    /// Copy newer entries for *question* from the shared table; return whether the cache changed.
-    pub fn read_shared_answers(&mut self, question: &Question, now_s: f64) -> bool {
-        // An address shows that the name exists and is not an alias, whatever type is asked for.
-        let others = [CNAME, WHOLE_NAME, A, AAAA].into_iter().filter(|&t| t != question.qtype);
-        let mut has_changed = false;
-        for rrtype in [question.qtype].into_iter().chain(others) {
-            if let Some(entry) = self.find_newer((&question.qname, rrtype), now_s) {
-                let learnt_s = entry.learnt_s();
-                has_changed |= self.store(entry, learnt_s);
-            }
-        }
-        has_changed
-    }
-
-    fn find_newer(&self, key: Key<'_>, now_s: f64) -> Option<RRsetEntry> {
-        let (shared, own) = (self.shared_answers.as_ref()?, self.entries.get(key));
-        let entry = shared.find(key, own, now_s)?;
-        own.is_none_or(|own| own.learnt_s() < entry.learnt_s()).then_some(entry)
-    }
-
-    /// Remove the entries that meet *condition*; return their number.
-    pub fn flush(&mut self, condition: impl Fn(&RRsetEntry) -> bool) -> usize {
-        (0..self.entries.slots().len()).filter(|&slot| self.remove_if(slot, &condition)).count()
+    /// Remove the entries whose owner and type meet *condition*; return their number.
+    pub fn flush(&mut self, condition: impl Fn(Key<'_>) -> bool) -> usize {
+        let is_own = |entry: &RRsetEntry| condition((entry.owner(), entry.rrtype));
+        let is_shared = |key: &[u8]| {
+            let parts = name_size(key).zip(parse_key(key));
+            parts.is_some_and(|(size, (_, rrtype))| condition((&key[..size], rrtype)))
+        };
+        let own =
+            (0..self.entries.slots().len()).filter(|&slot| self.remove_if(slot, is_own)).count();
+        self.shared.as_ref().map_or(own, |shared| shared.remove(is_shared))
     }
 
     /// Remove all entries; return their number.
     pub fn flush_all(&mut self) -> usize {
         (self.hand, self.next_swept) = (0, 0);
-        take(&mut self.entries).count()
+        let own = take(&mut self.entries).count();
+        self.shared.as_ref().map_or(own, |shared| shared.remove(|_| true))
     }
 
     /// Remove entries too old even for a stale answer from the next *slots_max* slots; return

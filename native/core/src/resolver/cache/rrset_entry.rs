@@ -93,8 +93,6 @@ pub struct RRsetEntry {
     pub state: State,
     /// Whether the entry was used since the eviction hand last passed.
     pub is_used: bool,
-    /// Whether a prefetch was already requested.
-    pub was_due: bool,
 }
 
 impl RRsetEntry {
@@ -108,7 +106,6 @@ impl RRsetEntry {
             expires_s,
             state,
             is_used: false,
-            was_due: false,
         }
     }
 
@@ -155,7 +152,7 @@ impl RRsetEntry {
         ENTRY_SIZE_OCTETS + self.octets.len() + size_of_val(&self.rrtype)
     }
 
-    /// Return the time at which the data was received. Not valid for failures.
+    /// Return the time at which the data was received. For a failure, return its expiry time.
     pub fn learnt_s(&self) -> f64 {
         self.expires_s - f64::from(self.ttl_s)
     }

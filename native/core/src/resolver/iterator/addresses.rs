@@ -10,7 +10,7 @@ use crate::name::is_at_or_below;
 use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::iterator::validation::unvalidated;
-use crate::resolver::question::{Name, OwnedRRset, Question};
+use crate::resolver::question::{parent, OwnedRRset, Question};
 use crate::resolver::upstreams::address_table::{parse_address, Addresses};
 use crate::resolver::upstreams::delegation::Delegation;
 use crate::resolver::upstreams::name_servers::NameServer;
@@ -37,6 +37,7 @@ impl ResolutionState {
                 }
             }
         }
+        servers.iter().for_each(|server| server.read_shared());
         servers
     }
 
@@ -53,36 +54,18 @@ impl ResolutionState {
 
     /// Whether *known* is a single server, and *delegation* has no other name server to look up.
     pub(super) fn is_only_server(&self, delegation: &Delegation, known: &[Rc<NameServer>]) -> bool {
-        known.len() == 1
-            && !delegation.names.borrow().iter().any(|name| self.is_unresolved(delegation, name))
+        known.len() == 1 && !self.has_unresolved(delegation)
+    }
+
+    /// Whether *delegation* has a name server that is yet to be looked up.
+    pub(super) fn has_unresolved(&self, delegation: &Delegation) -> bool {
+        delegation.names.borrow().iter().any(|name| self.is_unresolved(delegation, name))
     }
 
     /// Whether the name server *name* of *delegation* has neither glue nor a current lookup.
     fn is_unresolved(&self, delegation: &Delegation, name: &[u8]) -> bool {
         delegation.glue_of(name).is_empty()
             && self.resolver.addresses.borrow_mut().find(name, self.now()).next().is_none()
-    }
-
-    /// Choose the server for a step of an address lookup: the one that another question is asking
-    /// for the same lookup, or else the best one. Later questions can join this lookup in turn.
-    pub(super) fn choose_for_lookup(
-        &self,
-        servers: &[Rc<NameServer>],
-        apex: &[u8],
-        kind: u8,
-        depth: usize,
-    ) -> Option<Rc<NameServer>> {
-        let (mut table, lookups) =
-            (self.resolver.addresses.borrow_mut(), self.in_progress.borrow());
-        let asked = table.asked(&lookups.last()?.qname, self.now());
-        let mut joined = servers.to_vec();
-        joined.retain(|server| server.address().map(|address| address.ip()) == asked);
-        let server =
-            self.choose(&joined, apex, kind).or_else(|| self.choose(servers, apex, kind))?;
-        for question in &lookups[lookups.len() - depth..] {
-            table.note_asking(&question.qname, server.address()?.ip(), self.now());
-        }
-        Some(server)
     }
 
     /// Look up one name server of *delegation*, which has no address yet. If that fails, Python
@@ -103,15 +86,35 @@ impl ResolutionState {
         }
         self.in_progress.borrow_mut().pop();
         let expires_s = found.expires_s.max(self.now() + TTL_S_MIN);
-        for rrtype in [A, AAAA].into_iter().filter(|&each| found.is_glue || each == question.qtype)
-        {
-            let mut ips = found.ips.clone();
-            ips.retain(|ip| ip.is_ipv6() == (rrtype == AAAA));
-            let addresses = Addresses { ips, expires_s, is_glue: found.is_glue };
-            self.resolver.addresses.borrow_mut().put(&question.qname, rrtype, addresses);
+        let found = Addresses { expires_s, ..found };
+        if found.is_glue {
+            self.store_glue(delegation, &question.qname, &found);
+        } else {
+            self.resolver.addresses.borrow_mut().put(&question.qname, question.qtype, found);
         }
         self.finish_step(start);
         Ok(())
+    }
+
+    /// Store the glue *found* of *name*, and the glue that the same referral has for the other name
+    /// servers of *delegation*.
+    fn store_glue(&self, delegation: &Delegation, name: &[u8], found: &Addresses) {
+        let store = |owner: &[u8], glue: &[IpAddr]| {
+            for rrtype in [A, AAAA] {
+                let ips = glue.iter().copied().filter(|ip| ip.is_ipv6() == (rrtype == AAAA));
+                let addresses = Addresses { ips: ips.collect(), ..*found };
+                self.resolver.addresses.borrow_mut().put(owner, rrtype, addresses);
+            }
+        };
+        store(name, &found.ips);
+        let hoster = self.resolver.delegations.deepest(name, self.now());
+        let Some(hoster) = hoster.filter(|each| each.expires_s == found.expires_s) else { return };
+        for other in delegation.names.borrow().iter().filter(|other| parent(other) == parent(name))
+        {
+            if !hoster.glue_of(other).is_empty() && self.is_unresolved(delegation, other) {
+                store(other, hoster.glue_of(other));
+            }
+        }
     }
 
     /// Return the lookup to begin with; None after an earlier lookup or in a delegation loop.
@@ -123,13 +126,7 @@ impl ResolutionState {
         if is_begun || is_loop || !names.iter().all(|name| self.is_unresolved(delegation, name)) {
             return None;
         }
-        let is_under_way =
-            |name: &&Name| resolver.addresses.borrow().asked(name, self.now()).is_some();
-        let mut best: Vec<_> = names.iter().collect();
-        if best.iter().any(is_under_way) {
-            best.retain(is_under_way);
-        }
-        let name = best[(resolver.rng.bits() as usize).checked_rem(best.len())?];
+        let name = names.first()?;
         let (qtype, _) = [(A, resolver.settings.does_ipv4), (AAAA, resolver.settings.does_ipv6)]
             .into_iter()
             .filter(|&(_, is_enabled)| is_enabled)

@@ -5,7 +5,7 @@ use std::mem::{replace, take};
 use crate::resolver::cache::rrset_cache::Cached;
 use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::iterator::progress::Progress;
-use crate::resolver::iterator::resolution_state::ResolutionState;
+use crate::resolver::iterator::resolution_state::{Purpose, ResolutionState};
 use crate::resolver::iterator::validation::unvalidated;
 use crate::resolver::question::{
     Credibility, LookupResult, Outcome, OwnedRRset, Question, Security, TTL_S_MAX,
@@ -28,7 +28,7 @@ impl ResolutionState {
         if !Self::is_supported(&question) {
             return Err(Fallback::Question);
         }
-        let mut skips_cache = self.is_refresh;
+        let mut skips_cache = self.purpose == Purpose::Refresh;
         loop {
             let result = self.find(&question, take(&mut skips_cache)).await?;
             let Some(qname) = result.target.clone() else { return Ok(self.finish(result)) };
@@ -74,6 +74,11 @@ impl ResolutionState {
             match resolver.cache.borrow_mut().find_cached(question, now_s, self.validates(), route)
             {
                 Cached::Fresh(result) => return Ok(result),
+                Cached::Due(_) | Cached::Stale if self.purpose == Purpose::Prefetch => (),
+                Cached::Due(result) => {
+                    self.has_due.set(true);
+                    return Ok(result);
+                }
                 Cached::Stale => is_stale = true,
                 Cached::Missing => (),
             }
@@ -115,12 +120,12 @@ impl ResolutionState {
 
     /// Whether the zone of *delegation* is signed, and may have more than one server.
     fn is_signed_with_other_servers(&self, delegation: &Delegation) -> bool {
-        delegation.ds().is_some_and(|ds| !ds.answer.is_empty())
-            && !self.is_only_server(delegation, &self.servers_of(delegation))
+        delegation.is_signed() && !self.is_only_server(delegation, &self.servers_of(delegation))
     }
 
     /// Ask servers about *question*, validate their answer and cache it.
     async fn ask(&self, question: &Question) -> Result<LookupResult> {
+        self.sought.borrow_mut().clone_from(&question.qname);
         let mut found = self.follow_referrals(question, 0).await?;
         let claim = found.take_claim();
         let mut validated = match &self.resolver.validator {
@@ -132,6 +137,7 @@ impl ResolutionState {
             }
             _ => unvalidated(claim),
         };
+        self.drop_early_queries();
         validated.errors.drain(..).for_each(|error| self.explain(error));
         let result = self.to_result(&found, &mut validated);
         if !self.resolver.delegations.is_parent_side(&found.asked) {
@@ -139,7 +145,7 @@ impl ResolutionState {
                 self.resolver.cache.borrow_mut().note_learnt(owner, rrtype);
             }
         }
-        if !self.is_refresh {
+        if self.purpose == Purpose::Client {
             self.resolver.note_answer(question, self.now());
         }
         Ok(result)

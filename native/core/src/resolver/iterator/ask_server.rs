@@ -3,7 +3,8 @@
 use std::rc::Rc;
 
 use crate::resolver::fallback::{Fallback, Result};
-use crate::resolver::iterator::resolution_state::{Reply, ResolutionState};
+use crate::resolver::iterator::exchange::{note_reply, Reply};
+use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::question::{Question, NOERROR, NXDOMAIN, ROOT};
 use crate::resolver::upstreams::datagrams::Ask;
 use crate::resolver::upstreams::message::{compose_query, parse_response, QueryOptions, Response};
@@ -19,6 +20,7 @@ const STREAM_TIMEOUT_S: f64 = 2.0;
 const CLIENT_COOKIE_OCTETS: usize = 8;
 
 /// The parameters of a query that depend on the zone rather than on the server.
+#[derive(Clone, Copy)]
 pub(super) struct Attempt<'a> {
     /// The group in which timeouts are counted.
     pub kind: u8,
@@ -26,6 +28,8 @@ pub(super) struct Attempt<'a> {
     pub is_forwarder: bool,
     /// Whether there is no other server to ask.
     pub is_alone: bool,
+    /// The lower bound for the timeout.
+    pub timeout_min_s: f64,
     /// The key under which the capabilities of a server are tested; None for no test.
     pub scope: Option<&'a [u8]>,
 }
@@ -47,19 +51,37 @@ impl ResolutionState {
         if servers.is_empty() {
             return Err(Fallback::Server);
         }
+        let send = |server| self.send(self.make_ask(server, question, attempt, 0));
+        let asks = servers.into_iter().map(send).collect::<Result<Vec<_>>>()?;
+        let (ask, reply) = self.first_reply(&asks).await.ok_or(Fallback::Fault)?;
+        self.accept(&ask, &reply, attempt).await
+    }
+
+    /// Fall back if only Python may send the first query of a step to *server*.
+    pub(super) fn check_first(&self, server: &NameServer, attempt: &Attempt) -> Result<()> {
         if self.now() >= self.deadline_s() {
             return Err(Fallback::Timeout);
         }
-        let first = self.next_number();
-        // If one server needs Python, none is asked here.
-        let asks = servers.into_iter().map(|server| self.make_ask(server, question, attempt, 0));
-        for ask in asks.collect::<Result<Vec<_>>>()? {
-            self.send(Ask { number: self.next_number(), ..ask })?;
+        let is_tested = attempt.scope_for(self.transport_for(server, attempt)).is_some();
+        if is_tested && server.capabilities.is_silent_trial_due(server.timeouts.get(), self.now()) {
+            return Err(Fallback::Server);
         }
-        let (ask, reply) = self.first_reply(first..self.next_number()).await;
-        let response = self.parse_reply(&ask, &reply, attempt.kind)?;
-        if self.check_capabilities(&ask, &response, attempt)? {
-            self.confirm_denial(&ask, &response, attempt).await?;
+        Ok(())
+    }
+
+    /// Check the *reply* to *ask*; return its server and the response.
+    pub(super) async fn accept(
+        &self,
+        ask: &Ask,
+        reply: &Reply,
+        attempt: &Attempt<'_>,
+    ) -> Result<(Rc<NameServer>, Response)> {
+        ask.server.read_shared();
+        let response = self.parse_reply(ask, reply)?;
+        let is_doubtful = self.check_capabilities(ask, &response, attempt);
+        ask.server.write_shared();
+        if is_doubtful? {
+            self.confirm_denial(ask, &response, attempt).await?;
         }
         Ok((ask.server.clone(), response))
     }
@@ -71,33 +93,35 @@ impl ResolutionState {
         denial: &Response,
         attempt: &Attempt<'_>,
     ) -> Result<()> {
-        let number = self.next_number();
-        self.send(self.make_ask(first.server.clone(), &first.question, attempt, CASE)?)?;
-        let (ask, reply) = self.first_reply(number..number + 1).await;
-        let response = self.parse_reply(&ask, &reply, attempt.kind)?;
+        let ask = self.send(self.make_ask(first.server.clone(), &first.question, attempt, CASE))?;
+        let (ask, reply) = self.first_reply(&[ask]).await.ok_or(Fallback::Fault)?;
+        let response = self.parse_reply(&ask, &reply)?;
         if response.rcode != denial.rcode || response.has_records() {
             return Err(Fallback::Response);
         }
         ask.server.capabilities.note_failed_trial(attempt.scope.unwrap_or_default(), self.now());
+        ask.server.write_shared();
         Ok(())
     }
 
-    fn make_ask(
+    fn transport_for(&self, server: &NameServer, attempt: &Attempt) -> Transport {
+        match server.transport_for(attempt.transport) {
+            Transport::Udp if server.is_over_tcp(self.now()) => Transport::Tcp,
+            transport => transport,
+        }
+    }
+
+    /// Return the query to *server*, *without* some optional features.
+    pub(super) fn make_ask(
         &self,
         server: Rc<NameServer>,
         question: &Question,
         attempt: &Attempt,
         without: u8,
-    ) -> Result<Ask> {
+    ) -> Ask {
         let (resolver, sent_s, capabilities) = (&self.resolver, self.now(), &server.capabilities);
-        let transport = match server.transport_for(attempt.transport) {
-            Transport::Udp if server.is_over_tcp(sent_s) => Transport::Tcp,
-            transport => transport,
-        };
+        let transport = self.transport_for(&server, attempt);
         let scope = attempt.scope_for(transport);
-        if scope.is_some() && capabilities.is_silent_trial_due(server.timeouts.get(), sent_s) {
-            return Err(Fallback::Server);
-        }
         let features = self.features_for(&server, transport) & !without;
         let mut qname = question.qname.clone();
         if features & CASE != 0 {
@@ -115,10 +139,21 @@ impl ResolutionState {
         let query = compose_query(&qname, question.qtype, resolver.rng.bits() as u16, &options);
         let handshake_s = if transport == Transport::Udp { 0.0 } else { STREAM_TIMEOUT_S };
         let left_s = self.began_s + resolver.strategy_s - sent_s;
-        let timeout_s = left_s.min(server.timeout_s(0, attempt.is_alone) + handshake_s);
-        let (number, question, client) =
-            (self.next_number(), question.clone(), self.client.clone());
-        Ok(Ask { number, server, transport, question, query, features, client, sent_s, timeout_s })
+        let timeout_s = server.timeout_s(0, attempt.is_alone) + handshake_s;
+        Ask {
+            number: self.next_number(),
+            server,
+            transport,
+            question: question.clone(),
+            query,
+            features,
+            kind: attempt.kind,
+            is_extra: false,
+            is_repeat: false,
+            client: self.client.clone(),
+            sent_s,
+            timeout_s: timeout_s.max(attempt.timeout_min_s).min(left_s),
+        }
     }
 
     /// Return the optional features to use in a query to *server*.
@@ -157,7 +192,7 @@ impl ResolutionState {
         [&client_cookie[..], &server.server_cookie.borrow()].concat()
     }
 
-    fn parse_reply(&self, ask: &Ask, reply: &Reply, kind: u8) -> Result<Response> {
+    fn parse_reply(&self, ask: &Ask, reply: &Reply) -> Result<Response> {
         let is_udp = ask.transport == Transport::Udp;
         if is_udp && reply.octets.len() > DATAGRAM_OCTETS_MAX {
             return Err(Fallback::Response);
@@ -168,8 +203,7 @@ impl ResolutionState {
         }
         check_cookie(ask, &response)?;
         self.budget.octets.charge(reply.octets.len())?;
-        ask.server.note_reply(if is_udp { reply.rtt_s } else { reply.rtt_s / 2.0 }, kind);
-        ask.server.replied_s.set(self.now());
+        note_reply(ask, reply, self.now());
         reply.is_counted.set(true);
         Ok(response)
     }

@@ -1,16 +1,22 @@
-//! Asks the best server of one zone a question. Python asks the others if that one fails.
+//! Asks the nearest servers of one zone a question. Python asks the others if those fail.
 
 use std::rc::Rc;
 
 use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::iterator::ask_server::Attempt;
+use crate::resolver::iterator::hedging::Race;
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::question::{ExtendedError, Question};
 use crate::resolver::upstreams::delegation::Delegation;
-use crate::resolver::upstreams::name_servers::{choose, query_kind, NameServer};
+use crate::resolver::upstreams::name_servers::{
+    choose, choose_probe, query_kind, usable_servers, NameServer,
+};
 use crate::resolver::upstreams::response_classifier::{
     classify_response, Answer, AnswerKind, Classified,
 };
+
+/// Number of addresses from which no more name servers of a zone are looked up in the background.
+const SERVERS_WANTED: usize = 4;
 
 /// A question that counts as outstanding at the servers of a zone until it is dropped.
 struct Outstanding<'a> {
@@ -38,6 +44,7 @@ impl ResolutionState {
         let kind = query_kind(question.qtype, is_partial);
         let mut known = self.servers_of(delegation);
         let _outstanding = self.admit(delegation, &known, kind)?;
+        let has_few_servers = (1..SERVERS_WANTED).contains(&known.len());
         if known.is_empty() {
             Box::pin(self.look_up_server(delegation, depth)).await?;
             known = self.servers_of(delegation);
@@ -45,23 +52,23 @@ impl ResolutionState {
         let (is_forwarder, is_parallel) =
             (delegation.is_forwarder, delegation.in_parallel.get() > 1);
         let is_alone = !is_partial && !is_parallel && self.is_only_server(delegation, &known);
-        let has_lame = known.iter().any(|each| each.is_lame(&delegation.apex, self.now(), kind));
-        let servers = if depth > 0 && delegation.servers.is_empty() {
-            Vec::from_iter(self.choose_for_lookup(&known, &delegation.apex, kind, depth))
-        } else {
-            self.best_servers(delegation, known, kind)
-        };
-        // Python prefers a lame server to one that seems down.
-        let seems_down = |each: &Rc<NameServer>| {
-            each.timeouts.get() > 1 || each.family.last_until_s.get() > self.now()
-        };
-        if has_lame && servers.iter().any(seems_down) {
-            return Err(Fallback::Server);
-        }
         let (transport, scope) = (delegation.transport, Some(delegation.scope()));
-        let attempt = Attempt { kind, transport, is_forwarder, is_alone, scope };
+        let attempt =
+            Attempt { kind, transport, is_forwarder, is_alone, timeout_min_s: 0.0, scope };
         let first = self.next_number();
-        let (server, response) = self.ask_servers(servers, question, &attempt).await?;
+        let (server, response) = if is_parallel {
+            self.ask_servers(self.best_servers(delegation, known, &attempt)?, question, &attempt)
+                .await?
+        } else {
+            let apex = &delegation.apex;
+            let mut race =
+                Race { state: self, apex, servers: &known, question, attempt, sent: Vec::new() };
+            if !race.resume() {
+                race.begin(&self.best_server(&known, apex, kind).ok_or(Fallback::Server)?)?;
+                self.ask_for_keys(delegation, &race)?;
+            }
+            race.finish().await?
+        };
         let classified = classify_response(&response, question, &delegation.apex, is_forwarder)?;
         if is_parallel && !self.resolver.settings.success_rcodes.contains(&response.rcode) {
             return Err(Fallback::Response);
@@ -81,7 +88,12 @@ impl ResolutionState {
                 );
             }
         }
-        self.forget(first..self.next_number());
+        if is_parallel {
+            self.forget(first..self.next_number());
+        }
+        if has_few_servers && self.has_unresolved(delegation) {
+            self.resolver.note_incomplete_zone(&delegation.apex);
+        }
         delegation.note_answer();
         delegation.load.note_answer(self.now(), kind);
         Ok(classified)
@@ -107,28 +119,44 @@ impl ResolutionState {
         Ok(Outstanding { delegation, client, kind })
     }
 
-    /// Return the servers to ask at once: one, except for forwarders in parallel mode.
+    /// Return the forwarders to ask at once in parallel mode.
     fn best_servers(
         &self,
         delegation: &Delegation,
         mut free: Vec<Rc<NameServer>>,
-        kind: u8,
-    ) -> Vec<Rc<NameServer>> {
-        let next = || {
-            let server = self.choose(&free, &delegation.apex, kind)?;
-            free.retain(|other| !Rc::ptr_eq(other, &server));
-            Some(server)
-        };
-        std::iter::from_fn(next).take(delegation.in_parallel.get()).collect()
+        attempt: &Attempt,
+    ) -> Result<Vec<Rc<NameServer>>> {
+        let (apex, places, now_s) = (&delegation.apex, delegation.in_parallel.get(), self.now());
+        let mut servers = Vec::new();
+        for place in 1..=places {
+            // The last place goes to a server that is worth measuring.
+            let usable =
+                (place == places).then(|| usable_servers(&free, apex, now_s, attempt.kind));
+            let probe =
+                usable.and_then(|usable| choose_probe(&usable, now_s, self.resolver.rng.bits()));
+            let Some(server) = probe.clone().or_else(|| choose(&free, apex, now_s, attempt.kind))
+            else {
+                break;
+            };
+            self.check_first(&server, attempt)?; // If one server needs Python, none is asked here.
+            probe.inspect(|probe| probe.note_probe(now_s));
+            free.retain(|other| *other != server);
+            servers.push(server);
+        }
+        Ok(servers)
     }
 
-    pub(super) fn choose(
+    /// Return the server to ask first. Python prefers a lame server to one that seems down.
+    fn best_server(
         &self,
         servers: &[Rc<NameServer>],
         apex: &[u8],
         kind: u8,
     ) -> Option<Rc<NameServer>> {
-        choose(servers, apex, self.now(), self.resolver.rng.bits() as u32, kind)
+        choose(servers, apex, self.now(), kind).filter(|best| {
+            let seems_down = best.timeouts.get() > 1 || best.family.last_until_s.get() > self.now();
+            !(seems_down && servers.iter().any(|each| each.is_lame(apex, self.now(), kind)))
+        })
     }
 
     /// Fall back if an alias leads into a route or one of our own zones. The servers of

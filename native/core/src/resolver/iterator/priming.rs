@@ -7,7 +7,7 @@ use crate::resolver::iterator::ask_server::Attempt;
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::question::{Question, ROOT};
 use crate::resolver::upstreams::delegation::Delegation;
-use crate::resolver::upstreams::name_servers::query_kind;
+use crate::resolver::upstreams::name_servers::{choose, query_kind};
 use crate::resolver::upstreams::response_classifier::{classify_response, Classified};
 use crate::rrtypes::NS;
 use crate::transport::Transport;
@@ -19,14 +19,19 @@ impl ResolutionState {
         let (question, kind) = (Question::new(ROOT, NS), query_kind(NS, false));
         let mut hints = Vec::new();
         resolver.hints.iter().for_each(|(_, ips)| self.add_servers(&mut hints, ips));
-        let server = self.choose(&hints, ROOT, kind).ok_or(Fallback::Server)?;
+        // The server is chosen at random (section 3.2).
+        let mut rotated = hints.clone();
+        rotated.rotate_left(resolver.rng.bits() as usize % hints.len().max(1));
+        let server = choose(&rotated, ROOT, self.now(), kind).ok_or(Fallback::Server)?;
         let attempt = Attempt {
             kind,
             transport: Transport::Udp,
             is_forwarder: false,
             is_alone: false,
+            timeout_min_s: 0.0,
             scope: None,
         };
+        self.check_first(&server, &attempt)?;
         let start = self.checkpoint();
         let (_, response) = self.ask_servers(vec![server], &question, &attempt).await?;
         let rrset = match classify_response(&response, &question, ROOT, false)? {

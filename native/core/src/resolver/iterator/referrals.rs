@@ -7,10 +7,10 @@ use crate::resolver::iterator::lookup_result::ServerAnswer;
 use crate::resolver::iterator::progress::Descent;
 use crate::resolver::iterator::qname_minimisation::next_name;
 use crate::resolver::iterator::resolution_state::ResolutionState;
-use crate::resolver::question::{parent, Claim, Question, NOERROR, ROOT};
+use crate::resolver::question::{parent, Claim, Credibility, Question, Security, NOERROR, ROOT};
 use crate::resolver::upstreams::delegation::{Delegation, Glue};
 use crate::resolver::upstreams::response_classifier::{Answer, AnswerKind, Classified, Referral};
-use crate::rrtypes::{DS, SOA};
+use crate::rrtypes::{DS, NS, SOA};
 
 impl ResolutionState {
     /// Follow referrals until a server answers *question*. *depth* counts the lookups of name
@@ -51,9 +51,14 @@ impl ResolutionState {
         loop {
             let asked = self.next_question(descent, question)?;
             descent.name_octets = asked.qname.len();
+            let is_partial = asked.qname != question.qname;
+            if is_partial
+                && self.resolver.cache.borrow_mut().has_no_data(&asked.qname, NS, self.now())
+            {
+                continue;
+            }
             let start = self.checkpoint();
             self.progress.borrow_mut().descents.push((question.clone(), descent.clone()));
-            let is_partial = asked.qname != question.qname;
             let classified = self.ask_zone(&delegation, &asked, depth, is_partial).await?;
             if question.qtype == DS && is_doubtful_ds(&classified, &delegation, &question.qname) {
                 return Err(Fallback::Response);
@@ -74,8 +79,21 @@ impl ResolutionState {
                 return Ok(Some(ServerAnswer { answer, delegation, asked }));
             }
             descent.minimises = shows_existence(&answer);
+            if descent.minimises {
+                self.note_no_cut(&asked.qname, &answer);
+            }
             self.finish_step(start);
         }
+    }
+
+    /// Cache what the *answer* for a minimised *name* shows: that it has no delegation (RFC 9156
+    /// section 3). The entry is not validated, and its credibility is too low for any client.
+    fn note_no_cut(&self, name: &[u8], answer: &Answer) {
+        let first = answer.aliases.iter().chain(&answer.answer).next();
+        let ttl_s = first.map_or(answer.negative_ttl_s, |owned| owned.ttl_s);
+        let (security, credibility) = (Security::Indeterminate, Credibility::Additional);
+        let mut cache = self.resolver.cache.borrow_mut();
+        cache.put_negative(name, NS, &[], security, ttl_s, credibility, self.now());
     }
 
     /// Return *question*, or a minimised question below the name that *descent* has reached.

@@ -8,6 +8,7 @@ use std::task::Poll;
 
 use crate::resolver::budget::Budget;
 use crate::resolver::fallback::Result;
+use crate::resolver::iterator::exchange::{Exchange, Reply, Role};
 use crate::resolver::iterator::progress::{Checkpoint, Progress};
 use crate::resolver::iterator::resolver::Resolver;
 use crate::resolver::question::{ExtendedError, Name, Question};
@@ -22,39 +23,15 @@ pub enum Action {
     Forget(usize),
 }
 
-/// The reply to a query.
-pub struct Reply {
-    /// The message.
-    pub octets: Vec<u8>,
-    /// The round-trip time.
-    pub rtt_s: f64,
-    /// Whether the reply has passed the cookie check, and is in the budget and server statistics.
-    pub is_counted: Cell<bool>,
-}
-
-/// A query and its reply. After a fallback, Python replays it instead of asking again.
-pub struct Exchange {
-    /// The query.
-    pub ask: Rc<Ask>,
-    /// The reply; None if the query is outstanding or cancelled, or its step is finished.
-    pub reply: Option<Rc<Reply>>,
-    /// Whether the reply is still awaited.
-    pub is_outstanding: bool,
-}
-
-impl Exchange {
-    /// Stop waiting for the reply; return whether it was awaited.
-    fn close(&mut self) -> bool {
-        let in_flight = &self.ask.server.in_flight;
-        in_flight.set(in_flight.get() - i64::from(self.is_outstanding));
-        std::mem::take(&mut self.is_outstanding)
-    }
-}
-
-impl Drop for Exchange {
-    fn drop(&mut self) {
-        self.close();
-    }
+/// The reason for a resolution.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    /// A client waits for it.
+    Client,
+    /// It ignores the cached answer to the question itself.
+    Refresh,
+    /// It ignores the cached parts of the alias chain that are about to expire.
+    Prefetch,
 }
 
 /// The state of resolving one client question.
@@ -73,8 +50,10 @@ pub struct ResolutionState {
     pub exchanges: RefCell<Vec<Exchange>>,
     /// The stack of address and key lookups, used to detect loops. A fallback leaves it as it is.
     pub in_progress: RefCell<Vec<Question>>,
-    /// Whether to ignore the cached answer to the question itself (prefetch).
-    pub is_refresh: bool,
+    /// The reason for the resolution.
+    pub purpose: Purpose,
+    /// Whether a cache entry was used that is about to expire.
+    pub has_due: Cell<bool>,
     /// The client's netblock; empty for this node's own lookups.
     pub client: Vec<u8>,
     /// Whether a question was resolved, rather than answered by the policy alone.
@@ -86,6 +65,9 @@ pub struct ResolutionState {
     /// The point at which Python continues after a fallback.
     pub progress: RefCell<Progress>,
     pub(super) is_cd: bool,
+    /// The name of the alias chain that servers are being asked about.
+    pub(super) sought: RefCell<Name>,
+    is_hedge_due: Cell<bool>,
     /// Whether the cache holds expired data for a name that was queried.
     pub(super) has_stale: Cell<bool>,
     /// The name that the caller has to look up in our own zones before the next step.
@@ -99,7 +81,7 @@ impl ResolutionState {
         began_s: f64,
         client: &[u8],
         is_cd: bool,
-        is_refresh: bool,
+        purpose: Purpose,
     ) -> Self {
         ResolutionState {
             budget: Budget::new(resolver.settings.limits),
@@ -109,7 +91,10 @@ impl ResolutionState {
             actions: RefCell::default(),
             exchanges: RefCell::default(),
             in_progress: RefCell::default(),
-            is_refresh,
+            purpose,
+            has_due: Cell::default(),
+            is_hedge_due: Cell::default(),
+            sought: RefCell::default(),
             client: client.to_vec(),
             has_outcome: Cell::default(),
             upstream: Cell::default(),
@@ -122,13 +107,42 @@ impl ResolutionState {
     }
 
     /// Store the reply to the query *number*; return whether it was awaited.
-    pub fn feed(&self, number: usize, octets: Vec<u8>, rtt_s: f64) -> bool {
+    pub fn feed(&self, number: usize, octets: Vec<u8>, rtt_s: f64, now_s: f64) -> bool {
         let mut exchanges = self.exchanges.borrow_mut();
         let Some(exchange) = exchanges.get_mut(number).filter(|each| each.is_outstanding) else {
             return false;
         };
         exchange.reply = Some(Rc::new(Reply { octets, rtt_s, is_counted: Cell::new(false) }));
-        exchange.close()
+        exchange.close();
+        if exchange.role == Role::Measuring {
+            exchange.measure(now_s);
+        }
+        exchange.role == Role::Awaited
+    }
+
+    /// End the failed query *number*. Return False if a step waits for it, so that the resolution
+    /// must fall back. *is_fault*: the failure counts against the server.
+    pub fn fail_in_background(&self, number: usize, is_fault: bool, now_s: f64) -> bool {
+        let mut exchanges = self.exchanges.borrow_mut();
+        let Some(exchange) = exchanges.get_mut(number) else { return true };
+        if exchange.role != Role::Awaited {
+            exchange.fail(is_fault, now_s);
+        }
+        !exchange.is_outstanding
+    }
+
+    /// Return the time of the next hedge, at which the caller must call `wake`; infinite for none.
+    pub fn hedge_s(&self) -> f64 {
+        let exchanges = self.exchanges.borrow();
+        let awaited =
+            exchanges.iter().filter(|each| each.is_outstanding && each.role == Role::Awaited);
+        awaited.map(|each| each.hedge_s).fold(f64::INFINITY, f64::min)
+    }
+
+    /// Return whether a hedge is due. If so, it is sent when the resolution advances.
+    pub fn wake(&self, now_s: f64) -> bool {
+        self.is_hedge_due.set(now_s >= self.hedge_s());
+        self.is_hedge_due.get()
     }
 
     /// Return the time at which Python has to take over, because it runs the timers for stale
@@ -139,11 +153,12 @@ impl ResolutionState {
         self.began_s + self.resolver.strategy_s.min(share * client_timeout_s)
     }
 
-    /// Return whether the deadline, or the timeout of an outstanding query, has passed.
-    pub fn is_overdue(&self, now_s: f64) -> bool {
-        let has_timed_out =
-            |each: &Exchange| each.is_outstanding && now_s >= each.ask.sent_s + each.ask.timeout_s;
-        now_s >= self.deadline_s() || self.exchanges.borrow().iter().any(has_timed_out)
+    /// Return the number of the outstanding query that times out first, and the time of that.
+    pub fn next_timeout(&self) -> Option<(usize, f64)> {
+        let exchanges = self.exchanges.borrow();
+        let outstanding = exchanges.iter().filter(|each| each.is_outstanding);
+        let timeouts = outstanding.map(|each| (each.ask.number, each.until_s()));
+        timeouts.min_by(|one, other| one.1.total_cmp(&other.1))
     }
 
     pub(super) fn now(&self) -> f64 {
@@ -166,25 +181,26 @@ impl ResolutionState {
     /// step, and must not mistake its replies for those to a retry.
     pub(super) fn finish_step(&self, start: Checkpoint) {
         self.progress.borrow_mut().descents.truncate(start.descents);
-        self.exchanges.borrow_mut()[start.queries..].iter_mut().for_each(|each| each.reply = None);
+        for exchange in &mut self.exchanges.borrow_mut()[start.queries..] {
+            exchange.reply.take_if(|_| exchange.role == Role::Awaited);
+        }
     }
 
-    pub(super) fn send(&self, ask: Ask) -> Result<()> {
+    pub(super) fn send(&self, ask: Ask) -> Result<Rc<Ask>> {
         self.budget.queries.charge(1)?;
-        ask.server.asked.set(ask.server.asked.get() + 1);
-        ask.server.in_flight.set(ask.server.in_flight.get() + 1);
-        let ask = Rc::new(ask);
+        let ask = Rc::new(Ask { number: self.next_number(), ..ask });
         self.actions.borrow_mut().push(Action::Ask(ask.clone()));
-        self.exchanges.borrow_mut().push(Exchange { ask, reply: None, is_outstanding: true });
-        Ok(())
+        self.exchanges.borrow_mut().push(Exchange::new(ask.clone()));
+        Ok(ask)
     }
 
-    /// Wait for a reply to one of the queries with these *numbers*.
-    pub(super) async fn first_reply(&self, numbers: Range<usize>) -> (Rc<Ask>, Rc<Reply>) {
-        let replied = |each: &Exchange| Some((each.ask.clone(), each.reply.clone()?));
-        poll_fn(|_| {
-            let found = self.exchanges.borrow()[numbers.clone()].iter().find_map(replied);
-            found.map_or(Poll::Pending, Poll::Ready)
+    /// Wait for a reply to one of *asks*. Return None if a hedge is due first.
+    pub(super) async fn first_reply(&self, asks: &[Rc<Ask>]) -> Option<(Rc<Ask>, Rc<Reply>)> {
+        let replied =
+            |ask: &Rc<Ask>| Some((ask.clone(), self.exchanges.borrow()[ask.number].reply.clone()?));
+        poll_fn(|_| match (asks.iter().find_map(replied), self.is_hedge_due.take()) {
+            (None, false) => Poll::Pending,
+            (found, _) => Poll::Ready(found),
         })
         .await
     }

@@ -1,25 +1,27 @@
 //! The state that all resolutions of one resolver share.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
 use crate::access::Networks;
 use crate::resolver::cache::rrset_cache::RRsetCache;
 use crate::resolver::fallback::Fallback;
-use crate::resolver::question::Question;
+use crate::resolver::question::{Name, Question};
 use crate::resolver::settings::ResolverSettings;
 use crate::resolver::upstreams::address_table::AddressTable;
 use crate::resolver::upstreams::delegation::{Delegations, Glue};
 use crate::resolver::upstreams::name_servers::NameServers;
 use crate::resolver::upstreams::random_numbers::Rng;
+use crate::resolver::upstreams::shared_queries::SharedQueries;
 use crate::resolver::validator::validation::Validator;
 
 /// Maximum number of answered questions kept for Python's health statistics.
 const ANSWERED_MAX: usize = 32;
 /// Time to cache whether this node listens at an address.
 const OWN_ADDRESSES_S: f64 = 60.0;
+const INCOMPLETE_ZONES_MAX: usize = 8;
 const OWN_ADDRESSES_MAX: usize = 16_384;
 
 /// One resolver: its settings, and the caches that it shares with Python.
@@ -44,6 +46,8 @@ pub struct Resolver {
     pub own_addresses: OwnAddresses,
     /// The time allowed for a question before it fails, or is retried without the forwarders.
     pub strategy_s: f64,
+    /// The outstanding queries of the other workers, if there are any.
+    pub shared_queries: Option<Rc<SharedQueries>>,
     /// The source of random numbers.
     pub rng: Rng,
     /// Maximum number of questions waiting for the servers of one zone.
@@ -52,6 +56,8 @@ pub struct Resolver {
     pub paused_for: Cell<Option<Fallback>>,
     /// The questions that Python is asking servers about, each with the number of its resolutions.
     pub asked_by_python: RefCell<HashMap<Question, usize>>,
+    /// The zones of which Python should look up another name server in the background.
+    pub incomplete_zones: RefCell<HashSet<Name>>,
     /// The latest questions that servers have answered, with the time of each answer.
     pub answered: RefCell<VecDeque<(Question, f64)>>,
 }
@@ -62,6 +68,13 @@ impl Resolver {
     pub fn zone_asked<'q>(&self, qname: &'q [u8], now_s: f64) -> Option<&'q [u8]> {
         let delegation = self.delegations.deepest(qname, now_s)?;
         (!delegation.is_forwarder).then(|| &qname[qname.len() - delegation.apex.len()..])
+    }
+
+    pub(super) fn note_incomplete_zone(&self, apex: &[u8]) {
+        let mut zones = self.incomplete_zones.borrow_mut();
+        if zones.len() < INCOMPLETE_ZONES_MAX {
+            zones.insert(apex.to_vec());
+        }
     }
 
     pub(super) fn note_answer(&self, question: &Question, now_s: f64) {

@@ -1,25 +1,28 @@
 //! Runs the resolutions of one worker, each only once for all clients that ask the same question
 //! (`dns_node.resolver.pipeline.shared_questions`).
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::io;
-use std::os::fd::RawFd;
+use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
 use std::task::Poll;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::cached_reply::Key;
 use crate::counters::{Counter, Tally};
 use crate::recursion::watch::{Watch, CLOCK};
 use crate::resolver::fallback::Fallback;
 use crate::resolver::iterator::resolution_state::Action;
+use crate::resolver::pipeline::outstanding::Outstanding;
 use crate::resolver::pipeline::task::{Scope, Task, TaskKey, Waiter};
 use crate::resolver::policy::check::Answered;
-use crate::resolver::upstreams::datagrams::{Ask, Datagrams, Flight, Received};
+use crate::resolver::upstreams::datagrams::{Ask, Datagrams, Flight, Received, Waiting};
 use crate::transport::Transport;
 
-/// Interval between checks for timeouts.
-const TICK: Duration = Duration::from_millis(16);
+/// Interval between checks whether the workers whose queries were joined have died.
+const CLAIMS_CHECK: Duration = Duration::from_millis(100);
+/// The token of the socket with which other workers announce replies. No query has this ID.
+const OTHER_WORKERS: u64 = 0;
 
 /// The work that waits for Python.
 #[derive(Default)]
@@ -44,6 +47,11 @@ pub struct Questions {
     by_key: HashMap<TaskKey, u64>,
     /// The IDs of the tasks that are new, or have received a reply.
     ready: VecDeque<u64>,
+    /// The queries of the tasks that have sent any, including finished tasks.
+    outstanding: HashMap<u64, Outstanding>,
+    timers: BTreeSet<(Instant, u64)>,
+    /// The age at which a task falls back.
+    age_max: Duration,
     next_id: u64,
     watch: Watch,
 }
@@ -52,8 +60,21 @@ impl Questions {
     /// Return an empty set of questions, without scopes.
     pub fn new() -> io::Result<Self> {
         let (scopes, datagrams, for_python, tasks, by_key, ready) = Default::default();
+        let (outstanding, timers, age_max) = Default::default();
         let watch = Watch::new()?;
-        Ok(Questions { scopes, datagrams, for_python, tasks, by_key, ready, next_id: 0, watch })
+        Ok(Questions {
+            scopes,
+            datagrams,
+            for_python,
+            tasks,
+            by_key,
+            ready,
+            outstanding,
+            timers,
+            age_max,
+            next_id: 0,
+            watch,
+        })
     }
 
     /// Return the descriptor that is readable when there is work.
@@ -63,6 +84,11 @@ impl Questions {
 
     /// Replace the scopes. New clients do not join the questions that began under the old ones.
     pub fn configure(&mut self, scopes: Vec<Rc<Scope>>) {
+        if self.datagrams.shared.is_none() {
+            let shared = scopes.first().and_then(|scope| scope.resolver.shared_queries.clone());
+            self.datagrams.shared = shared
+                .filter(|shared| self.watch.add(shared.socket.as_raw_fd(), OTHER_WORKERS).is_ok());
+        }
         self.scopes = scopes;
         self.by_key.clear();
     }
@@ -133,8 +159,11 @@ impl Questions {
     /// Make `descriptor` readable now if work is left, and later for the timeouts.
     pub fn schedule(&mut self) {
         self.watch.set_alert(self.has_ready() || self.needs_python());
-        if !self.tasks.is_empty() {
-            self.watch.wind_up(Some(TICK));
+        if let Some(&(due, _)) = self.timers.first() {
+            self.watch.wind_up(due);
+        }
+        if self.datagrams.waits_for_others() {
+            self.watch.wind_up(Instant::now() + CLAIMS_CHECK);
         }
     }
 
@@ -148,116 +177,198 @@ impl Questions {
     ) -> Option<(Task, Answered)> {
         let id = self.ready.pop_front()?;
         let result = self.tasks.get_mut(&id)?.resolution.advance(now_s, is_ours);
-        match (result, self.execute(id, tally)) {
-            (Poll::Ready(Ok(answered)), _) => return Some((self.close(id)?, answered)),
+        match (result, self.execute(id, now_s, tally)) {
+            (Poll::Ready(Ok(answered)), _) => {
+                let task = self.close(id)?;
+                self.set_timer(id);
+                return Some((task, answered));
+            }
             (Poll::Ready(Err(reason)), _) => self.fall_back(id, reason),
             (Poll::Pending, false) => self.fall_back(id, Fallback::Server),
-            (Poll::Pending, true) => (),
+            (Poll::Pending, true) => self.set_timer(id),
         }
         None
     }
 
     /// Carry out the actions of the task *id*; return whether all its queries could be sent.
-    fn execute(&mut self, id: u64, tally: &mut Tally) -> bool {
-        let Some(task) = self.tasks.get_mut(&id) else { return false };
+    fn execute(&mut self, id: u64, now_s: f64, tally: &mut Tally) -> bool {
+        let Some(state) = self.tasks.get(&id).map(|task| task.resolution.state.clone()) else {
+            return false;
+        };
         let mut is_sent = true;
-        for action in task.resolution.state.actions.take() {
-            let ask = match action {
-                Action::Ask(ask) => ask,
-                Action::Forget(number) => {
-                    let flights = task.flights.iter().filter(|(other, _)| *other == number);
-                    flights.for_each(|&(_, flight)| self.datagrams.forget(flight, id));
-                    continue;
+        for action in state.actions.take() {
+            let queries =
+                self.outstanding.entry(id).or_insert_with(|| Outstanding::new(state.clone()));
+            queries.set_time(now_s);
+            match action {
+                Action::Forget(number) => drop(queries.forget(id, number, &mut self.datagrams)),
+                Action::Ask(ask) => {
+                    tally.add(Counter::UpstreamQueries, 1);
+                    tally.add(
+                        Counter::UpstreamStreams,
+                        usize::from(ask.transport != Transport::Udp),
+                    );
+                    if ask.transport == Transport::Udp && ask.server.address().is_some() {
+                        is_sent &= self.send(id, ask.number, now_s);
+                    } else {
+                        self.for_python.asks.push((id, ask));
+                    }
                 }
-            };
-            tally.add(Counter::UpstreamQueries, 1);
-            tally.add(Counter::UpstreamStreams, usize::from(ask.transport != Transport::Udp));
-            let Some(address) = ask.server.address().filter(|_| ask.transport == Transport::Udp)
-            else {
-                self.for_python.asks.push((id, ask));
-                continue;
-            };
-            match self.datagrams.send(&ask, address, id, &task.scope.resolver.rng, &self.watch) {
-                Some(flight) => task.flights.push((ask.number, flight)),
-                None => is_sent = false,
             }
         }
         is_sent
     }
 
-    /// Pass the reply to the query *number* to the task *id*, if it still waits for it.
+    /// Send the query *number* of the task *id* over UDP; return whether that was possible.
+    fn send(&mut self, id: u64, number: usize, now_s: f64) -> bool {
+        let Some(Outstanding { state, flights, .. }) = self.outstanding.get_mut(&id) else {
+            return false;
+        };
+        let ask = &state.exchanges.borrow()[number].ask;
+        let flight = self.datagrams.send(ask, id, now_s, &state.resolver.rng, &self.watch);
+        flights.extend(flight.map(|flight| (number, flight)));
+        flight.is_some()
+    }
+
+    /// Set the timer of the task *id* anew. Drop the queries of a finished task once all have ended.
+    fn set_timer(&mut self, id: u64) {
+        let Some(queries) = self.outstanding.get_mut(&id) else { return };
+        if let Some(due) = queries.timer {
+            self.timers.remove(&(due, id));
+        }
+        let state = &queries.state;
+        let timeout = state.next_timeout().map(|(_, until_s)| queries.instant_of(until_s));
+        let step = self.tasks.contains_key(&id).then(|| {
+            queries
+                .instant_of(state.hedge_s().min(state.deadline_s()))
+                .min(queries.began + self.age_max)
+        });
+        queries.timer = timeout.into_iter().chain(step).min();
+        if let Some(due) = queries.timer {
+            self.timers.insert((due, id));
+        } else {
+            self.outstanding.remove(&id);
+        }
+    }
+
+    /// Pass the reply to the query *number* to the task *id*, if the query is still outstanding.
     pub fn feed(&mut self, id: u64, number: usize, octets: Vec<u8>, rtt_s: f64) {
-        if self.tasks.get(&id).is_some_and(|task| task.resolution.state.feed(number, octets, rtt_s))
-        {
+        let Some(queries) = self.outstanding.get(&id) else { return };
+        if queries.state.feed(number, octets, rtt_s, queries.now_s()) {
             self.ready.push_back(id);
+        } else {
+            self.set_timer(id);
         }
     }
 
-    /// Fall back if the task *id* still waits for its query *number*, which has failed.
+    /// End the failed query *number* of the task *id*. The task falls back if it waits for it.
     pub fn fail(&mut self, id: u64, number: usize) {
-        let waits = |task: &Task| task.resolution.state.exchanges.borrow()[number].is_outstanding;
-        if self.tasks.get(&id).is_some_and(waits) {
-            self.fall_back(id, Fallback::Server);
+        self.end_query(id, number, true, Fallback::Server);
+    }
+
+    fn end_query(&mut self, id: u64, number: usize, is_fault: bool, reason: Fallback) {
+        let Some(queries) = self.outstanding.get(&id) else { return };
+        if queries.state.fail_in_background(number, is_fault, queries.now_s()) {
+            self.set_timer(id);
+        } else {
+            self.fall_back(id, reason);
         }
     }
 
-    /// Read the replies that have arrived, and fall back for tasks that are overdue or older than
-    /// *age_max*.
-    pub fn receive(&mut self, now_s: f64, age_max: Duration) {
-        let mut has_ticked = false;
+    /// Read the replies that have arrived, and run the timers. Tasks older than *age_max* fall back.
+    /// Return the number of background queries that have timed out.
+    pub fn receive(&mut self, now_s: f64, age_max: Duration) -> usize {
+        self.age_max = age_max;
+        let (mut has_ticked, mut is_woken) = (false, false);
         for event in 0..self.watch.look() {
             let token = self.watch.token(event);
             has_ticked |= token == CLOCK;
-            match self.datagrams.receive(token) {
-                Some((flight, Received::Reply(octets))) => {
-                    let rtt_s = (now_s - flight.ask.sent_s).max(0.0);
-                    for (id, number) in flight.waiting {
-                        self.feed(id, number, octets.clone(), rtt_s);
-                    }
-                }
-                Some((flight, Received::NearMiss)) => self.hand_over(flight, Fallback::Response),
-                Some((flight, Received::Failure)) => {
-                    flight.waiting.iter().for_each(|&(id, _)| self.fall_back(id, Fallback::Server));
-                }
-                None => (),
+            is_woken |= token == OTHER_WORKERS;
+            if let Some((waiting, received)) = self.datagrams.receive(token, now_s) {
+                self.deliver(waiting, received, now_s);
             }
         }
+        if let Some(shared) = self.datagrams.shared.as_ref().filter(|_| is_woken) {
+            let _ = shared.socket.recv(&mut []);
+        }
+        if has_ticked || is_woken {
+            for (waiting, received) in self.datagrams.receive_from_others(now_s) {
+                self.deliver(waiting, received, now_s);
+            }
+        }
+        let mut timeouts = 0;
         if has_ticked {
             self.watch.hear_clock();
-            self.expire(age_max);
+            let due: Vec<_> = self.timers.range(..(Instant::now(), 0)).map(|&(_, id)| id).collect();
+            due.into_iter().for_each(|id| self.on_timer(id, &mut timeouts));
+        }
+        timeouts
+    }
+
+    fn deliver(&mut self, waiting: Waiting, received: Received, now_s: f64) {
+        if let Received::NearMiss(flight) = received {
+            return self.hand_over(waiting, flight, Fallback::Response);
+        }
+        for (id, number) in waiting {
+            match &received {
+                Received::Reply(octets, rtt_s) => self.feed(id, number, octets.clone(), *rtt_s),
+                Received::Abandoned if self.send(id, number, now_s) => (),
+                Received::Abandoned => self.end_query(id, number, false, Fallback::Server),
+                _ => self.fail(id, number),
+            }
         }
     }
 
-    /// Fall back for the tasks that are overdue, or at least as old as *age_max*.
-    pub fn expire(&mut self, age_max: Duration) {
-        let is_overdue = |task: &Task| {
-            let (age, state) = (task.began.elapsed(), &task.resolution.state);
-            age >= age_max || state.is_overdue(state.began_s + age.as_secs_f64())
-        };
-        let overdue = self.tasks.iter().filter(|(_, task)| is_overdue(task));
-        for id in overdue.map(|(&id, _)| id).collect::<Vec<_>>() {
-            self.fall_back(id, Fallback::Timeout);
+    /// Handle a timeout or a due hedge of the task *id*.
+    fn on_timer(&mut self, id: u64, timeouts: &mut usize) {
+        let Some(queries) = self.outstanding.get(&id) else { return };
+        let (state, now_s) = (&queries.state, queries.now_s());
+        while let Some((number, _)) = state.next_timeout().filter(|&(_, until_s)| until_s <= now_s)
+        {
+            if !state.fail_in_background(number, true, now_s) {
+                return self.fall_back(id, Fallback::Timeout);
+            }
+            // Python counts the timeouts on its connections.
+            *timeouts += usize::from(queries.forget(id, number, &mut self.datagrams));
         }
-        if self.tasks.is_empty() {
-            self.watch.wind_up(None);
+        let is_late = now_s >= state.deadline_s() || queries.began.elapsed() >= self.age_max;
+        if is_late && self.tasks.contains_key(&id) {
+            self.fall_back(id, Fallback::Timeout);
+        } else if state.wake(now_s) {
+            self.ready.push_back(id);
+        } else {
+            self.set_timer(id);
+        }
+    }
+
+    /// Leave all tasks to Python.
+    pub fn fall_back_all(&mut self) {
+        for id in self.tasks.keys().copied().collect::<Vec<_>>() {
+            self.fall_back(id, Fallback::Timeout);
         }
     }
 
     /// Leave the task *id* to Python, with its open sockets.
     fn fall_back(&mut self, id: u64, reason: Fallback) {
-        let Some(task) = self.close(id) else { return };
-        for &(_, flight) in &task.flights {
-            if let Some(flight) = self.datagrams.take(flight) {
-                self.hand_over(flight, reason);
+        let task = self.close(id);
+        if let Some(queries) = self.outstanding.remove(&id) {
+            if let Some(due) = queries.timer {
+                self.timers.remove(&(due, id));
+            }
+            for (number, flight) in queries.flights {
+                match self.datagrams.take(flight) {
+                    Some((waiting, flight)) => self.hand_over(waiting, flight, reason),
+                    None => self.datagrams.forget(flight, id, number),
+                }
             }
         }
-        self.for_python.fallbacks.push((task, reason));
+        self.for_python.fallbacks.extend(task.map(|task| (task, reason)));
     }
 
-    /// Leave *flight* to Python, with all tasks that wait for it.
-    fn hand_over(&mut self, flight: Flight, reason: Fallback) {
+    /// Leave *flight* to Python, with all tasks that are *waiting* for it.
+    fn hand_over(&mut self, waiting: Waiting, flight: Flight, reason: Fallback) {
         self.watch.remove(&flight.socket);
-        flight.waiting.iter().for_each(|&(id, _)| self.fall_back(id, reason));
+        waiting.into_iter().for_each(|(id, number)| self.end_query(id, number, false, reason));
         self.for_python.flights.push(flight);
     }
 }

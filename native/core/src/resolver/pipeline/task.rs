@@ -8,7 +8,7 @@ use crate::decision::Facts;
 use crate::recursion::admission::Admitted;
 use crate::resolver::fallback::Fallback;
 use crate::resolver::iterator::resolution::Resolution;
-use crate::resolver::iterator::resolution_state::ResolutionState;
+use crate::resolver::iterator::resolution_state::{Purpose, ResolutionState};
 use crate::resolver::iterator::resolver::Resolver;
 use crate::resolver::policy::check::{Answered, Policy, PolicyRequest};
 use crate::resolver::question::Question;
@@ -73,18 +73,15 @@ pub struct Task {
     pub resolution: Resolution<Answered>,
     /// The waiting clients; none for a prefetch.
     pub waiters: Vec<Waiter>,
-    /// The number of each query that was sent over UDP, with the ID of its flight.
-    pub flights: Vec<(usize, u64)>,
-    /// When the task began, by the monotonic clock.
-    pub began: Instant,
 }
 
 impl Task {
     /// Return the task that resolves *key* for the netblock *client*, or prefetches it for nobody.
     pub fn new(key: TaskKey, scope: Rc<Scope>, client: Option<&[u8]>, now_s: f64) -> Self {
         let (resolver, policy) = (scope.resolver.clone(), scope.policy.clone());
-        let (netblock, is_refresh) = (client.unwrap_or_default(), client.is_none());
-        let state = ResolutionState::new(resolver, now_s, netblock, key.is_cd, is_refresh);
+        let netblock = client.unwrap_or_default();
+        let purpose = client.map_or(Purpose::Prefetch, |_| Purpose::Client);
+        let state = ResolutionState::new(resolver, now_s, netblock, key.is_cd, purpose);
         let request =
             PolicyRequest { question: key.question.clone(), is_do: key.is_do, is_cd: key.is_cd };
         let resolution = Resolution::new(state, async move |state| {
@@ -95,13 +92,6 @@ impl Task {
                 .check(&request, &state.now_s, async |question| state.resolve(question).await)
                 .await
         });
-        Task {
-            key,
-            scope,
-            resolution,
-            waiters: Vec::new(),
-            flights: Vec::new(),
-            began: Instant::now(),
-        }
+        Task { key, scope, resolution, waiters: Vec::new() }
     }
 }

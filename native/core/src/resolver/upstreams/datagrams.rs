@@ -1,6 +1,7 @@
 //! Outgoing queries over UDP, each from a new socket on a random port (RFC 5452).
 //!
-//! Concurrent queries with the same question and server share one *flight* (section 5).
+//! Concurrent queries with the same question and server share one *flight* (section 5), even
+//! if they are those of different workers.
 
 use std::collections::HashMap;
 use std::io::{self, ErrorKind};
@@ -13,6 +14,7 @@ use crate::resolver::question::Question;
 use crate::resolver::upstreams::message::is_reply;
 use crate::resolver::upstreams::name_servers::NameServer;
 use crate::resolver::upstreams::random_numbers::Rng;
+use crate::resolver::upstreams::shared_queries::{Claim, Joined, Sender, SharedQueries};
 use crate::transport::Transport;
 
 /// Maximum number of random ports to try when binding fails.
@@ -36,6 +38,12 @@ pub struct Ask {
     pub query: Vec<u8>,
     /// The optional features that the message uses: `CASE`, `COOKIE` and `EDNS`.
     pub features: u8,
+    /// The group in which a timeout is counted.
+    pub kind: u8,
+    /// Whether the query is a hedge or a probe.
+    pub is_extra: bool,
+    /// Whether the query repeats one that is overdue, so that it must not just join that one.
+    pub is_repeat: bool,
     /// The netblock of the client that has caused the query.
     pub client: Vec<u8>,
     /// When the query was made.
@@ -44,36 +52,45 @@ pub struct Ask {
     pub timeout_s: f64,
 }
 
-/// The server, question, header flags and optional features of a query.
-type FlightKey = (SocketAddr, Question, [u8; 2], u8);
+/// The server, question, header flags and optional features of a query, and whether it is a repeat.
+type FlightKey = (SocketAddr, Question, [u8; 2], u8, bool);
 
-/// An outstanding query, and the tasks that wait for its reply.
+/// The ID of each task that waits for a reply, with the number of its query.
+pub type Waiting = Vec<(u64, usize)>;
+
+/// An outstanding query of this worker.
 pub struct Flight {
     /// The query that was sent.
     pub ask: Rc<Ask>,
     /// The connected socket.
     pub socket: UdpSocket,
-    /// The ID of each waiting task, with the number of its query.
-    pub waiting: Vec<(u64, usize)>,
     /// The number of datagrams that did not match the query.
     pub near_misses: usize,
-    key: FlightKey,
+    sent_s: f64,
+    claim: Option<Claim>,
 }
 
-/// The result of reading the socket of a flight.
+/// What has become of a query.
 pub enum Received {
-    /// The reply.
-    Reply(Vec<u8>),
+    /// The reply, with its round-trip time.
+    Reply(Vec<u8>, f64),
     /// A datagram that does not match the query, and may be forged.
-    NearMiss,
+    NearMiss(Flight),
     /// An ICMP error.
     Failure,
+    /// Nothing: the worker that had claimed the query has given up, so it must be sent again.
+    Abandoned,
 }
 
-/// The outstanding queries of one worker.
+/// The queries that the tasks of one worker wait for.
 pub struct Datagrams {
-    flights: HashMap<u64, Flight>,
+    /// The queries of the other workers, if there are any.
+    pub shared: Option<Rc<SharedQueries>>,
+    waiting: HashMap<u64, (FlightKey, Waiting)>,
     by_key: HashMap<FlightKey, u64>,
+    /// Each query in `waiting` is either here or in `of_others`.
+    flights: HashMap<u64, Flight>,
+    of_others: HashMap<u64, Claim>,
     next_id: u64,
     buffer: Box<[u8]>,
     /// The number of queries that have shared the reply to an identical query.
@@ -82,8 +99,17 @@ pub struct Datagrams {
 
 impl Default for Datagrams {
     fn default() -> Self {
-        let (flights, by_key) = Default::default();
-        Datagrams { flights, by_key, next_id: 0, buffer: vec![0; 65_535].into(), joined: 0 }
+        let (shared, waiting, by_key, flights, of_others) = Default::default();
+        Datagrams {
+            shared,
+            waiting,
+            by_key,
+            flights,
+            of_others,
+            next_id: 0,
+            buffer: vec![0; 65_535].into(),
+            joined: 0,
+        }
     }
 }
 
@@ -93,70 +119,119 @@ impl Datagrams {
         self.flights.len()
     }
 
-    /// Send *ask* to *address* for *task*, or join an identical query. Return the ID of the flight,
-    /// which is its token in *watch*, or None if Python has to send the query.
+    /// Return whether a task waits for the query of another worker.
+    pub fn waits_for_others(&self) -> bool {
+        !self.of_others.is_empty()
+    }
+
+    /// Send *ask* for *task*, or join an identical query. Return the ID of the query, which is its
+    /// token in *watch*, or None if Python has to send it.
     pub fn send(
         &mut self,
         ask: &Rc<Ask>,
-        address: SocketAddr,
         task: u64,
+        now_s: f64,
         rng: &Rng,
         watch: &Watch,
     ) -> Option<u64> {
-        let key = (address, ask.question.clone(), [ask.query[2], ask.query[3]], ask.features);
+        let (address, flags) = (ask.server.address()?, [ask.query[2], ask.query[3]]);
+        let key = (address, ask.question.clone(), flags, ask.features, ask.is_repeat);
         if let Some(&id) = self.by_key.get(&key) {
-            self.flights.get_mut(&id)?.waiting.push((task, ask.number));
+            self.waiting.get_mut(&id)?.1.push((task, ask.number));
             self.joined += 1;
             return Some(id);
         }
         // Only Python knows how many timed-out queries a silent server may still be working on.
-        let is_overloaded =
-            ask.server.timeouts.get() > 0 || ask.server.in_flight.get() > SERVER_DATAGRAMS_MAX;
-        if is_overloaded || self.flights.len() >= FLIGHTS_MAX {
+        let is_silent = ask.server.timeouts.get() > 0 && !ask.is_extra;
+        if is_silent
+            || ask.server.in_flight.get() > SERVER_DATAGRAMS_MAX
+            || self.flights.len() >= FLIGHTS_MAX
+        {
             return None;
         }
-        let socket = connect(address, rng).ok()?;
         self.next_id += 1;
-        watch.add(socket.as_raw_fd(), self.next_id).ok()?;
-        socket.send(&ask.query).ok()?;
-        self.by_key.insert(key.clone(), self.next_id);
-        let waiting = vec![(task, ask.number)];
-        let flight = Flight { ask: ask.clone(), socket, waiting, near_misses: 0, key };
-        self.flights.insert(self.next_id, flight);
-        Some(self.next_id)
+        let id = self.next_id;
+        match self.shared.as_ref().map_or(Sender::Own(None), |shared| shared.begin(&key, now_s)) {
+            Sender::Other(claim) => {
+                self.of_others.insert(id, claim);
+                self.joined += 1;
+            }
+            Sender::Own(claim) => {
+                let sent = connect(address, rng).and_then(|socket| {
+                    watch.add(socket.as_raw_fd(), id)?;
+                    socket.send(&ask.query).and(Ok(socket))
+                });
+                let socket = sent.inspect_err(|_| self.release(claim, b"", 0.0)).ok()?;
+                self.flights.insert(
+                    id,
+                    Flight { ask: ask.clone(), socket, near_misses: 0, sent_s: now_s, claim },
+                );
+            }
+        }
+        self.by_key.insert(key.clone(), id);
+        self.waiting.insert(id, (key, vec![(task, ask.number)]));
+        Some(id)
     }
 
-    /// Read the socket of the flight *id*. If anything has arrived, remove and return the flight.
-    pub fn receive(&mut self, id: u64) -> Option<(Flight, Received)> {
-        let flight = self.flights.get_mut(&id)?;
-        let received = match flight.socket.recv(&mut self.buffer) {
-            Ok(size) if is_reply(&flight.ask.query, &self.buffer[..size]) => {
-                Received::Reply(self.buffer[..size].to_vec())
+    /// Read the socket of the query *id*. If anything has arrived, end the query.
+    pub fn receive(&mut self, id: u64, now_s: f64) -> Option<(Waiting, Received)> {
+        let read = self.flights.get(&id)?.socket.recv(&mut self.buffer);
+        if read.as_ref().is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
+            return None;
+        }
+        let flight = self.flights.remove(&id)?;
+        let (claim, rtt_s) = (flight.claim, (now_s - flight.sent_s).max(0.0));
+        let received = match read.map(|size| &self.buffer[..size]) {
+            Ok(reply) if is_reply(&flight.ask.query, reply) => {
+                Received::Reply(reply.to_vec(), rtt_s)
             }
-            Ok(_) => {
-                flight.near_misses += 1;
-                Received::NearMiss
-            }
-            Err(error) if error.kind() == ErrorKind::WouldBlock => return None,
+            Ok(_) => Received::NearMiss(Flight { near_misses: 1, ..flight }),
             Err(_) => Received::Failure,
         };
-        Some((self.take(id)?, received))
+        match &received {
+            Received::Reply(reply, _) => self.release(claim, reply, rtt_s),
+            _ => self.release(claim, b"", 0.0),
+        }
+        Some((self.end(id), received))
     }
 
-    /// Remove and return the flight *id*, if it is still outstanding.
-    pub fn take(&mut self, id: u64) -> Option<Flight> {
+    /// End the queries that other workers have finished or abandoned.
+    pub fn receive_from_others(&mut self, now_s: f64) -> Vec<(Waiting, Received)> {
+        let poll = |(&id, &claim)| match self.shared.as_ref()?.poll(claim, now_s) {
+            Joined::Waiting => None,
+            Joined::Replied(reply, rtt_s) => Some((id, Received::Reply(reply, rtt_s))),
+            Joined::Abandoned => Some((id, Received::Abandoned)),
+        };
+        let ended: Vec<_> = self.of_others.iter().filter_map(poll).collect();
+        ended.into_iter().map(|(id, received)| (self.end(id), received)).collect()
+    }
+
+    /// End the query *id* and return its flight, if this worker has sent it.
+    pub fn take(&mut self, id: u64) -> Option<(Waiting, Flight)> {
         let flight = self.flights.remove(&id)?;
-        self.by_key.remove(&flight.key);
-        Some(flight)
+        self.release(flight.claim, b"", 0.0);
+        Some((self.end(id), flight))
     }
 
-    /// Stop waiting for the flight *id* on behalf of *task*.
-    pub fn forget(&mut self, id: u64, task: u64) {
-        if let Some(flight) = self.flights.get_mut(&id) {
-            flight.waiting.retain(|&(other, _)| other != task);
-            if flight.waiting.is_empty() {
-                self.take(id);
-            }
+    /// Stop waiting for the query *id* on behalf of the query *number* of *task*.
+    pub fn forget(&mut self, id: u64, task: u64, number: usize) {
+        let Some((_, waiting)) = self.waiting.get_mut(&id) else { return };
+        waiting.retain(|&other| other != (task, number));
+        if waiting.is_empty() && self.take(id).is_none() {
+            self.end(id);
+        }
+    }
+
+    fn end(&mut self, id: u64) -> Waiting {
+        let Some((key, waiting)) = self.waiting.remove(&id) else { return Waiting::new() };
+        self.of_others.remove(&id);
+        self.by_key.remove(&key);
+        waiting
+    }
+
+    fn release(&self, claim: Option<Claim>, reply: &[u8], rtt_s: f64) {
+        if let Some((shared, claim)) = self.shared.as_ref().zip(claim) {
+            shared.finish(claim, reply, rtt_s);
         }
     }
 }

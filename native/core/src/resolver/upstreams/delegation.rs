@@ -1,6 +1,7 @@
 //! Delegations: which servers serve a zone, according to its parent zone
 //! (`dns_node.resolver.upstreams.delegation`).
 
+mod packed;
 mod zone_load;
 
 use std::cell::{Cell, RefCell};
@@ -11,13 +12,14 @@ use std::rc::Rc;
 use hashlink::LinkedHashMap;
 
 use crate::name::is_at_or_below;
-use crate::resolver::cache::packing::{pack_negative, unpack_negative};
+use crate::resolver::cache::shared_store::SharedTable;
 use crate::resolver::question::{
-    ancestors, parent, Claim, Name, OwnedRRset, Question, ALLOCATION_OCTETS, NOERROR, ROOT,
+    ancestors, parent, Claim, Name, Question, ALLOCATION_OCTETS, ROOT,
 };
 use crate::resolver::upstreams::name_servers::NameServer;
 use crate::rrtypes::{A, AAAA, DS, NS};
 use crate::transport::Transport;
+use packed::PackedDs;
 pub use zone_load::ZoneLoad;
 
 /// The memory of a delegation, besides its names, glue and DS records.
@@ -29,45 +31,6 @@ const CUT_FAILURE_MAX_S: f64 = 60.0;
 
 /// Names of servers, each with the addresses that the parent zone supplied.
 pub type Glue = Vec<(Name, Vec<IpAddr>)>;
-
-/// The DS part of a referral. It is rarely read twice, so it is packed to save memory.
-#[derive(Debug)]
-struct PackedDs {
-    rrsets: Box<[u8]>,
-    /// The length of the name of the zone that sent the referral.
-    zone_octets: Option<u8>,
-    said_s: Option<f64>,
-    /// The memory that the records count for.
-    size_octets: usize,
-}
-
-impl PackedDs {
-    fn new(claim: Claim) -> Self {
-        let mut rrsets = claim.answer;
-        rrsets.extend(claim.authority);
-        PackedDs {
-            rrsets: pack_negative(&rrsets, 0).as_slice().into(),
-            zone_octets: claim.zone.map(|zone| zone.len() as u8),
-            said_s: claim.said_s,
-            size_octets: rrsets.iter().map(OwnedRRset::data_octets).sum(),
-        }
-    }
-
-    fn unpack(&self, apex: &[u8]) -> Option<Claim> {
-        let (_, rrsets) = unpack_negative(&self.rrsets)?;
-        let (answer, authority) = rrsets.into_iter().partition(|owned| owned.rrtype == DS);
-        let zone = ancestors(apex).find(|name| Some(name.len() as u8) == self.zone_octets);
-        Some(Claim {
-            question: Question::new(apex, DS),
-            rcode: NOERROR,
-            answer,
-            authority,
-            zone: zone.map(Name::from),
-            is_open: false,
-            said_s: self.said_s,
-        })
-    }
-}
 
 /// A zone cut: the name servers of a zone, its glue and its backoff state.
 #[derive(Debug)]
@@ -139,6 +102,11 @@ impl Delegation {
     /// Return the DS part of the referral, or None if it is unknown.
     pub fn ds(&self) -> Option<Claim> {
         self.ds.as_ref()?.unpack(&self.apex)
+    }
+
+    /// Whether the referral had DS records.
+    pub fn is_signed(&self) -> bool {
+        self.ds.as_ref().is_some_and(|ds| ds.is_signed)
     }
 
     /// Return the glue addresses of *name*.
@@ -223,12 +191,13 @@ pub struct Delegations {
     configured: ByApex,
     size_octets: Cell<usize>,
     size_octets_max: usize,
+    shared: Option<SharedTable>,
 }
 
 impl Delegations {
-    /// Return an empty table.
-    pub fn new(size_octets_max: usize) -> Self {
-        Delegations { size_octets_max, ..Self::default() }
+    /// Return an empty table in front of *shared*, the table of all workers.
+    pub fn new(size_octets_max: usize, shared: Option<SharedTable>) -> Self {
+        Delegations { size_octets_max, shared, ..Self::default() }
     }
 
     /// Return the number of learnt delegations.
@@ -295,6 +264,13 @@ impl Delegations {
         if self.is_configured(&delegation.apex) {
             return;
         }
+        if let Some(shared) = self.shared.as_ref().filter(|_| delegation.servers.is_empty()) {
+            shared.put(&delegation.apex, b"", &delegation.pack());
+        }
+        self.store(delegation);
+    }
+
+    fn store(&self, delegation: Rc<Delegation>) {
         if let Some(old) = self.forget(&delegation.apex) {
             delegation.inherit(&old);
         }
@@ -321,7 +297,9 @@ impl Delegations {
 
     /// Remove the learnt delegations at and below *apex*; return their number.
     pub fn flush(&self, apex: &[u8]) -> usize {
-        self.forget_oldest(usize::MAX, |delegation| is_at_or_below(&delegation.apex, apex))
+        let own =
+            self.forget_oldest(usize::MAX, |delegation| is_at_or_below(&delegation.apex, apex));
+        self.shared.as_ref().map_or(own, |shared| shared.remove(|key| is_at_or_below(key, apex)))
     }
 
     /// Remove the expired delegations among the *entries_max* oldest; return their number.
@@ -338,12 +316,15 @@ impl Delegations {
     }
 
     fn find_learnt(&self, apex: &[u8], now_s: f64) -> Option<Rc<Delegation>> {
-        let found = self.learnt.borrow().get(apex)?.clone();
-        if found.expires_s <= now_s {
+        let own = self.learnt.borrow().get(apex).cloned();
+        if let Some(own) = own {
+            if own.expires_s > now_s {
+                return Some(own);
+            }
             self.forget(apex);
-            return None;
         }
-        Some(found)
+        let found = Delegation::unpack(apex, &self.shared.as_ref()?.get(apex, b"")?)?;
+        (found.expires_s > now_s).then(|| Rc::new(found)).inspect(|found| self.store(found.clone()))
     }
 
     fn evict(&self) {

@@ -7,3 +7,4 @@ pub mod message;
 pub mod name_servers;
 pub mod random_numbers;
 pub mod response_classifier;
+pub mod shared_queries;

@@ -4,6 +4,7 @@
 
 mod capabilities;
 mod ignored_queries;
+mod shared_state;
 
 use std::any::Any;
 use std::cell::{Cell, OnceCell, RefCell};
@@ -15,6 +16,7 @@ use std::rc::Rc;
 
 use hashlink::LinkedHashMap;
 
+use crate::resolver::cache::shared_store::SharedTable;
 use crate::transport::Transport;
 pub use capabilities::{Capabilities, CASE, COOKIE, EDNS};
 use ignored_queries::{pause_s, IgnoredQueries, SILENT_MAX};
@@ -28,7 +30,11 @@ const ALONE_TIMEOUT_S: f64 = 1.25;
 const TIMEOUT_MIN_S: f64 = 0.25;
 const TIMEOUT_MAX_S: f64 = 3.0;
 const UNKNOWN_RTT_S: f64 = 0.12;
-const BAND_S: f64 = 0.03;
+const RISE: f64 = 1.1;
+const UNKNOWN_OVERDUE_S: f64 = 0.2;
+const JITTER_S: f64 = 0.01;
+const PROBE_S: f64 = 1.0;
+const PROBE_ONE_IN: u64 = 32;
 const LAME_S: f64 = 60.0;
 const FAMILY_FAILURES_MAX: u32 = 3;
 const FAMILY_PAUSE_S: f64 = 60.0;
@@ -73,6 +79,7 @@ pub struct ConfiguredServer {
 #[derive(Debug, Default)]
 pub struct NameServer {
     address: Option<SocketAddr>,
+    shared: Option<shared_state::Place>,
     transports: Box<[(Transport, Transport)]>,
     /// The binding's description of the server, which the core does not read.
     pub description: OnceCell<Box<dyn Any>>,
@@ -94,6 +101,10 @@ pub struct NameServer {
     pub timeouts: Cell<u32>,
     /// The smoothed round-trip time; negative if unknown.
     pub rtt_s: Cell<f64>,
+    /// About the shortest of the recent round trips, with a penalty for failures.
+    pub expected_s: Cell<f64>,
+    /// The time of the last probe.
+    pub probed_s: Cell<f64>,
     /// The time of the last reply.
     pub replied_s: Cell<f64>,
     /// The time until which TCP replaces UDP.
@@ -169,6 +180,13 @@ impl NameServer {
         TIMEOUT_MAX_S.min(timeout_s * f64::from(1 << doublings.min(4)))
     }
 
+    /// Return the time after which a query is more likely lost than slow.
+    pub fn overdue_s(&self) -> f64 {
+        self.known_rtt_s().map_or(UNKNOWN_OVERDUE_S, |rtt_s| {
+            rtt_s + (rtt_s / 4.0).max(4.0 * self.rtt_variation_s.get()) + JITTER_S
+        })
+    }
+
     /// Record a reply to a query of *kind* after *rtt_s* (RFC 6298 section 2).
     pub fn note_reply(&self, rtt_s: f64, kind: u8) {
         self.answered.set(self.answered.get() + 1);
@@ -176,11 +194,13 @@ impl NameServer {
         self.family.note_reply();
         self.clear_timeouts();
         if let Some(smoothed_s) = self.known_rtt_s() {
+            self.expected_s.set(rtt_s.min(self.expected_s.get() * RISE + JITTER_S / 100.0));
             let (difference_s, variation_s) = (rtt_s - smoothed_s, self.rtt_variation_s.get());
             self.rtt_s.set(smoothed_s + difference_s / 8.0);
             self.rtt_variation_s.set(variation_s + (difference_s.abs() - variation_s) / 4.0);
         } else {
             self.rtt_s.set(rtt_s);
+            self.expected_s.set(rtt_s);
             self.rtt_variation_s.set(rtt_s / 2.0);
         }
     }
@@ -195,6 +215,7 @@ impl NameServer {
         let timeouts = self.timeouts.get().saturating_add(1);
         self.failed_s.set(now_s);
         self.timeouts.set(timeouts);
+        self.demote();
         if self.known_rtt_s().is_none() && timeouts == 1 {
             self.family.note_unreachable(now_s); // Some networks silently drop a whole family.
         }
@@ -214,6 +235,7 @@ impl NameServer {
     pub fn forget_failures(&self) {
         self.clear_timeouts();
         self.ignored.take();
+        self.expected_s.set(self.expected_s.get().min(self.known_rtt_s().unwrap_or(UNKNOWN_RTT_S)));
     }
 
     /// Record that the server does not serve the zone at *apex* for queries of *kind*.
@@ -255,13 +277,13 @@ impl NameServer {
         self.ignored.borrow_mut().reopen(kind);
     }
 
-    /// Return the expected response time, with a penalty for recent timeouts.
-    pub fn expected_s(&self) -> f64 {
-        let penalty_s = f64::from(self.timeouts.get()) * FIRST_TIMEOUT_S;
-        self.known_rtt_s().unwrap_or(UNKNOWN_RTT_S) + penalty_s
+    /// Prefer other servers until this one replies again.
+    pub fn demote(&self) {
+        self.expected_s.set(self.expected_s.get() + FIRST_TIMEOUT_S);
     }
 
-    fn known_rtt_s(&self) -> Option<f64> {
+    /// Return the smoothed round-trip time, if the server has ever replied.
+    pub fn known_rtt_s(&self) -> Option<f64> {
         Some(self.rtt_s.get()).filter(|&rtt_s| rtt_s >= 0.0)
     }
 
@@ -296,6 +318,15 @@ enum Key {
     Configured(String),
 }
 
+impl Key {
+    fn octets(&self) -> Box<[u8]> {
+        match self {
+            Key::Address(address) => address.to_string().as_bytes().into(),
+            Key::Configured(id) => id.as_bytes().into(),
+        }
+    }
+}
+
 type Known = LinkedHashMap<Key, Rc<NameServer>, RandomState>;
 
 /// All known servers. Their number is limited.
@@ -304,12 +335,17 @@ pub struct NameServers {
     known: RefCell<Known>,
     families: [Rc<Family>; 2],
     servers_max: usize,
+    shared: Option<Rc<SharedTable>>,
 }
 
 impl NameServers {
-    /// Return an empty table.
-    pub fn new(size_octets_max: usize) -> Self {
-        NameServers { servers_max: size_octets_max / SERVER_OCTETS, ..Self::default() }
+    /// Return an empty table in front of *shared*, the table of all workers.
+    pub fn new(size_octets_max: usize, shared: Option<SharedTable>) -> Self {
+        NameServers {
+            servers_max: size_octets_max / SERVER_OCTETS,
+            shared: shared.map(Rc::new),
+            ..Self::default()
+        }
     }
 
     /// Whether an address family has recently seemed unreachable.
@@ -353,12 +389,18 @@ impl NameServers {
             evict(&mut known, self.servers_max);
         }
         let family = ip.map(|ip| self.families[usize::from(ip.is_ipv6())].clone());
+        let shared = self.shared.clone().map(|table| (table, key.octets()));
+        // Workers that share a query must expect the same cookie in its reply.
+        let cookie = shared.iter().flat_map(|(table, key)| table.hasher().hash(key).to_le_bytes());
         let server = Rc::new(NameServer {
+            client_cookie: RefCell::new(cookie.collect()),
+            shared,
             address,
             transports: transports.into(),
             family: family.unwrap_or_default(),
             is_private: Cell::new(ip.is_some_and(is_private)),
             rtt_s: Cell::new(-1.0),
+            expected_s: Cell::new(UNKNOWN_RTT_S),
             ..NameServer::default()
         });
         known.insert(key, server.clone());
@@ -382,28 +424,51 @@ fn evict(known: &mut Known, servers_max: usize) {
 
 /// Return the server for the first query of *kind* to the zone at *apex*, or None if all
 /// *candidates* are lame or in backoff.
-///
-/// *random* picks one of the fastest servers. One time in twenty, speed is ignored, so that the
-/// measured round-trip times stay current.
 pub fn choose(
     candidates: &[Rc<NameServer>],
     apex: &[u8],
     now_s: f64,
-    random: u32,
     kind: u8,
 ) -> Option<Rc<NameServer>> {
-    let mut usable: Vec<_> = candidates.iter().collect();
+    let rank =
+        |server: &NameServer| (server.family.last_until_s.get() > now_s, server.expected_s.get());
+    candidates
+        .iter()
+        .filter(|server| !server.is_paused(now_s, Some(kind)) && !server.is_lame(apex, now_s, kind))
+        .reduce(|best, server| if rank(server) < rank(best) { server } else { best })
+        .cloned()
+}
+
+/// Return a server whose distance is worth measuring, if there is one: a server that is new or has
+/// failed, or now and then, depending on *random*, any other.
+pub fn choose_probe(
+    candidates: &[Rc<NameServer>],
+    now_s: f64,
+    random: u64,
+) -> Option<Rc<NameServer>> {
+    let is_any = random % PROBE_ONE_IN == PROBE_ONE_IN - 1;
+    let is_due = |server: &&Rc<NameServer>| {
+        let timeouts = server.timeouts.get();
+        (is_any || server.known_rtt_s().is_none() || timeouts > 0)
+            && now_s >= server.probed_s.get() + PROBE_S * f64::from(4u32.pow(timeouts.min(4)))
+    };
+    let due = candidates.iter().filter(is_due);
+    due.min_by(|one, other| one.probed_s.get().total_cmp(&other.probed_s.get())).cloned()
+}
+
+/// Return the *servers* that are not lame, in backoff or in an unreachable address family, the
+/// nearest first.
+pub fn usable_servers(
+    servers: &[Rc<NameServer>],
+    apex: &[u8],
+    now_s: f64,
+    kind: u8,
+) -> Vec<Rc<NameServer>> {
+    let mut usable = servers.to_vec();
     usable.retain(|server| {
-        !server.is_paused(now_s, Some(kind)) && !server.is_lame(apex, now_s, kind)
+        server.family.last_until_s.get() <= now_s
+            && !(server.is_paused(now_s, Some(kind)) || server.is_lame(apex, now_s, kind))
     });
-    let is_reachable = |server: &&Rc<NameServer>| server.family.last_until_s.get() <= now_s;
-    if usable.iter().any(is_reachable) {
-        usable.retain(is_reachable);
-    }
-    if random % 20 > 0 {
-        let limit_s = usable.iter().map(|server| server.expected_s()).reduce(f64::min)? + BAND_S;
-        usable.retain(|server| server.expected_s() <= limit_s);
-    }
-    let at = (random as usize >> 8).checked_rem(usable.len())?;
-    Some(usable[at].clone())
+    usable.sort_by(|one, other| one.expected_s.get().total_cmp(&other.expected_s.get()));
+    usable
 }

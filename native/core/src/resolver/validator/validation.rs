@@ -91,6 +91,12 @@ impl Validator {
         self.anchors().closest_negative(name, now_s).is_some()
     }
 
+    /// Return whether the chain of trust for *name* begins at or above its ancestor *zone*.
+    pub fn is_validated_from(&self, zone: &[u8], name: &[u8], now_s: f64) -> bool {
+        !self.has_negative_anchor(name, now_s)
+            && self.anchors().closest(name).is_some_and(|anchor| anchor.len() <= zone.len())
+    }
+
     /// Remove the cached status of *zone* if it is bogus, so that the zone is validated again.
     pub fn forget_bogus(&self, zone: &[u8], now_s: f64) {
         let mut statuses = self.zone_statuses();

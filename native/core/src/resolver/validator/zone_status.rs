@@ -6,6 +6,8 @@ use std::rc::Rc;
 use hashlink::LinkedHashMap;
 
 use crate::name::is_at_or_below;
+use crate::resolver::cache::packing::{Reader, Writer};
+use crate::resolver::cache::shared_store::SharedTable;
 use crate::resolver::question::{ExtendedError, Security};
 use crate::resolver::validator::keys::ZoneKey;
 
@@ -33,6 +35,43 @@ pub struct ZoneStatus {
 }
 
 impl ZoneStatus {
+    fn pack(&self) -> Vec<u8> {
+        let mut writer = Writer::new();
+        writer.array(6);
+        writer.number(self.security as u32);
+        writer.time(self.expires_s);
+        writer.time(self.made_s);
+        writer.array(self.keys.len());
+        self.keys.iter().for_each(|key| writer.octets(key.rdata()));
+        writer.array(self.error.iter().len());
+        if let Some(error) = &self.error {
+            writer.array(2);
+            writer.number(error.code.into());
+            writer.octets(error.text.as_bytes());
+        }
+        writer.number(self.is_cut.into());
+        writer.finish()
+    }
+
+    fn unpack(zone: &[u8], packed: &[u8]) -> Option<Self> {
+        let mut reader = Reader(packed);
+        let error = |reader: &mut Reader| {
+            reader.array()?;
+            let code = reader.number()? as u16;
+            Some(ExtendedError { code, text: String::from_utf8_lossy(reader.octets()?).into() })
+        };
+        reader.array()?;
+        Some(ZoneStatus {
+            zone: zone.into(),
+            security: *Security::ALL.get(reader.number()? as usize)?,
+            expires_s: reader.time()?,
+            made_s: reader.time()?,
+            keys: reader.list(|reader| reader.octets().map(ZoneKey::new))?.into(),
+            error: reader.list(error)?.pop().map(Box::new),
+            is_cut: reader.number()? != 0,
+        })
+    }
+
     fn size_octets(&self) -> usize {
         let keys: usize = self.keys.iter().map(|key| KEY_OCTETS + key.rdata().len()).sum();
         let error = self.error.as_deref().map_or(0, |error| size_of_val(error) + error.text.len());
@@ -42,6 +81,8 @@ impl ZoneStatus {
 
 /// The status of recently used zones. The least recently used is evicted first.
 pub struct ZoneStatusCache {
+    /// The table of all workers, if there are several.
+    pub shared: Option<SharedTable>,
     statuses: LinkedHashMap<Rc<[u8]>, Rc<ZoneStatus>, RandomState>,
     size_octets: usize,
     size_octets_max: usize,
@@ -50,17 +91,38 @@ pub struct ZoneStatusCache {
 impl ZoneStatusCache {
     /// Return an empty cache.
     pub fn new(size_octets_max: usize) -> Self {
-        ZoneStatusCache { statuses: LinkedHashMap::default(), size_octets: 0, size_octets_max }
+        ZoneStatusCache {
+            shared: None,
+            statuses: LinkedHashMap::default(),
+            size_octets: 0,
+            size_octets_max,
+        }
     }
 
     /// Return the current status of *zone*, if it is known.
     pub fn find(&mut self, zone: &[u8], now_s: f64) -> Option<Rc<ZoneStatus>> {
+        self.find_own(zone, now_s).or_else(|| {
+            let status = ZoneStatus::unpack(zone, &self.shared.as_ref()?.get(zone, b"")?)?;
+            (now_s < status.expires_s)
+                .then(|| Rc::new(status))
+                .inspect(|status| self.store(status.clone()))
+        })
+    }
+
+    fn find_own(&mut self, zone: &[u8], now_s: f64) -> Option<Rc<ZoneStatus>> {
         self.statuses.to_back(zone).filter(|status| now_s < status.expires_s).cloned()
     }
 
     /// Store the status of a zone.
     pub fn put(&mut self, status: Rc<ZoneStatus>) {
-        self.forget(&status.zone);
+        if let Some(shared) = &self.shared {
+            shared.put(&status.zone, b"", &status.pack());
+        }
+        self.store(status);
+    }
+
+    fn store(&mut self, status: Rc<ZoneStatus>) {
+        self.remove(&status.zone);
         self.size_octets += status.size_octets();
         self.statuses.insert(status.zone.clone(), status);
         while self.size_octets > self.size_octets_max {
@@ -70,11 +132,21 @@ impl ZoneStatusCache {
 
     /// Remove the status of *zone*.
     pub fn forget(&mut self, zone: &[u8]) {
+        if let Some(shared) = &self.shared {
+            shared.put(zone, b"", b"");
+        }
+        self.remove(zone);
+    }
+
+    fn remove(&mut self, zone: &[u8]) {
         self.size_octets -= self.statuses.remove(zone).map_or(0, |status| status.size_octets());
     }
 
     /// Remove the zones at and below *apex*.
     pub fn flush(&mut self, apex: &[u8]) {
+        if let Some(shared) = &self.shared {
+            shared.remove(|zone| is_at_or_below(zone, apex));
+        }
         self.statuses.retain(|zone, _| !is_at_or_below(zone, apex));
         self.size_octets = self.statuses.values().map(|status| status.size_octets()).sum();
     }
@@ -86,8 +158,8 @@ impl ZoneStatusCache {
         for _ in 0..entries_max.min(before) {
             let Some((zone, _)) = self.statuses.front() else { break };
             let zone = zone.clone();
-            if self.find(&zone, now_s).is_none() {
-                self.forget(&zone);
+            if self.find_own(&zone, now_s).is_none() {
+                self.remove(&zone);
             }
         }
         before - self.statuses.len()

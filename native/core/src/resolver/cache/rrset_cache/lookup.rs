@@ -7,9 +7,6 @@ use crate::resolver::cache::stale_entries::{find_latest, Search, CNAME_EXEMPT_TY
 use crate::resolver::question::{LookupResult, OwnedRRset, Question, Security};
 use crate::rrtypes::{CNAME, DNAME, DS};
 
-/// An entry becomes due for prefetch when it is used in the last tenth of its lifetime.
-const DUE_DIVISOR: u32 = 10;
-
 impl RRsetCache {
     /// Return the fresh RRset or negative answer for *owner* and *rrtype*, ignoring aliases.
     pub fn find(
@@ -37,8 +34,8 @@ impl RRsetCache {
         self.to_result(search, found)
     }
 
-    /// Return what is cached for *question* (`stale_answers.find_cached`). If that is stale, the
-    /// shared table is first checked for a newer answer.
+    /// Return what is cached for *question* (`stale_answers.find_cached`). Unless this worker has
+    /// a result with time to live, the other workers may have a newer one.
     pub fn find_cached(
         &mut self,
         question: &Question,
@@ -49,14 +46,34 @@ impl RRsetCache {
         let fresh = Search::new(&question.qname, question.qtype, now_s, route);
         let search = Search { allows_stale: true, ..fresh };
         let mut found = self.find_entry_or_alias(search, needs_validated);
-        if found.is_some_and(|found| found.is_stale) && self.read_shared_answers(question, now_s) {
-            found = self.find_entry_or_alias(search, needs_validated);
+        if self.shared.is_some() && found.is_none_or(|found| found.is_stale || found.is_due) {
+            if self.read_answers(question, now_s) {
+                found = self.find_entry_or_alias(search, needs_validated);
+            }
+            if found.is_none_or(|found| found.is_stale)
+                && self.read_others(question, found.is_some(), now_s)
+            {
+                found = self.find_entry_or_alias(search, needs_validated);
+            }
         }
         match found {
             None => Cached::Missing,
             Some(found) if found.is_stale => Cached::Stale,
+            Some(found) if found.is_due => {
+                self.to_result(search, found).map_or(Cached::Stale, Cached::Due)
+            }
             Some(found) => self.to_result(search, found).map_or(Cached::Stale, Cached::Fresh),
         }
+    }
+
+    /// Return whether any worker has a fresh NODATA for *owner* and *rrtype*, however credible.
+    pub fn has_no_data(&mut self, owner: &[u8], rrtype: u16, now_s: f64) -> bool {
+        self.read_shared((owner, rrtype), now_s);
+        let is_no_data = |entry: &RRsetEntry| entry.is(Kind::Negative) && entry.is_fresh(now_s);
+        self.entries
+            .find_if((owner, rrtype), is_no_data)
+            .map(|slot| self.use_fresh(slot, now_s))
+            .is_some()
     }
 
     /// Return the RRset or negative answer, which may be an NXDOMAIN for an ancestor.
@@ -151,10 +168,10 @@ impl RRsetCache {
     fn use_fresh(&mut self, slot: usize, now_s: f64) -> Found {
         let entry = &mut self.entries[slot];
         let ttl_s = entry.ttl_s.min((entry.expires_s - now_s).ceil() as u32);
-        let before_end_s = (entry.ttl_s / DUE_DIVISOR).max(u32::from(entry.ttl_s > 1));
-        let is_due = entry.is_used && !entry.was_due && ttl_s <= before_end_s;
+        let share_s = u64::from(entry.ttl_s) * u64::from(self.settings.prefetch_percent) / 100;
+        // The TTL of a cached reply is rounded, so its prefetch may come a second earlier.
+        let is_due = u64::from(ttl_s) <= share_s + 1;
         entry.is_used = true;
-        entry.was_due |= is_due;
         Found { slot, ttl_s, is_stale: false, is_due }
     }
 

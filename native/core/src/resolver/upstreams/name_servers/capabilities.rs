@@ -2,6 +2,8 @@
 
 use std::cell::{Cell, RefCell};
 
+use crate::resolver::question::ROOT;
+
 /// The bit for mixed case (0x20) in a set of features.
 pub const CASE: u8 = 1;
 /// The bit for DNS cookies.
@@ -51,6 +53,44 @@ impl Capabilities {
     pub fn settle(&self, scope: &[u8], now_s: f64) {
         let is_downgraded = self.without(now_s) != 0;
         let until_s = if is_downgraded { self.until_s.get() } else { now_s + REMEMBERED_S };
+        self.settle_until(scope, until_s);
+    }
+
+    /// Return the part that other workers get; see `Capabilities.export` in Python.
+    pub(super) fn export(&self) -> [f64; 6] {
+        let was_silent = u8::from(self.was_silent.get()).into();
+        let is_heard = u8::from(self.is_heard.get()).into();
+        [
+            self.without.get().into(),
+            self.until_s.get(),
+            was_silent,
+            is_heard,
+            self.settled_s(b""),
+            self.settled_s(ROOT),
+        ]
+    }
+
+    /// Add the `export` of another worker.
+    pub(super) fn merge(&self, [without, until_s, was_silent, is_heard, settled_s @ ..]: [f64; 6]) {
+        if until_s > self.until_s.get() {
+            self.without.set(without as u8);
+            self.until_s.set(until_s);
+            self.was_silent.set(was_silent != 0.0);
+        }
+        self.is_heard.set(self.is_heard.get() || is_heard != 0.0 && was_silent == 0.0);
+        self.settle_until(b"", settled_s[0]);
+        self.settle_until(ROOT, settled_s[1]);
+    }
+
+    fn settled_s(&self, scope: &[u8]) -> f64 {
+        let settled = self.settled_until_s.borrow();
+        settled.iter().find(|(other, _)| other == scope).map_or(0.0, |&(_, until_s)| until_s)
+    }
+
+    fn settle_until(&self, scope: &[u8], until_s: f64) {
+        if self.settled_s(scope) == until_s {
+            return;
+        }
         let mut settled = self.settled_until_s.borrow_mut();
         settled.retain(|(other, _)| other != scope);
         settled.reserve_exact(1);
@@ -67,10 +107,7 @@ impl Capabilities {
 
     /// Whether the server has recently answered a normal query for *scope* with records.
     pub fn is_settled(&self, scope: &[u8], now_s: f64) -> bool {
-        self.settled_until_s
-            .borrow()
-            .iter()
-            .any(|(other, until_s)| other == scope && *until_s > now_s)
+        self.settled_s(scope) > now_s
     }
 
     /// Whether it is time to test if the server drops normal queries but answers simpler ones.

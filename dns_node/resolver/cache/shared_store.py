@@ -1,0 +1,175 @@
+"""A hash table in memory that all workers of a node map. It has no locks, and may lose any entry.
+
+Records are appended to a ring, over the oldest ones. A record that is read shortly before its turn
+is appended again, so that a flood of new names does not displace those in use. Each record has a
+keyed checksum. If its writer has died, or two writers have collided, it reads as missing.
+
+The layout, in little-endian *words* of 8 octets:
+
+- The first bucket holds only the *head*: the number of words appended so far.
+- The index has buckets of 8 words. Each word is 0, or has a record's position (48 bits), part of
+  the hash of its key (13 bits) and its `Kind` (3 bits).
+- The ring is followed by room for its last record. A record is the checksum, the sizes of key and
+  value (u32 each), the key and the value.
+
+The native core reads and writes the same memory.
+"""
+
+import struct
+from collections.abc import Callable, Iterator
+from enum import IntEnum
+from itertools import compress, islice
+from typing import Final
+
+from siphash24 import siphash24
+
+GROUP_OCTETS: Final = 8
+_BUCKET: Final = 8
+_INDEX_SHARE: Final = 16
+_RECORD_WORDS_MAX: Final = 8400
+_TAG_BITS: Final = 16
+_TAG: Final = (1 << _TAG_BITS) - 1
+_KIND: Final = 7
+_POSITION: Final = (1 << 48) - 1
+_SIZES: Final = struct.Struct("<II")
+_SAMPLE: Final = 1000
+
+
+class Kind(IntEnum):
+    """The kind of data in a record."""
+
+    RRSET = 1
+    DELEGATION = 2
+    ADDRESS = 3
+    ZONE_STATUS = 4
+    SERVER = 5
+    REPLY = 6
+
+
+class SharedTable:
+    """The records of one *kind* in the store at *octets*. Only tables with the same *secret* and
+    *group* find each other's records."""
+
+    def __init__(self, octets: memoryview, secret: bytes, kind: Kind, group: bytes):
+        assert len(group) == GROUP_OCTETS
+        self._secret = secret
+        self._kind = kind
+        self._prefix = bytes([kind]) + group
+        words = octets.cast("Q")
+        ring_at = len(words) // _INDEX_SHARE // _BUCKET * _BUCKET
+        self._head = words[:1]
+        self._index = words[_BUCKET:ring_at]
+        self._ring = octets[ring_at * 8 :]
+        self._ring_words = len(words) - ring_at - _RECORD_WORDS_MAX
+
+    @property
+    def head(self) -> int:
+        """A number that changes whenever records are added or removed."""
+        return self._head[0]
+
+    def hash(self, octets: bytes) -> bytes:
+        """Return 8 octets that only the workers of this node can derive from *octets*."""
+        digest: bytes = siphash24(octets, key=self._secret).digest()
+        return digest
+
+    def get(self, key: bytes) -> bytes | None:
+        """Return the value under *key*, or None."""
+        key = self._prefix + key
+        slots, tag = self._locate(key)
+        for slot in slots:
+            word = self._index[slot]
+            if word & _TAG == tag and (record := self._read(word)) and record[0] == key:
+                if self._age(word) > self._ring_words // 2:
+                    renewed = self._append(self._compose(*record)) | tag
+                    if self._index[slot] == word:
+                        self._index[slot] = renewed
+                return record[1]
+        return None
+
+    def put(self, key: bytes, value: bytes) -> None:
+        """Store *value* under *key*, unless it is too large."""
+        key, index = self._prefix + key, self._index
+        record = self._compose(key, value)
+        if len(record) > _RECORD_WORDS_MAX * 8:
+            return
+        slots, tag = self._locate(key)
+        slot = next((slot for slot in slots if index[slot] & _TAG == tag), None)
+        if slot is None:
+            slot = max(slots, key=lambda slot: self._age(index[slot]))
+        elif self._age(word := index[slot]) <= self._ring_words // 2:
+            at = self._offset(word)
+            if self._ring[at + 8 : at + 16] == record[8:16]:  # It fits in the old place.
+                self._ring[at : at + len(record)] = record
+                return
+        index[slot] = self._append(record) | tag
+
+    def remove(self, matches: Callable[[bytes], bool]) -> int:
+        """Remove the records whose key *matches*, in all groups; return their number."""
+        removed = 0
+        for slot, key, _ in self._records():
+            if matches(key[len(self._prefix) :]):
+                self._index[slot] = 0
+                removed += 1
+        if removed:
+            self._head[0] += 1
+        return removed
+
+    def items(self) -> Iterator[tuple[bytes, bytes]]:
+        """Yield the keys and values of this group."""
+        for _, key, value in self._records():
+            if key.startswith(self._prefix):
+                yield key[len(self._prefix) :], value
+
+    def size(self) -> tuple[int, int]:
+        """Return the number of records in all groups, and their size in octets. For more than a
+        thousand records, both are estimates."""
+        sample = list(islice(self._records(), _SAMPLE))
+        factor = len(self._index) / (sample[-1][0] + 1) if len(sample) == _SAMPLE else 1
+        octets = sum(16 + len(key) + len(value) for _, key, value in sample)
+        return round(len(sample) * factor), round(octets * factor)
+
+    def _records(self) -> Iterator[tuple[int, bytes, bytes]]:
+        """Yield the slot, key and value of each intact record of this kind."""
+        if not self.head:
+            return  # Reading the index would allocate its memory.
+        for slot in compress(range(len(self._index)), self._index):
+            word = self._index[slot]
+            if word & _KIND == self._kind and (record := self._read(word)):
+                yield slot, *record
+
+    def _locate(self, key: bytes) -> tuple[range, int]:
+        number = int.from_bytes(self.hash(key), "little")
+        first = (number >> _TAG_BITS) % (len(self._index) // _BUCKET) * _BUCKET
+        return range(first, first + _BUCKET), number & _TAG & ~_KIND | self._kind
+
+    def _age(self, word: int) -> int:
+        """Return the number of words appended since the record that the index *word* points to."""
+        return (self.head - (word >> _TAG_BITS)) & _POSITION if word else _POSITION
+
+    def _offset(self, word: int) -> int:
+        return (word >> _TAG_BITS) % self._ring_words * 8
+
+    def _read(self, word: int) -> tuple[bytes, bytes] | None:
+        at = self._offset(word)
+        size = 16 + sum(_SIZES.unpack_from(self._ring, at + 8))
+        if self._age(word) > self._ring_words or size > _RECORD_WORDS_MAX * 8:
+            return None
+        record = bytes(self._ring[at : at + size])
+        if self.hash(record[8:]) != record[:8]:
+            return None
+        value_at = 16 + _SIZES.unpack_from(record, 8)[0]
+        return record[16:value_at], record[value_at:]
+
+    def _compose(self, key: bytes, value: bytes) -> bytes:
+        body = _SIZES.pack(len(key), len(value)) + key + value
+        return self.hash(body) + body
+
+    def _append(self, record: bytes) -> int:
+        """Write *record* at the head, and return its index word without the tag."""
+        words = (len(record) + 7) // 8
+        position = self._head[0]
+        self._head[0] = position + words
+        word = (position & _POSITION) << _TAG_BITS
+        at = self._offset(word)
+        self._ring[at : at + len(record)] = record
+        return word

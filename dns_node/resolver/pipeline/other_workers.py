@@ -1,0 +1,102 @@
+"""Connects the resolvers of a worker to those of the node's other workers."""
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import msgspec
+
+from dns_node.dns.answer.shared_block import SharedBlock
+from dns_node.resolver.cache.shared_memory import CLAIMS_OCTETS, SharedMemory, SharedState
+from dns_node.resolver.cache.shared_store import Kind
+from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.pipeline.view_settings import CachePartition
+from dns_node.resolver.settings import ResolverSettings
+from dns_node.resolver.table_sizes import store_octets
+from dns_node.resolver.upstreams.shared_queries import SharedQueries
+
+
+class OtherWorkers:
+    """A worker's use of the node's *memory_file*, if it has one. *clock* is the reactor.
+
+    Worker 0 does what only one should do: it saves the shared entries, and reports their number.
+    """
+
+    def __init__(
+        self,
+        memory_file: int | None,
+        block: SharedBlock,
+        clock: Any,
+        report: Callable[[str, BaseException], None],
+    ):
+        self._file = memory_file
+        self._block = block
+        self._worker = block.worker or 0
+        self._clock = clock
+        self._report = report
+        self._memory: SharedMemory | None = None
+        self._native_queries: Any = None
+        self._sizes: dict[Kind, tuple[int, tuple[int, int]]] = {}
+        """The last result of `size` for each kind, with the head of the store at that time."""
+        self.queries: SharedQueries | None = None
+        self.workers = self._running()
+        """The number of workers among which the memory is divided."""
+
+    def _running(self) -> int:
+        return 1 if self._file is None else self._block.running[0]
+
+    def recount(self) -> bool:
+        """Update `workers`, and return whether the number has changed."""
+        before, self.workers = self.workers, self._running()
+        return self.workers != before
+
+    @property
+    def is_first(self) -> bool:
+        """Whether this worker looks after the shared entries."""
+        return self._worker == 0
+
+    def state_for(
+        self, settings: ResolverSettings, partition: CachePartition, native: Any
+    ) -> SharedState | None:
+        """Return the shared state for a resolver, or None if this worker has to do without."""
+        if self._file is None or self.workers == 1:
+            return None
+        size_octets, slots = store_octets(settings.cache), self._block.workers
+        try:
+            if self._memory is None or self._memory.store_octets != size_octets:
+                self._memory = SharedMemory(self._file, self._block.hash_key, size_octets)
+            memory = self._memory
+            mapped = native and memory.mapped_by(native)
+            if self.queries is None:
+                self.queries = SharedQueries(memory, self._worker, slots, self._clock)
+                self._clock.addReader(self.queries)
+            if mapped and self._native_queries is None:
+                replies = memory.table(Kind.REPLY, native=native)
+                self._native_queries = mapped.queries(CLAIMS_OCTETS, replies, self._worker, slots)
+        except OSError as error:
+            self._report("this worker can't share its cache with the others", error)
+            return None
+        identity = msgspec.json.encode(settings) + partition.octets
+        return SharedState(memory, self.workers, identity, self._native_queries)
+
+    def clear(self) -> None:
+        """Remove all shared entries."""
+        if self._memory is not None:
+            self._memory.clear()
+
+    def size(self, resolvers: Sequence[Resolver], kind: Kind) -> tuple[int, int] | None:
+        """Return the number and the size of the shared entries of *kind* that this worker reports,
+        or None if its *resolvers* share nothing."""
+        if (shared := resolvers[0].shared) is None:
+            return None
+        if not self.is_first:
+            return 0, 0
+        table = shared.table(kind)
+        if kind not in self._sizes or self._sizes[kind][0] != table.head:
+            self._sizes[kind] = table.head, table.size()
+        return self._sizes[kind][1]
+
+    def rrsets_size(self, resolvers: Sequence[Resolver]) -> tuple[int, int]:
+        """Return the number and the size of the cached RRsets that this worker reports."""
+        caches = [resolver.cache for resolver in resolvers]
+        own = sum(map(len, caches)), sum(cache.size_octets for cache in caches)
+        return self.size(resolvers, Kind.RRSET) or own
