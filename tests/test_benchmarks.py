@@ -7,13 +7,16 @@ import sys
 from collections import Counter
 from pathlib import Path
 
+import dns.message
+import dns.rcode
+import dns.rrset
 import pytest
 
 from scripts.benchmarks import quic_load, zones
 from scripts.benchmarks.__main__ import BENCHMARKS, main
-from scripts.benchmarks.browsing import tables
+from scripts.benchmarks.browsing import tables, waiting
 from scripts.benchmarks.browsing.clients import Rcodes
-from scripts.benchmarks.browsing.resolvers import PEERS
+from scripts.benchmarks.browsing.resolvers import TRAFFIC_PEERS, WAITING_PEERS
 from scripts.benchmarks.browsing.runs import TrafficRun
 from scripts.benchmarks.commands.browsing import PROGRAMS
 from scripts.benchmarks.commands.encrypted import start_own
@@ -97,7 +100,7 @@ def test_browsing_reports_ratios_within_rounds_and_fallbacks_as_shares_of_misses
 
 
 @pytest.mark.slow
-@pytest.mark.needs("root", "netns", *PROGRAMS, *PEERS)
+@pytest.mark.needs("root", "netns", *PROGRAMS, *TRAFFIC_PEERS)
 def test_a_small_browsing_run_gets_the_right_response_codes_from_all_resolvers():
     setups = {"forward+list": 4, "tls+list": 3, "views+log": 3}
     # Timeouts at dead name servers would make the result depend on the machine's load.
@@ -111,3 +114,46 @@ def test_a_small_browsing_run_gets_the_right_response_codes_from_all_resolvers()
         assert 0 < number(fallbacks[0]) <= 300
     assert all(number(cell) >= 100 for cell in rows_of(done.stdout, "views+log")[-1][:3])
     assert [number(cell) > 0 for cell in rows_of(done.stdout, "99th")[0]] == [True, True]
+
+
+def reply_with(rrtype, *addresses, rcode=dns.rcode.NOERROR):
+    reply = dns.message.make_response(dns.message.make_query("site.", rrtype))
+    reply.set_rcode(rcode)
+    if addresses:
+        reply.answer.append(dns.rrset.from_text("site.", 1, "IN", "CNAME", "cdn."))
+        reply.answer.append(dns.rrset.from_text("cdn.", 1, "IN", rrtype, *addresses))
+    return reply.to_wire()
+
+
+@pytest.mark.parametrize(
+    ("verdict", "replies"),
+    [
+        ("right", [reply_with("A", "240.0.0.1")]),
+        ("failed", [None, reply_with("A", rcode=dns.rcode.SERVFAIL)]),
+        ("wrong", [reply_with("A", "240.0.0.3"), reply_with("A"), b"short"]),
+        ("wrong", [reply_with("A", rcode=dns.rcode.NXDOMAIN)]),
+    ],
+)
+def test_a_lookup_is_right_only_with_the_addresses_of_its_name(verdict, replies):
+    others = [reply_with("AAAA", "2001:db8::1"), reply_with("HTTPS")]
+    for reply in replies:
+        assert waiting.evaluate("site.", [reply, *others], {"240.0.0.1", "2001:db8::1"}) == verdict
+
+
+@pytest.mark.needs("root", "netns", *PROGRAMS, *WAITING_PEERS)
+@pytest.mark.parametrize(
+    "selection",
+    [
+        pytest.param("waiting --peers unbound", marks=pytest.mark.slow),
+        pytest.param("waiting waiting+forward", marks=pytest.mark.soak),
+    ],
+)
+def test_a_small_run_with_distance_a_flood_and_a_kill_gets_no_wrong_answer(selection):
+    options = f"{selection} --sites 30 --workers 2 --seconds 2 --rate 20 --flood 20 --kill-every 1"
+    words = [sys.executable, "-m", "scripts.benchmarks", "browsing", *options.split()]
+    done = subprocess.run(words, cwd=HOME, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    for figure in ("queries sent", "flood"):
+        assert all(number(cell) > 0 for cell in rows_of(done.stdout, figure)[-1])
+    assert all(number(cell) < 40 for cell in rows_of(done.stdout, "failed")[-1])
+    assert rows_of(done.stdout, "killed")[-1][:2] == ["1", "0"]

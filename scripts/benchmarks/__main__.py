@@ -8,7 +8,7 @@ BENCHMARKS = {
     "api": "the HTTP interface of three nodes",
     "backends": "zones per second written to BIND, NSD and a database",
     "block-lists": "loading a large block list, beside dnsmasq and Unbound",
-    "browsing": "resolving for browsers, beside Unbound, Knot Resolver and dnsmasq",
+    "browsing": "resolving for browsers: processor time and waits, beside other resolvers",
     "changes": "changes per second, beside etcd",
     "cluster": "changes, import, restart and failover on three nodes",
     "encrypted": "DNS over TLS, HTTPS and QUIC, beside Unbound, BIND, dnsdist and Knot DNS",

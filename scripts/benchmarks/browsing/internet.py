@@ -27,6 +27,8 @@ _CDNS = {
 _LABELS = ["api", "static", "img.assets", "login"]
 _SECOND_ALIAS_SHARE = 0.3
 _IPV6_SHARE = 0.4
+_FIRST_IPV4 = ipaddress.ip_address("240.0.0.1")
+_FIRST_IPV6 = ipaddress.ip_address("2001:db8::1")
 _NSEC3 = ("-n", "-t", "0")
 _OPT_OUT = (*_NSEC3, "-p")
 
@@ -63,6 +65,9 @@ class Internet:
     slow_names: set[str] = field(default_factory=set)
     """The names of the sites with a dead name server."""
     expiring_names: set[str] = field(default_factory=set)
+    signed_sites: set[str] = field(default_factory=set)
+    addresses: dict[str, set[str]] = field(default_factory=dict)
+    """The addresses of each name of a site. No two names have one in common."""
 
 
 def generate(directory: Path, site_count: int, shares: Shares, seed: int) -> Internet:
@@ -143,9 +148,13 @@ class _Builder:
         if self._draw(self._shares.signed):
             ds = _sign(path, origin, self._draw(self._shares.rsa), self._rng.choice([(), _NSEC3]))
             self._records[_parent(origin)].append(ds)
+            self._internet.signed_sites.add(origin)
 
     def _add_name(self, name: str, origin: str) -> None:
         """Add the addresses of *name*, behind up to two aliases."""
+        number = len(self._internet.addresses)
+        addresses = {str(_FIRST_IPV4 + 2 * number + offset) for offset in (0, 1)}
+        self._internet.addresses[name] = addresses
         ttl_s = _TTL_S
         if self._draw(self._shares.expiring):
             ttl_s = SHORT_TTL_S
@@ -155,9 +164,10 @@ class _Builder:
             name, origin = self._add_alias(name, origin, label, "cdns")
             if self._draw(_SECOND_ALIAS_SHARE):
                 name, origin = self._add_alias(name, origin, f"{label}.a", "edges")
-        self._records[origin] += [f"{name} {ttl_s} A 192.0.2.{number}" for number in (1, 2)]
+        self._records[origin] += [f"{name} {ttl_s} A {address}" for address in sorted(addresses)]
         if self._draw(_IPV6_SHARE):
-            self._records[origin].append(f"{name} {ttl_s} AAAA 2001:db8::1")
+            self._records[origin].append(f"{name} {ttl_s} AAAA {_FIRST_IPV6 + number}")
+            addresses.add(str(_FIRST_IPV6 + number))
 
     def _add_alias(self, name: str, origin: str, prefix: str, host: str) -> tuple[str, str]:
         """Point *name* into a CDN at *host*; return the target and its zone."""

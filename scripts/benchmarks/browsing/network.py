@@ -33,15 +33,18 @@ def enter_namespace() -> None:
 
 
 @contextlib.contextmanager
-def name_servers(environment: Environment, processor: int) -> Iterator[list[Server]]:
-    """Yield an NSD for each host of the Internet."""
+def name_servers(
+    environment: Environment, processor: int, *, is_relayed: bool = False
+) -> Iterator[list[Server]]:
+    """Yield an NSD for each host of the Internet. If *is_relayed*, their addresses stay free."""
     with contextlib.ExitStack() as stack:
-        for address in environment.internet.dead_addresses:
+        for address in () if is_relayed else environment.internet.dead_addresses:
             # Without a socket, an ICMP error would spare the resolver the timeout.
             stack.enter_context(socket.socket(type=socket.SOCK_DGRAM)).bind((address, 53))
         servers = []
         for name, host in environment.internet.hosts.items():
-            servers.append(_start_nsd(host, environment.directory / f"nsd-{name}", processor))
+            served = Host([], host.zones) if is_relayed else host
+            servers.append(_start_nsd(served, environment.directory / f"nsd-{name}", processor))
             stack.callback(servers[-1].stop)
         yield servers
 
@@ -89,6 +92,15 @@ def start_upstream(environment: Environment, processor: int) -> Server:
   serve-expired-reply-ttl: {SHORT_TTL_S}
 """
     _start(server, text, SIGNED_NAME)
+    return server
+
+
+def start_forwarder(environment: Environment, processor: int, port: int) -> Server:
+    """Start an Unbound at *port* of 127.0.0.1 that prefers the nearest name servers."""
+    directory = make_directory(environment.directory / "forwarder")
+    server = Server("unbound", port, str(processor), directory)
+    text = unbound_server_clause(server, environment.internet)
+    _start(server, f"{text}  fast-server-permil: 900\n  fast-server-num: 1\n", SIGNED_NAME)
     return server
 
 

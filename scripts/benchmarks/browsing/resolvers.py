@@ -1,4 +1,4 @@
-"""Configures the resolvers alike: one worker, validation, and a cache with room for everything."""
+"""Configures the resolvers alike: equal workers, validation, and a cache with room for all."""
 
 import contextlib
 import json
@@ -44,6 +44,10 @@ class Setup:
     has_log: bool = False
     is_home: bool = False
     """Whether dns-node also has the features of `home.py`; the peers don't."""
+    workers: int = 1
+    upstreams: tuple[str, ...] = (UPSTREAM_ADDRESS,)
+    is_distant: bool = False
+    """Whether servers are far away, and each client sends few queries."""
 
 
 SETUPS = {
@@ -70,16 +74,23 @@ class Environment:
         """The self-signed certificate of the upstream resolver."""
         return self.directory / "upstream.pem"
 
+    @property
+    def ds_fields(self) -> list[str]:
+        """The key tag, algorithm, digest type and digest of the trust anchor."""
+        return self.internet.anchor.read_text().split()[-4:]
+
     def format_list(self, line: str) -> str:
         """Return the block list, with each name put into the template *line*."""
         return "".join(line.format(name[:-1]) + "\n" for name in self.blocked)
 
 
 @contextlib.contextmanager
-def running(name: str, setup: Setup, environment: Environment, processor: int) -> Iterator[Server]:
+def running(
+    name: str, setup: Setup, environment: Environment, processors: list[int]
+) -> Iterator[Server]:
     """Yield a new resolver once it validates and blocks; raises StartError if it doesn't."""
     directory = make_directory(environment.directory / name)
-    server = Server(name, machine.free_port(), str(processor), directory)
+    server = Server(name, machine.free_port(), ",".join(map(str, processors)), directory)
     configure = _configure_dns_node if name == OWN else PEERS[name].configure
     variables = {"PYTHONPATH": str(machine.HOME), "SSL_CERT_FILE": str(environment.certificate)}
     server.start(configure(server, setup, environment), SIGNED_NAME, variables)
@@ -133,14 +144,19 @@ def _configure_dns_node(server: Server, setup: Setup, environment: Environment) 
     config = {
         "nodes": {"0": {"raft_loc": f"127.0.0.1:{machine.free_port()}",
                         "query_loc": f"127.0.0.1:{server.port}", "metrics_loc": _METRICS_LOC}},
-        "workers": 1,
+        "workers": setup.workers,
         "data_dir": str(server.directory / "data"),
         "logging": {"keep_queries": setup.has_log},
         "recursion": recursion,
     }  # fmt: skip
+    if setup.is_distant:
+        del recursion["limits"]  # A flood must meet the default limits.
     if setup.transport:
         suffix = f":853#{UPSTREAM_NAME}" if setup.transport == "tls" else ""
-        recursion |= {"mode": "forwarding", "upstreams": [UPSTREAM_ADDRESS + suffix]}
+        recursion |= {
+            "mode": "forwarding",
+            "upstreams": [each + suffix for each in setup.upstreams],
+        }
     if setup.has_list:
         hosts = write_file(server.directory / "hosts", environment.format_list("0.0.0.0 {}"))
         policy = {"block_lists": [f"file://{hosts}"]}
@@ -154,11 +170,11 @@ def _configure_dns_node(server: Server, setup: Setup, environment: Environment) 
     return [sys.executable, "-P", "-m", "dns_node", "-n", "0", "-c", path, "-s"]
 
 
-def unbound_server_clause(server: Server, internet: Internet) -> str:
+def unbound_server_clause(server: Server, internet: Internet, workers: int = 1) -> str:
     """Return the configuration of an Unbound that resolves from the root."""
     return f"""server:
   interface: 127.0.0.1@{server.port}
-  num-threads: 1
+  num-threads: {workers}
   username: ""
   chroot: ""
   directory: "{server.directory}"
@@ -179,7 +195,7 @@ def unbound_server_clause(server: Server, internet: Internet) -> str:
 
 
 def _configure_unbound(server: Server, setup: Setup, environment: Environment) -> list[str]:
-    lines = [unbound_server_clause(server, environment.internet)]
+    lines = [unbound_server_clause(server, environment.internet, setup.workers)]
     if setup.has_log:
         lines += ["log-replies: yes", f'logfile: "{_QUERY_LOG}"']
     if setup.has_list:
@@ -190,7 +206,7 @@ def _configure_unbound(server: Server, setup: Setup, environment: Environment) -
         else:
             lines.append(rules)
     if setup.transport:
-        lines += ["forward-zone:", 'name: "."', f"forward-addr: {UPSTREAM_ADDRESS}"]
+        lines += ["forward-zone:", 'name: "."', *(f"forward-addr: {a}" for a in setup.upstreams)]
     if setup.transport == "tls":
         lines[-1] += f"@853#{UPSTREAM_NAME}"
         lines += [
@@ -237,19 +253,60 @@ def _configure_kresd(server: Server, setup: Setup, environment: Environment) -> 
         else:
             lines.append("policy.add(list)")
     if setup.transport == "udp":
-        lines.append(f"policy.add(policy.all(policy.FORWARD('{UPSTREAM_ADDRESS}')))")
+        upstreams = ", ".join(map(repr, setup.upstreams))
+        lines.append(f"policy.add(policy.all(policy.FORWARD({{ {upstreams} }})))")
     elif setup.transport == "tls":
         identity = f"hostname = '{UPSTREAM_NAME}', ca_file = '{environment.certificate}'"
         action = f"policy.TLS_FORWARD({{{{ '{UPSTREAM_ADDRESS}', {identity} }}}})"
         lines.append(f"policy.add(policy.all({action}))")
-    return ["kresd", "-n", "-c", _write_config(server, lines), str(server.directory)]
+    if setup.is_distant:
+        lines.append("cache.min_ttl(1)")  # The default of 5 seconds would prolong the short TTLs.
+    words = ["kresd", "-n", "-c", _write_config(server, lines), str(server.directory)]
+    if setup.workers == 1:
+        return words
+    # Each worker is a program of its own. The first creates the cache that they share.
+    others = '"$@" & ' * (setup.workers - 1)
+    script = f"""trap 'kill $(jobs -p); wait; exit' TERM; "$@" & sleep 1; {others}wait"""
+    return ["bash", "-c", script, "kresd", *words]
+
+
+def _configure_bind(server: Server, setup: Setup, environment: Environment) -> list[str]:
+    tag, algorithm, digest_type, digest = environment.ds_fields
+    forwarding = f"forward only; forwarders {{ {'; '.join(setup.upstreams)}; }};"
+    text = f"""options {{
+  directory "{server.directory}";
+  pid-file none;
+  session-keyfile none;
+  listen-on port {server.port} {{ 127.0.0.1; }};
+  allow-recursion {{ 127.0.0.0/8; }};
+  dnssec-validation yes;
+  max-cache-size 192m;
+  {forwarding if setup.transport else ""}
+}};
+controls {{ }};
+zone "." {{ type hint; file "{environment.internet.hints}"; }};
+trust-anchors {{ . static-ds {tag} {algorithm} {digest_type} "{digest}"; }};"""
+    return ["named", "-4", "-g", "-n", str(setup.workers), "-c", _write_config(server, [text])]
+
+
+def _configure_recursor(server: Server, setup: Setup, environment: Environment) -> list[str]:
+    lua = _write_config(server, ["clearTA()", f"addTA('.', '{' '.join(environment.ds_fields)}')"])
+    words = [
+        "pdns_recursor", f"--config-dir={server.directory}", f"--socket-dir={server.directory}",
+        f"--local-port={server.port}", f"--threads={setup.workers}", "--dont-query=",
+        f"--hint-file={environment.internet.hints}", f"--lua-config-file={lua}",
+        "--dnssec=validate", "--security-poll-suffix=", "--disable-syslog",
+    ]  # fmt: skip
+    if setup.transport:
+        words.append(f"--forward-zones-recurse=.={';'.join(setup.upstreams)}")
+    return words
 
 
 def _configure_dnsmasq(server: Server, setup: Setup, environment: Environment) -> list[str]:
-    ds = ",".join(environment.internet.anchor.read_text().split()[-4:])
+    ds = ",".join(environment.ds_fields)
     lines = [
         f"port={server.port}", "listen-address=127.0.0.1", "bind-interfaces", "pid-file=",
-        "no-resolv", "no-hosts", f"server={UPSTREAM_ADDRESS}",
+        "no-resolv", "no-hosts", *(f"server={each}" for each in setup.upstreams),
         "dnssec", f"trust-anchor=.,{ds}", "cache-size=200000", "cache-rr=ANY",
         "dns-forward-max=4096",
     ]  # fmt: skip
@@ -280,5 +337,11 @@ PEERS = {
     "unbound": Peer("Unbound", "-V", _configure_unbound),
     "kresd": Peer("Knot Resolver", "-V", _configure_kresd),
     "dnsmasq": Peer("dnsmasq", "-v", _configure_dnsmasq, ("udp",)),
+    "named": Peer("BIND", "-v", _configure_bind, (None, "udp")),
+    "pdns_recursor": Peer("PowerDNS Recursor", "--version", _configure_recursor, (None, "udp")),
 }
 """By the name of the program."""
+TRAFFIC_PEERS = ["unbound", "kresd", "dnsmasq"]
+"""The peers that can be configured for `SETUPS`."""
+WAITING_PEERS = ["unbound", "named", "pdns_recursor", "kresd"]
+"""The default peers for measuring the clients' waits."""

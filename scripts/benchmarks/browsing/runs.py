@@ -134,7 +134,7 @@ class Bench:
         return (machine.spent_s([server.pid]) - before_s) / len(hits) * 1e6
 
     def _running(self, name: str, setup: str) -> contextlib.AbstractContextManager[Server]:
-        return resolvers.running(name, SETUPS[setup], self.environment, self.processor)
+        return resolvers.running(name, SETUPS[setup], self.environment, [self.processor])
 
     def _ask(
         self, server: Server, setup: str, questions: list[Question], rate_qps: int = 0

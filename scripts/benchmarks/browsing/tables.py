@@ -2,10 +2,12 @@
 
 import re
 from collections import Counter
-from statistics import median
+from collections.abc import Callable, Iterable
+from statistics import mean, median, quantiles
 
 from scripts.benchmarks.browsing.resolvers import OWN, PEERS, SETUPS
 from scripts.benchmarks.browsing.runs import HIT_RATE_QPS, CacheRun, TrafficRun
+from scripts.benchmarks.browsing.waiting import WaitingRun
 from scripts.benchmarks.report import table
 
 Rounds = list[dict[str, TrafficRun]]
@@ -57,6 +59,35 @@ def cache(results: dict[str, list[CacheRun]], miss_rate_qps: int) -> str:
     ]
     caption = f"The cache, at {HIT_RATE_QPS:,} hits and {miss_rate_qps:,} misses per second:"
     return f"{caption}\n\n{table(['', *map(_title, results)], rows)}"
+
+
+def waiting(results: dict[str, list[WaitingRun]]) -> str:
+    """Return the table for *results*, which are by resolver."""
+
+    def row(label: str, figure: Callable[[WaitingRun], float], form: str = "{:,.0f}") -> list[str]:
+        return [label, *(form.format(median(map(figure, runs))) for runs in results.values())]
+
+    def total(label: str, figure: Callable[[WaitingRun], int]) -> list[str]:
+        return [label, *(f"{sum(map(figure, runs)):,}" for runs in results.values())]
+
+    def p99_ms(times_s: Iterable[float]) -> float:
+        return 1000 * quantiles(times_s, n=100, method="inclusive")[-1]
+
+    rows = [
+        row("mean wait, ms", lambda run: 1000 * mean(e.wait_s for e in run.lookups), "{:,.1f}"),
+        row("99th percentile, ms", lambda run: p99_ms(each.wait_s for each in run.lookups)),
+        total("failed lookups", lambda run: run.verdicts["failed"]),
+        total("wrong answers", lambda run: run.verdicts["wrong"]),
+        row("queries sent", lambda run: run.queries),
+        row("memory at the end, MiB", lambda run: run.memory_mib),
+        row("memory growth, MiB", lambda run: run.grown_mib, "{:,.1f}"),
+        row("lag of the clients, ms", lambda run: p99_ms(each.lag_s for each in run.lookups)),
+    ]
+    if any(run.flood_queries for runs in results.values() for run in runs):
+        rows.append(row("queries for the flood", lambda run: run.flood_queries))
+    if any(run.kills for run in results[OWN]):
+        rows.append(total("workers killed", lambda run: run.kills))
+    return table(["", *map(_title, results)], rows)
 
 
 def _title(name: str) -> str:
