@@ -8,8 +8,10 @@ import select
 import socket
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from ipaddress import ip_network
+from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from dns_node.config.devices_section import parse_address, parse_mac
@@ -17,6 +19,7 @@ from dns_node.config.devices_section import parse_address, parse_mac
 _IFF_UP, _IFF_LOOPBACK, _IFF_NOARP = 0x1, 0x8, 0x80
 _ARPHRD_ETHER: Final = 1
 _NUD_FAILED, _NUD_NOARP = 0x20, 0x40
+_NLM_F_REPLACE: Final = 0x100
 _RTN_UNICAST: Final = 1
 _RTPROT_KERNEL, _RTPROT_RA = 2, 9
 _FAMILIES: Final = (socket.AF_INET, socket.AF_INET6)
@@ -72,16 +75,104 @@ def _dump(request: Callable[[Any], Iterable[Any]], *, strict_check: bool = False
 def read_connected_networks() -> list[ConnectedNetwork]:
     """Return the networks of the interfaces that are up, except loopback. A network appears once
     for each address that the machine has in it. Raises OSError."""
-    links = {each["index"]: each for each in _dump(lambda kernel: kernel.get_links())}
-    addresses = _dump(lambda kernel: kernel.get_addr())
-    found = [_parse_address(each) for each in addresses if each["family"] in _FAMILIES]
-    known = {(network, index) for network, _, index in found}
-    found += [(network, "", index) for network, index in sorted(_read_prefixes() - known)]
-    return [
-        ConnectedNetwork(network, address, link.get_attr("IFLA_IFNAME"), index, _has_macs(link))
-        for network, address, index in found
-        if (link := links.get(index)) and link["flags"] & (_IFF_UP | _IFF_LOOPBACK) == _IFF_UP
-    ]
+    return _NetworkTables().connected()
+
+
+class _Link(NamedTuple):
+    name: str
+    has_macs: bool
+
+
+class _Prefix(NamedTuple):
+    """An on-link IPv6 route. An address from DHCPv6 does not imply one (RFC 5942 section 4)."""
+
+    network: str
+    table: int
+    metric: int
+
+
+class _NetworkTables:
+    """A copy of the kernel's links, addresses and on-link routes, without their lifetimes and
+    counters. Raises OSError."""
+
+    def __init__(self) -> None:
+        self._links: dict[int, _Link] = {}
+        """The interfaces that are up, except loopback."""
+        self._addresses: dict[object, tuple[str, str, int]] = {}
+        self._routes: set[tuple[_Prefix, int]] = set()
+        messages = _dump(lambda kernel: [*kernel.get_links(), *kernel.get_addr()])
+        # Strict checking lets the kernel apply the filter, which matters on a router with BGP.
+        for message in messages + _dump(_request_routes, strict_check=True):
+            self.apply(message)
+
+    def connected(self) -> list[ConnectedNetwork]:
+        """Return the networks, as `read_connected_networks` describes them."""
+        found = list(self._addresses.values())
+        known = {(network, index) for network, _, index in found}
+        routed = {(prefix.network, index) for prefix, index in self._routes}
+        found += [(network, "", index) for network, index in sorted(routed - known)]
+        return [
+            ConnectedNetwork(network, address, link.name, index, link.has_macs)
+            for network, address, index in found
+            if (link := self._links.get(index))
+        ]
+
+    def apply(self, message: Any) -> bool:
+        """Apply a *message* of the kernel; return whether the tables have changed."""
+        match event := message.get("event"):
+            # A bridge reports on its ports with the same events, in a family of its own.
+            case "RTM_NEWLINK" | "RTM_DELLINK" if message["family"] == socket.AF_UNSPEC:
+                return self._apply_link(message, exists=event == "RTM_NEWLINK")
+            case "RTM_NEWADDR" | "RTM_DELADDR" if message["family"] in _FAMILIES:
+                return self._apply_address(message, exists=event == "RTM_NEWADDR")
+            case "RTM_NEWROUTE" | "RTM_DELROUTE" if message["dst_len"]:
+                return self._apply_route(message, exists=event == "RTM_NEWROUTE")
+        return False
+
+    def _apply_link(self, message: Any, *, exists: bool) -> bool:
+        index = message["index"]
+        before = self._links.pop(index, None)
+        if exists and message["flags"] & (_IFF_UP | _IFF_LOOPBACK) == _IFF_UP:
+            self._links[index] = _Link(message.get_attr("IFLA_IFNAME"), _has_macs(message))
+        else:
+            # With skip_notify_on_dev_down, the kernel removes these routes silently.
+            self._routes = {each for each in self._routes if each[1] != index}
+        return before != self._links.get(index)
+
+    def _apply_address(self, message: Any, *, exists: bool) -> bool:
+        entry = _, address, index = _parse_address(message)
+        # Only with IPv4 can an interface have the same address in several networks.
+        key = entry if message["family"] == socket.AF_INET else (address, index)
+        before = self._addresses.get(key)
+        if exists:
+            self._addresses[key] = entry
+        else:
+            self._addresses.pop(key, None)
+        return before != self._addresses.get(key)
+
+    def _apply_route(self, message: Any, *, exists: bool) -> bool:
+        is_on_link = _is_on_link(message)
+        is_replacement = message["header"]["flags"] & _NLM_F_REPLACE
+        if not (is_on_link or is_replacement):
+            return False
+        network = str(ip_network((message.get_attr("RTA_DST"), message["dst_len"])))
+        prefix = _Prefix(network, message.get_attr("RTA_TABLE"), message.get_attr("RTA_PRIORITY"))
+        route = prefix, message.get_attr("RTA_OIF")
+        before = self._routes.copy()
+        if is_replacement:
+            # The kernel does not say which route it has replaced.
+            candidates = {each for each in before if each[0] == prefix}
+            if candidates and not (is_on_link and candidates == {route}):
+                raise _OutdatedError
+        if not exists:
+            self._routes.discard(route)
+        elif is_on_link and route[1]:
+            self._routes.add(route)
+        return before != self._routes
+
+
+class _OutdatedError(Exception):
+    """The notifications are not enough to keep the tables current."""
 
 
 def _has_macs(link: Any) -> bool:
@@ -94,20 +185,9 @@ def _parse_address(message: Any) -> tuple[str, str, int]:
     return str(network), parse_address(message.get_attr("IFA_LOCAL") or address), message["index"]
 
 
-def _read_prefixes() -> set[tuple[str, int]]:
-    """Return the on-link IPv6 prefixes with their interfaces. An address from DHCPv6 does not imply
-    one (RFC 5942 section 4)."""
-
-    def request(kernel: Any) -> Iterable[Any]:
-        for protocol in (_RTPROT_KERNEL, _RTPROT_RA):
-            yield from kernel.route("dump", family=socket.AF_INET6, proto=protocol)
-
-    # Strict checking lets the kernel apply the filter, which matters on a router with BGP.
-    return {
-        (str(ip_network((route.get_attr("RTA_DST"), route["dst_len"]))), index)
-        for route in _dump(request, strict_check=True)
-        if _is_on_link(route) and (index := route.get_attr("RTA_OIF"))
-    }
+def _request_routes(kernel: Any) -> Iterable[Any]:
+    for protocol in (_RTPROT_KERNEL, _RTPROT_RA):
+        yield from kernel.route("dump", family=socket.AF_INET6, proto=protocol)
 
 
 def _is_on_link(route: Any) -> bool:
@@ -141,8 +221,11 @@ def solicit(address: str, index: int) -> None:
 
 
 class LanEvents:
-    """The kernel's notifications about networks and, if *has_neighbours*, about neighbours. It has
-    a socket of its own, because pyroute2's sockets block or need asyncio. Raises OSError."""
+    """Keeps `networks` and, if *has_neighbours*, `neighbours` current. Raises OSError.
+
+    Reading all tables takes tens of milliseconds, so it applies the kernel's notifications to a
+    copy. It has a socket of its own, because pyroute2's sockets block or need asyncio.
+    """
 
     def __init__(self, *, has_neighbours: bool):
         from pyroute2.netlink import rtnl
@@ -152,32 +235,68 @@ class LanEvents:
         groups |= rtnl.RTMGRP_IPV6_ROUTE | (rtnl.RTMGRP_NEIGH if has_neighbours else 0)
         self._marshal = MarshalRtnl()
         self.socket = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK)
-        self.socket.bind((0, groups))
+        self._has_neighbours = has_neighbours
         self._poll = select.poll()
         self._poll.register(self.socket, select.POLLIN)
+        try:
+            self.socket.bind((0, groups))  # Subscribe first, so that no change is lost.
+            self._load()
+        except OSError:
+            self.socket.close()
+            raise
+
+    def _load(self) -> None:
+        self._tables = _NetworkTables()
+        self.networks = self._tables.connected()
+        found = read_neighbours() if self._has_neighbours else []
+        self.neighbours = {(each.address, each.interface_index): each for each in found}
 
     def is_readable(self) -> bool:
         """Return whether a notification is waiting."""
         return bool(self._poll.poll(0))
 
     def read(self) -> tuple[list[Neighbour], bool]:
-        """Return the neighbours that have changed, and whether everything must be read again,
-        because a network has changed or notifications were lost. Raises OSError."""
-        neighbours, is_outdated = [], False
-        for _ in range(_EVENTS_MAX):
-            try:
-                octets = self.socket.recv(1 << 16)
-            except BlockingIOError:
-                break
-            except OSError as error:
-                if error.errno != errno.ENOBUFS:
-                    raise
-                is_outdated = True
-                continue
+        """Apply the waiting notifications. Return the neighbours that have changed, and whether
+        more may have changed: the networks, or anything after a loss. Raises OSError."""
+        try:
+            return self._apply_waiting()
+        except _OutdatedError:
+            self._discard_waiting()
+            self._load()
+            return [], True
+
+    def _receive(self) -> bytes:
+        """Return the next notification, or b''. Raises _OutdatedError if some were lost."""
+        try:
+            return self.socket.recv(1 << 16)
+        except BlockingIOError:
+            return b""
+        except OSError as error:
+            if error.errno == errno.ENOBUFS:
+                raise _OutdatedError from error
+            raise
+
+    def _discard_waiting(self) -> None:
+        """Empty the socket: a notification from before a loss would spoil the new tables."""
+        while True:
+            with suppress(_OutdatedError):
+                if not self._receive():
+                    return
+
+    def _apply_waiting(self) -> tuple[list[Neighbour], bool]:
+        neighbours, has_changed = [], False
+        for octets in islice(iter(self._receive, b""), _EVENTS_MAX):
             for message in self._marshal.parse(octets):
-                event = message.get("event") or ""
-                if not event.endswith("NEIGH"):
-                    is_outdated |= not event.endswith("ROUTE") or _is_on_link(message)
+                if message.get("event") not in ("RTM_NEWNEIGH", "RTM_DELNEIGH", "RTM_GETNEIGH"):
+                    has_changed |= self._tables.apply(message)
                 elif message["family"] in _FAMILIES:
                     neighbours.append(_parse_neighbour(message))
-        return neighbours, is_outdated
+        for each in neighbours:
+            if each.mac:
+                self.neighbours[each.address, each.interface_index] = each
+            else:
+                self.neighbours.pop((each.address, each.interface_index), None)
+        if not has_changed:
+            return neighbours, False
+        before, self.networks = self.networks, self._tables.connected()
+        return neighbours, before != self.networks

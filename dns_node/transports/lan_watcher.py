@@ -15,14 +15,7 @@ from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.neighbours import Neighbours
-from dns_node.system.lan import (
-    ConnectedNetwork,
-    LanEvents,
-    Neighbour,
-    read_connected_networks,
-    read_neighbours,
-    solicit,
-)
+from dns_node.system.lan import ConnectedNetwork, LanEvents, Neighbour, solicit
 from dns_node.transports.answering import Answering, HeldQuery
 from dns_node.transports.clients import LOOPBACK
 
@@ -96,7 +89,6 @@ class LanWatcher:
 
     def _open(self) -> None:
         try:
-            # Subscribe first, so that no change is lost.
             self._events = LanEvents(has_neighbours=self._needs_macs)
             self._reactor.addReader(self)
             self._load()
@@ -120,7 +112,8 @@ class LanWatcher:
         self._reapplying = self._reactor.callLater(delay_s, self._reapply)
 
     def _load(self) -> None:
-        self._connected = read_connected_networks()
+        assert self._events is not None
+        self._connected = self._events.networks
         if not self._needs_macs:
             return
         self._own = {each.address for each in self._connected if each.address}
@@ -129,7 +122,7 @@ class LanWatcher:
             for index in {each.index for each in self._connected if each.has_macs}
         }
         self._macs = {}
-        for neighbour in read_neighbours():
+        for neighbour in self._events.neighbours.values():
             self._note(neighbour)
 
     def catch_up(self) -> None:

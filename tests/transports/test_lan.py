@@ -14,6 +14,7 @@ import msgspec
 import pytest
 
 from dns_node.system import pipe
+from dns_node.system.lan import LanEvents, read_connected_networks, read_neighbours
 from dns_node.transports.kept_queries import delete_log
 from dns_node.transports.lan_watcher import ADDRESSES_MAX
 from dns_node.transports.worker_control import LAN_SETTINGS, RunRequest
@@ -170,6 +171,92 @@ def test_connected_follows_the_prefix(home):
         until(may_recurse)
         ip(home.node, prefix.format("del"))
         until(lambda: not may_recurse())
+
+
+def test_a_known_neighbour_gets_its_view_when_its_network_appears(home):
+    worker = home.start("::", access={"recursion": ["any"]})
+    add(home.tablet, "fd01::7")
+    ip(home.node, f"neighbour add fd01::7 lladdr {TABLET} dev lan")
+    add(home.node, "fd01::1")
+    assert gets_kids_view(home.tablet, "fd01::7", worker)
+
+
+@pytest.fixture
+def watched():
+    """A namespace with the links eth0 and eth1, and its notifications."""
+    with Namespace() as host:
+        ip(host, "link add eth0 type veth peer eth1", "link add hub type bridge")
+        for link in ("eth0", "eth1"):
+            ip(host, f"link set {link} addrgenmode none", f"link set {link} up")
+        ip(host, "address add fd00::1/64 dev eth0 nodad", "route add fd01::/64 dev eth0 proto ra")
+        with entered(host):
+            Path("/proc/sys/net/ipv6/route/skip_notify_on_dev_down").write_text("1")
+            events = LanEvents(has_neighbours=True)
+        with events.socket:
+            yield host, events
+
+
+def assert_current(host, events, step=""):
+    with entered(host):
+        assert set(events.networks) == set(read_connected_networks()), step
+        assert set(events.neighbours.values()) == set(read_neighbours()), step
+
+
+def test_renewed_lifetimes_are_no_change(watched):
+    host, events = watched
+    for line in (
+        "address change fd00::1/64 dev eth0 nodad valid_lft 9000 preferred_lft 4000",
+        "route replace fd01::/64 dev eth0 proto ra expires 9000",
+        "link set eth0 mtu 1400",
+    ):
+        ip(host, line)
+        assert events.is_readable()
+        assert not events.read()[1], line
+
+
+def test_changes_are_followed_without_reading_the_tables_again(watched):
+    host, events = watched
+    for line in (
+        "address add 10.1.0.1/16 dev eth0",
+        "address add 10.1.0.1/24 dev eth0",
+        "address del 10.1.0.1/16 dev eth0",
+        f"neighbour add 10.1.0.7 lladdr {TABLET} dev eth0",
+        "route add fd01::/64 dev eth0 proto ra metric 7",
+        "route del fd01::/64 dev eth0 metric 1024",
+        "route add fd02::/64 dev eth1 proto ra table 7",
+        "route add fd03::/64 dev eth1",
+        "route del fd02::/64 dev eth1 table 7",
+        "link set eth0 master hub",
+        "link set eth0 nomaster",
+        "link set eth0 down",
+        "link set eth0 name eth2",
+        "link set eth2 up",
+        "link set eth2 arp off",
+        "link del eth2",
+    ):
+        ip(host, line)
+        events.read()  # Outside the namespace, whose tables are out of reach from here.
+        assert_current(host, events, line)
+
+
+@pytest.mark.parametrize("successor", ["dev eth1 proto ra", "dev eth0 proto static", "via fd00::7"])
+def test_a_replaced_route_is_forgotten(watched, successor):
+    host, events = watched
+    ip(host, f"route replace fd01::/64 {successor}")
+    with entered(host):
+        assert events.read()[1]
+    assert_current(host, events)
+
+
+def test_the_tables_are_right_after_notifications_were_lost(watched):
+    host, events = watched
+    events.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1)
+    ip(host, *(f"address add 10.{number}.0.1/16 dev eth0" for number in range(30)))
+    ip(host, "address del 10.0.0.1/16 dev eth0")
+    with entered(host):
+        while events.is_readable():
+            events.read()
+    assert_current(host, events)
 
 
 def test_the_log_the_top_lists_and_why_follow_the_mac(home, data_directory):
