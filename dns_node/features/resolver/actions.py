@@ -39,6 +39,7 @@ from dns_node.transports.worker_requests import (
 )
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type
+from dns_node.wire.soa import is_later
 
 RIGHT = Need("resolver")
 
@@ -520,12 +521,16 @@ def client_address(text: str) -> str:
 
 
 def _merge_policy_zones(replies: Replies) -> Iterator[dict[str, Any]]:
-    """Yield the policy zones, each with the hits of all workers."""
+    """Yield the policy zones, each with the hits of all workers, and in the oldest version that a
+    worker still applies."""
     # Workers may list different zones, as for a moment when a pause begins.
     merged: dict[str, dict[str, Any]] = {}
     for number in sorted(replies):
         for row in replies[number]["zones"]:
-            hits = merged.setdefault(row["name"], {**row, "hits": {}})["hits"]
+            zone = merged.setdefault(row["name"], {**row, "hits": {}})
+            hits, serial = zone["hits"], zone["serial"]
+            if serial is not None and (row["serial"] is None or is_later(serial, row["serial"])):
+                zone.update(row, hits=hits)
             for kind, count in row["hits"].items():
                 hits[kind] = hits.get(kind, 0) + count
     yield from merged.values()

@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+import pytest
+
 from dns_node.features.resolver.upstream_trials import SERVERS_MAX
 from dns_node.resolver.feeds.policy_tables import policy_directory, problem_path
 from dns_node.wire.names import parse_name
@@ -44,6 +46,16 @@ def test_a_list_that_is_not_updated_says_why(client):
     problem_path(directory, parse_name("ads.rpz")).write_text("x is not updated: 404")
     (zone,) = client.ask("GET", "/v1/resolver/policy")[1]["zones"]
     assert (zone["problem"], zone["loaded"]) == ("404", None)
+
+
+@pytest.mark.parametrize(("old", "new"), [(None, 7), (6, 7), (2**32 - 1, 1)])
+def test_a_serial_is_shown_only_when_all_workers_apply_it(client, old, new):
+    row = {"name": "ads.rpz.", "rules": {}, "hits": {}, "is_applied": True}
+    for serials in ((old, new), (new, old)):
+        replies = [{"zones": [row | {"serial": serial}]} for serial in serials]
+        client.node.workers.replies = dict(enumerate(replies))
+        (zone,) = client.ask("GET", "/v1/resolver/policy")[1]["zones"]
+        assert zone["serial"] == old
 
 
 def test_trying_servers_takes_the_right_to_set_them_and_values_that_could_be_set(client):
