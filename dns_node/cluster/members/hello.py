@@ -11,7 +11,10 @@ from dns_node.diagnostics.errors import WireError
 from dns_node.store.layout import OLDEST_SCHEMA, STORE_SCHEMA
 
 FORMAT = 1
-KINDS = ("raft", "snapshot", "join", "key", "statistics", "lead", "pools", "traffic", "queries")
+KINDS = (
+    "raft", "snapshot", "join", "key", "statistics", "lead", "pools", "traffic", "queries",
+    "policy",
+)  # fmt: skip
 
 _Id = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{1,64}\Z")]
 _Uuid = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{0,64}\Z")]

@@ -3,9 +3,20 @@
 from dns_node.features.blocking import controls, list_verbs, name_verbs, services, verbs, warnings
 from dns_node.features.blocking.actions import BlockLists
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
+from dns_node.features.blocking.policy_wait import PolicyWait
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
     "blocking",
-    (BlockLists, controls, verbs, name_verbs, list_verbs, services, warnings, PolicyFeeds),
+    (
+        BlockLists,
+        controls,
+        verbs,
+        name_verbs,
+        list_verbs,
+        services,
+        warnings,
+        PolicyFeeds,
+        PolicyWait,
+    ),
 )

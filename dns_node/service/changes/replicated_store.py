@@ -114,6 +114,10 @@ _serial_of: Final = itemgetter(1)
 
 Planned = TypeVar("Planned")
 
+ServingWait = Callable[[int, list[str], float], Awaitable[list[str]]]
+"""Takes a revision, the members that have stored it, and a timeout in seconds. Returns the members
+on which the revision has not taken effect by then."""
+
 
 class FindKnown(Protocol):
     """A lookup of which domains exist in the DNS; see `KnownDomains.find`."""
@@ -162,6 +166,7 @@ class ReplicatedStore:
         self._awaits_keys, self._find_known, self._is_mute = awaits_keys, find_known, is_mute
         self._replica, self._machine, self._settings = replica, machine, settings
         self._validation = validation
+        self._serving_waits: list[ServingWait] = []
         self._large_work = LargeWork()
         locks = LockTable(reactor)
         self._service = LeaderService(replica, locks, self.change_context, self.shared_snapshot)
@@ -465,16 +470,25 @@ class ReplicatedStore:
             return structs.replace(answer, extent=extent)
         return answer
 
+    def add_serving_wait(self, wait: ServingWait) -> None:
+        """Make `wait_visible` also *wait* for data that takes effect after it is stored."""
+        self._serving_waits.append(wait)
+
     async def wait_visible(self, revision: int, wait: str) -> Visibility | None:
         """Wait for *revision* according to *wait* (see `Options.wait`) and return which members
         serve it. Returns None if *wait* is ``node``."""
         if wait == "node":
             return None
         deadline_s = float(self._settings().cluster.command_timeout_s)
+        end_s = reactor.seconds() + deadline_s
         stored, late, silent = await self._replica.wait_visible(revision, wait, deadline_s)
         mute = [node for node in stored if self._is_mute(node)]
-        served = tuple(node for node in stored if node not in mute)
-        return Visibility(served, late, tuple(sorted((*silent, *mute))))
+        served = [node for node in stored if node not in mute]
+        for serving_wait in self._serving_waits:
+            behind = await serving_wait(revision, served, end_s - reactor.seconds())
+            served = [node for node in served if node not in behind]
+            late = tuple(sorted((*late, *behind)))
+        return Visibility(tuple(served), late, tuple(sorted((*silent, *mute))))
 
     async def find_hidden(
         self, actor: Actor, request: Request, prepared: Command | Answer | Edits, options: Options
