@@ -25,6 +25,8 @@ FallbackQuery = tuple[
 AnsweredQuery = tuple[bytes, bytes, str, int, str]
 Key = tuple[bytes, int, int, bool, bool, int]
 ResolvedQuery = tuple[int, float, str | None, AnsweredQuery]
+# A ticket and its reply. If Python has to log it: the query, seconds waited, source and upstream.
+TicketReply = tuple[int, bytes, tuple[bytes, float, str, str | None] | None]
 
 class Core:
     def __init__(
@@ -72,7 +74,12 @@ class Core:
         self, socket: int, is_wildcard: bool, now_s: float, now_us: int, wants_answers: bool
     ) -> tuple[
         int,
-        tuple[list[FallbackQuery] | None, list[AnsweredQuery] | None, list[ResolvedQuery] | None],
+        tuple[
+            list[FallbackQuery] | None,
+            list[AnsweredQuery] | None,
+            list[ResolvedQuery] | None,
+            list[TicketReply] | None,
+        ],
     ]: ...
     def serve_stream(
         self,
@@ -81,19 +88,23 @@ class Core:
         port: int,
         transport_name: str,
         now_s: float,
+        now_us: int,
         queries_max: int,
+        waiting_max: int,
         wants_answers: bool,
-    ) -> tuple[int, int, bytes, str, list[AnsweredQuery] | None]: ...
+    ) -> tuple[int, int, bytes, str, list[tuple[int, int]], list[AnsweredQuery] | None]: ...
     def serve_connections(
         self,
         sockets: Sequence[tuple[int, str, int, tuple[str, int]]],
         now_s: float,
+        now_us: int,
         queries_max: int,
+        waiting_max: int,
         wants_answers: bool,
     ) -> list[
         tuple[
             tuple[int, str, int, tuple[str, int]],
-            tuple[int, bytes, bytes, str, list[AnsweredQuery] | None],
+            tuple[int, bytes, bytes, str, list[tuple[int, int]], list[AnsweredQuery] | None],
         ]
     ]: ...
     def respond(
@@ -422,10 +433,12 @@ class Resolution:
 
 # The descriptor of the client's socket, the seconds that it has waited, and its query.
 Waiter = tuple[int, float, FallbackQuery]
+# The same for a client on a connection, with its ticket instead of a descriptor.
+TicketWaiter = tuple[int, float, bytes]
 Work = tuple[
     list[tuple[int, Ask, bytes]],  # Queries to send: task, query, client.
     list[tuple[Ask, bytes, float, int, int]],  # Sockets, for `OutgoingQueries.adopt`.
-    list[tuple[Key, Handover, list[Waiter]]],  # Questions that fall back.
+    list[tuple[Key, Handover, list[Waiter], list[TicketWaiter]]],  # Questions that fall back.
 ]
 
 class Pipeline:
@@ -437,5 +450,5 @@ class Pipeline:
     def feed(self, task: int, number: int, reply: bytes | None, rtt_s: float) -> None: ...
     def resume(
         self, now_s: float, now_us: int, wants_answers: bool
-    ) -> tuple[list[ResolvedQuery] | None, Work | None]: ...
+    ) -> tuple[list[ResolvedQuery] | None, list[TicketReply] | None, Work | None]: ...
     def stop(self, now_s: float) -> Work | None: ...

@@ -55,7 +55,7 @@ from dns_node.wire.transport import TCP, UDP, Transport
 from dns_node.wire.tsig import find_tsig
 
 if TYPE_CHECKING:
-    from dns_node._native import AnsweredQuery, Core, FallbackQuery, ResolvedQuery
+    from dns_node._native import AnsweredQuery, Core, FallbackQuery, ResolvedQuery, TicketReply
 
 
 class StoreReader(ZoneSnapshot, Protocol):
@@ -105,6 +105,10 @@ Local = tuple[str, int]
 Send = Callable[[bytes | None], None]
 """Callback that is called once with a deferred reply, or with None if nothing is to be sent."""
 
+Tickets = Sequence[tuple[int, int]]
+"""The queries of a batch that the native core is resolving: the index of each in the batch, and its
+ticket for `Answering.await_ticket`."""
+
 
 class HeldQuery(NamedTuple):
     """A query that waits for the MAC address of its *client*."""
@@ -147,6 +151,7 @@ class Remainder(NamedTuple):
     unanswered: bytes
     unsent: bytes
     end: str
+    tickets: Tickets = ()
 
 
 class Recursion(Protocol):
@@ -212,6 +217,7 @@ class Answering:
         self._rename_views = rename_views
         self._lan: NeighbourSource | None = None
         self._pending: list[tuple[Later, bytes, Local, Send]] = []
+        self._tickets: dict[int, tuple[Client, Local, Send]] = {}
         self._asked, self._blocked = Sampler(), Sampler()
         self._refused = RefusedClients()
         self._snapshot: ZoneSnapshot | None = None
@@ -611,13 +617,15 @@ class Answering:
         if self._lan is not None:
             self._lan.catch_up()  # An address may have passed to another device.
         try:
-            received, (fallbacks, answers, resolved) = self.native.serve(
+            received, (fallbacks, answers, resolved, replies) = self.native.serve(
                 socket, is_wildcard, time.time(), time.monotonic_ns() // 1000, bool(self.sinks)
             )
         except BaseException as error:
             self.disable_core(error)
             return 0, []
         self.log_resolved(resolved)
+        if replies:
+            self.send_resolved(replies)
         if answers:
             self._log_answers(answers, local, UDP)
         if not fallbacks:
@@ -626,58 +634,103 @@ class Answering:
         return received, fallbacks
 
     def serve_stream(
-        self, octets: bytes, client: Client, local: Local, queries_max: int
-    ) -> tuple[int, int, bytes, str]:
-        """Let the native core answer up to *queries_max* complete queries from a stream.
+        self, octets: bytes, client: Client, local: Local, queries_max: int, waiting_max: int
+    ) -> tuple[int, int, bytes, str, Tickets]:
+        """Let the native core take up to *queries_max* complete queries from a stream, of which
+        *waiting_max* may wait for the resolver.
 
-        Return the numbers of octets and queries consumed, the framed replies, and the reason for
-        stopping:
+        Return the numbers of octets and queries consumed, the framed replies, the reason for
+        stopping, and the tickets of the queries that have no reply yet. The reasons are:
         - ``empty``: no further complete query;
-        - ``share``: *queries_max* was reached;
+        - ``share``: a limit was reached;
         - ``punt``: the next query falls back to `answer`;
         - ``drop``: the last message was not a query, and the connection must be closed;
         - ``lost``: the native core failed.
         """
         assert self.native is not None
         try:
-            consumed, queries, replies, end, answers = self.native.serve_stream(
+            consumed, queries, replies, end, tickets, answers = self.native.serve_stream(
                 octets, client.address, client.port, client.transport.name, time.time(),
-                queries_max, bool(self.sinks),
+                time.monotonic_ns() // 1000, queries_max, waiting_max, bool(self.sinks),
             )  # fmt: skip
         except BaseException as error:
             self.disable_core(error)
-            return 0, 0, b"", "lost"
+            return 0, 0, b"", "lost", ()
         self._take_lines()
         if answers:
             self._log_answers(answers, local, client.transport)
         if end == "punt":
             self.report_core_fault()
-        return consumed, queries, replies, end
+        return consumed, queries, replies, end, tickets
 
     def serve_connections(
-        self, sockets: list[ClientSocket], queries_max: int
+        self, sockets: list[ClientSocket], queries_max: int, waiting_max: int
     ) -> dict[int, Remainder]:
-        """Let the native core read once from each of the TCP *sockets*, answer up to *queries_max*
-        queries, and send the replies. Return the remainders by descriptor; a socket without one had
-        at least one query, and is done."""
+        """Let the native core read once from each of the TCP *sockets*, answer as in
+        `serve_stream`, and send the replies. Return the remainders by descriptor; a socket without
+        one had at least one query, and is done."""
         if self.native is None:
             return {each.descriptor: Remainder(0, b"", b"", "closed") for each in sockets}
+        now_us = time.monotonic_ns() // 1000
         try:
             unfinished = self.native.serve_connections(
-                sockets, time.time(), queries_max, bool(self.sinks)
+                sockets, time.time(), now_us, queries_max, waiting_max, bool(self.sinks)
             )
         except BaseException as error:
             self.disable_core(error)
             return {each.descriptor: Remainder(0, b"", b"", "lost") for each in sockets}
         self._take_lines()
         remainders = {}
-        for (descriptor, _, _, local), (queries, unanswered, unsent, end, answers) in unfinished:
-            remainders[descriptor] = Remainder(queries, unanswered, unsent, end)
+        for (descriptor, _, _, local), left in unfinished:
+            queries, unanswered, unsent, end, tickets, answers = left
+            remainders[descriptor] = Remainder(queries, unanswered, unsent, end, tickets)
             if answers:
                 self._log_answers(answers, local, TCP)
             if end == "punt":
                 self.report_core_fault()
         return remainders
+
+    def await_ticket(self, ticket: int, client: Client, local: Local, send: Send) -> None:
+        """Have *send* called once with the reply to the query that has *ticket*."""
+        self._tickets[ticket] = client, local, send
+
+    def send_resolved(self, replies: "list[TicketReply]") -> None:
+        """Pass the *replies* that the native core has resolved to their connections."""
+        for ticket, reply, to_log in replies:
+            try:
+                client, local, send = self._tickets.pop(ticket)
+                send(reply)
+                if to_log is not None:
+                    query, waited_s, source, upstream = to_log
+                    answer = query, reply, client.address, client.port, source
+                    self._log_answers([answer], local, client.transport, waited_s, upstream)
+            except Exception as error:  # The other connections still need their replies.
+                self.report("a reply could not be sent", error)
+
+    def take_ticket(self, ticket: int, octets: bytes, waited_s: float, handover: object) -> None:
+        """Answer the query *octets*, which has *ticket* and falls back to Python. The other
+        arguments are those of `Recurse`."""
+        if ticket not in self._tickets:
+            return  # The core failed before it could return the ticket.
+        client, local, send = self._tickets.pop(ticket)
+        self.begin()
+        try:
+            decision = self.answer(octets, client, local)
+            if isinstance(decision, Recurse):
+                decision = msgspec.structs.replace(decision, waited_s=waited_s, handover=handover)
+            if isinstance(decision, Later):
+                self.reply_later(decision, octets, local, send)
+        finally:
+            self.end()
+        if decision is None or isinstance(decision, bytes):
+            send(decision)
+
+    def cancel_tickets(self) -> None:
+        """Stop waiting for the queries that a failed core has lost, so that their connections can
+        become idle."""
+        tickets, self._tickets = self._tickets, {}
+        for _, _, send in tickets.values():
+            send(None)
 
     def disable_core(self, error: BaseException) -> None:
         """Disable the native core after a failure that is not confined to one query, and continue

@@ -63,14 +63,18 @@ class FastPathDoh(Http2[HttpRequest]):
             self._resets = max(0, self._resets - count)
         return count, octets + 2 * count
 
-    def fall_back(self, streams: list[int], queries: bytes, first: int) -> list[Asked]:
-        """Turn the fast-path requests that are still unanswered (those from index *first* on) into
-        regular HTTP/2 requests, and return each with its DNS query."""
+    def keep_open(self, stream: int) -> HttpRequest:
+        """Turn the fast-path request on *stream* into a regular one that awaits `respond`, and
+        return it."""
+        self._waiting[stream] = 0
+        return HttpRequest(stream, b"GET", PATH, {})
+
+    def fall_back(self, streams: list[int], queries: bytes, unanswered: list[int]) -> list[Asked]:
+        """Keep the *unanswered* ones of *streams* open, and return each request with its query."""
         left, asked = bytearray(queries), []
-        for index, stream in enumerate(streams):
+        for stream in streams:
             query = take_message(left)
             assert query is not None, "each stream has its query"
-            if index >= first:
-                self._waiting[stream] = 0
-                asked.append((HttpRequest(stream, b"GET", PATH, {}), query))
+            if stream in unanswered:
+                asked.append((self.keep_open(stream), query))
         return asked

@@ -65,8 +65,8 @@ class FirstStreams:
         try:
             octets = client.recv(READ_OCTETS)
             address, port = client.getpeername()[:2]
-            consumed, _, replies, end, _ = self._core.serve_stream(
-                stream.octets + octets, address, port, "tcp", time.time(), QUERIES_MAX, False
+            consumed, _, replies, end, *_ = self._core.serve_stream(
+                stream.octets + octets, address, port, "tcp", time.time(), 0, QUERIES_MAX, 0, False
             )
             stream.octets = (stream.octets + octets)[consumed:]
             stream.replies = replies[_send(client, replies) :]

@@ -25,7 +25,7 @@ from dns_node.transports.http.messages import Field, HttpResponse, refuse
 from dns_node.transports.http.server import Server, begin_server
 from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.tcp import PENDING_MAX, TcpConnection, TcpFactory
-from dns_node.transports.whole_queries import answer_all
+from dns_node.transports.whole_queries import answer_all, counted
 from dns_node.wire.transport import HTTP3, HTTPS
 
 _QUERIES_HTTPS: Final = INDEX["queries_https"]
@@ -89,13 +89,18 @@ class HttpsConnection(TcpConnection):
         Requests that can't be answered this way fall back to the general HTTP/2 path."""
         answering = self.factory.answering
         answering.counters.add(_QUERIES_HTTPS, len(streams))
-        _, done, replies, end = answering.serve_stream(
-            queries, self._client, self._local, len(streams)
+        _, done, replies, end, tickets = answering.serve_stream(
+            queries, self._client, self._local, len(streams), len(streams)
         )
-        sent, sent_octets = http.respond_fast_path(streams, replies)
-        if sent < len(streams):
-            asked = http.fall_back(streams, queries, sent)
-            self._answer_asked(asked, self._client, (done - sent, replies[sent_octets:], end))
+        others = streams.copy()
+        for index, ticket in reversed(tickets):
+            send = counted(answering, self._defer(http.keep_open(others.pop(index))))
+            answering.await_ticket(ticket, self._client, self._local, send)
+        sent, sent_octets = http.respond_fast_path(others, replies)
+        if sent < len(others):
+            asked = http.fall_back(streams, queries, others[sent:])
+            served = done - len(tickets) - sent, replies[sent_octets:], end
+            self._answer_asked(asked, self._client, served)
 
     def _answer_requests(self, http: Server[HttpRequest], requests: list[HttpRequest]) -> None:
         by_client: dict[Client, list[Asked]] = {}

@@ -12,7 +12,7 @@ from zope.interface import implementer
 
 from dns_node.diagnostics.metrics import INDEX
 from dns_node.dns.answer.respond import Client, Relay
-from dns_node.transports.answering import Answering, ClientSocket, Remainder
+from dns_node.transports.answering import Answering, ClientSocket, Remainder, Tickets
 from dns_node.transports.connection_limits import ConnectionLimits, Place
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.proxy import ProxyHeaderError, read_header
@@ -20,7 +20,7 @@ from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.relaying import RelayedReply
 from dns_node.transports.sending import has_unsent, write_now
 from dns_node.transports.server_name import find_device_id
-from dns_node.transports.tcp_fast_path import TcpFastPath
+from dns_node.transports.tcp_fast_path import WAITING_PER_READ_MAX, TcpFastPath
 from dns_node.wire.health_probe import is_probe
 from dns_node.wire.transport import TCP, Transport
 
@@ -202,7 +202,9 @@ class TcpConnection(Protocol):
         self.neighbours.move_to_end(self)
 
     def buffer_remainder(self, remainder: Remainder) -> None:
-        """Buffer the octets that the fast path has not answered or not sent."""
+        """Buffer the octets that the fast path has not answered or not sent, and wait for the
+        replies that it is resolving."""
+        self._await_tickets(remainder.tickets)
         self._buffer += remainder.unanswered
         if remainder.unsent:
             write_now(self.transport, remainder.unsent)
@@ -276,9 +278,12 @@ class TcpConnection(Protocol):
             batch_max = NATIVE_QUERIES_PER_BATCH_MAX - done
             if batch_max <= 0:
                 return done, True
-            consumed, queries, replies, end = answering.serve_stream(
-                bytes(self._buffer), self._client, self._local, batch_max
+            waiting_max = PENDING_MAX - self._pending
+            consumed, queries, replies, end, tickets = answering.serve_stream(
+                bytes(self._buffer), self._client, self._local, batch_max, waiting_max
             )
+            if tickets:
+                self._await_tickets(tickets)
             del self._buffer[:consumed]
             done += queries
             if replies:
@@ -288,6 +293,12 @@ class TcpConnection(Protocol):
         if end == "drop":
             self.finish()
         return done, end in ("share", "lost")
+
+    def _await_tickets(self, tickets: Tickets) -> None:
+        self._pending += len(tickets)
+        send = partial(self._send_later, time.perf_counter())
+        for _, ticket in tickets:
+            self.factory.answering.await_ticket(ticket, self._client, self._local, send)
 
     def _answer(self, query: bytes) -> int:
         """Answer one query. Return 1 if the reply was written at once, and 0 if it is deferred,
@@ -421,6 +432,7 @@ class TcpConnection(Protocol):
     def _fits_fast_path(self) -> bool:
         return (
             self._batches >= BATCHES_BEFORE_FAST_PATH
+            and self._pending + WAITING_PER_READ_MAX <= PENDING_MAX
             and self.factory.answering.is_native_for(self._client)
             and not (self._buffer or self._next_batch or has_unsent(self.transport))
         )

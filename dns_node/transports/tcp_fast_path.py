@@ -17,6 +17,9 @@ from dns_node.transports.answering import Answering, ClientSocket, Remainder
 CONNECTIONS_PER_BATCH_MAX: Final = 128
 """Maximum number of connections that are served per reactor iteration."""
 
+WAITING_PER_READ_MAX: Final = 32
+"""Maximum number of queries from one read that may wait for the resolver."""
+
 
 class Connection(Protocol):
     """A connection without TLS that has no buffered octets (`tcp.TcpConnection`)."""
@@ -28,7 +31,7 @@ class Connection(Protocol):
         ...
 
     def buffer_remainder(self, remainder: Remainder) -> None:
-        """Buffer the octets of *remainder*."""
+        """Buffer the octets of *remainder*, and wait for its tickets."""
         ...
 
     def continue_after(self, remainder: Remainder) -> None:
@@ -74,7 +77,9 @@ class TcpFastPath:
         """Answer the queries that have arrived; called by the reactor."""
         events = self._epoll.poll(0, CONNECTIONS_PER_BATCH_MAX)
         sockets = [self._sockets[descriptor] for descriptor, _ in events]
-        remainders = self._answering.serve_connections(sockets, self._queries_max)
+        remainders = self._answering.serve_connections(
+            sockets, self._queries_max, WAITING_PER_READ_MAX
+        )
         now_s = self._reactor.seconds()
         for descriptor, _ in events:
             if descriptor not in remainders:

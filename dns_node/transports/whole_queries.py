@@ -3,7 +3,6 @@ request."""
 
 import time
 from collections.abc import Callable
-from functools import partial
 from typing import Final, TypeVar
 
 from dns_node.diagnostics.metrics import INDEX
@@ -36,7 +35,14 @@ def answer_all(
     while asked:
         if served is None and answering.is_native_for(client):
             octets = b"".join([frame(query) for _, query in asked])
-            served = answering.serve_stream(octets, client, local, len(asked))[1:]
+            _, done, replies, end, tickets = answering.serve_stream(
+                octets, client, local, len(asked), len(asked)
+            )
+            asked = asked.copy()
+            for index, ticket in reversed(tickets):
+                request, _ = asked.pop(index)
+                answering.await_ticket(ticket, client, local, counted(answering, defer(request)))
+            served = done - len(tickets), replies, end
         done, fallbacks = 0, len(asked)
         if served is not None:
             (done, replies, end), served = served, None
@@ -48,6 +54,19 @@ def answer_all(
         asked = asked[done + fallbacks :]
 
 
+def counted(answering: Answering, send: Send) -> Send:
+    """Return a callback that counts a deferred reply and its latency, and passes it to *send*."""
+    counters, began_s = answering.counters, time.perf_counter()
+
+    def count_and_send(reply: bytes | None) -> None:
+        if reply is not None:
+            counters.add(_REPLIES)
+            counters.add_latency(time.perf_counter() - began_s, 1)
+        send(reply)
+
+    return count_and_send
+
+
 def _answer_in_python(
     answering: Answering,
     asked: list[tuple[Request, bytes]],
@@ -57,13 +76,6 @@ def _answer_in_python(
     defer: Callable[[Request], Send],
 ) -> None:
     counters, began_s, replies = answering.counters, time.perf_counter(), 0
-
-    def send_later(take: Send, reply: bytes | None) -> None:
-        if reply is not None:
-            counters.add(_REPLIES)
-            counters.add_latency(time.perf_counter() - began_s, 1)
-        take(reply)
-
     counters.add(_QUERIES, len(asked))
     answering.begin()
     try:
@@ -74,7 +86,7 @@ def _answer_in_python(
                 send(request, reply)
             else:
                 # A zone transfer is refused, as over UDP: the reply is one message.
-                answering.reply_later(reply, query, local, partial(send_later, defer(request)))
+                answering.reply_later(reply, query, local, counted(answering, defer(request)))
     finally:
         answering.end()
     if replies:

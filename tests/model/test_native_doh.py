@@ -90,7 +90,7 @@ def compare(reads):
             ready = b"".join(map(with_length, replies[: replies.index(None)]))
             sent, sent_octets = server.respond_fast_path(streams, ready)
             assert ready[:sent_octets] == b"".join(map(with_length, replies[:sent]))
-            answer(server, server.fall_back(streams, queries, sent))
+            answer(server, server.fall_back(streams, queries, streams[sent:]))
             count += sent
         assert state(server) == state(definition)
         assert receive(server, octets[consumed:]) == receive(definition, octets[consumed:])

@@ -123,7 +123,7 @@ def test_replies_log_lines_and_top_lists_equal_those_of_python(core, reader, see
         expected = python.answer(query, client, LOCAL)
         python.end()
         assert fast.is_native_for(client)
-        assert fast.serve_stream(frame(query), client, LOCAL, 1)[2] == frame(expected)
+        assert fast.serve_stream(frame(query), client, LOCAL, 1, 0)[2] == frame(expected)
     assert fast_log == python_log
     assert {dict(line)["view"] for line in fast_log} == {"home", "kids", "guests", None}
     top = fast.take_top()

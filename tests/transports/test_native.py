@@ -268,7 +268,7 @@ def test_a_core_that_fails_is_left_out_from_then_on(data_path):
     assert answering.native is None and reported[0][1] == "broken"
     answering.native = BrokenCore()
     client = Client("127.0.0.1", 5, TCP)
-    assert answering.serve_stream(b"", client, ("127.0.0.1", 53), 9) == (0, 0, b"", "lost")
+    assert answering.serve_stream(b"", client, ("127.0.0.1", 53), 9, 9) == (0, 0, b"", "lost", ())
     assert answering.native is None
 
 

@@ -1,7 +1,8 @@
 """Connects the native core's pipeline to a worker.
 
-The core resolves queries that arrive over UDP by itself. This module wakes it for replies, sends
-its queries to encrypted upstreams, and passes the questions that fall back to `Pipeline`.
+The core resolves queries by itself. This module wakes it for replies, sends its queries to
+encrypted upstreams and its replies to clients on connections, and passes the questions that fall
+back to `Pipeline`.
 """
 
 import socket
@@ -51,6 +52,7 @@ class NativePipeline:
         self._descriptor = -1
         if work := self._core.stop(time.time()):
             self._take(work)
+        self._answering.cancel_tickets()
 
     def configure(self) -> None:
         """Give the core the current resolver and policy of each scope."""
@@ -88,9 +90,11 @@ class NativePipeline:
         """Let the core process replies and timeouts; called by the reactor."""
         answering = self._answering
         try:
-            answers, work = self._core.resume(
+            answers, replies, work = self._core.resume(
                 time.time(), time.monotonic_ns() // 1000, bool(answering.sinks)
             )
+            if replies:
+                answering.send_resolved(replies)
             answering.log_resolved(answers)
             if work:
                 self._take(work)
@@ -105,8 +109,8 @@ class NativePipeline:
             self._asks.put(ask, partial(self._feed, task), client)
         for ask, client, sent_s, descriptor, near_misses in flights:
             self._asks.adopt(ask, client, sent_s, socket.socket(fileno=descriptor), near_misses)
-        for key, handover, waiters in fallbacks:
-            self._fall_back(MessageKey(*key), handover, waiters)
+        for key, handover, waiters, tickets in fallbacks:
+            self._fall_back(MessageKey(*key), handover, waiters, tickets)
 
     def _feed(self, task: int, event: Event) -> None:
         if isinstance(event, Replied) and not event.near_misses:
@@ -116,11 +120,17 @@ class NativePipeline:
             self._core.feed(task, event.number, None, 0.0)
 
     def _fall_back(
-        self, key: MessageKey, handover: Handover, waiters: "list[_native.Waiter]"
+        self,
+        key: MessageKey,
+        handover: Handover,
+        waiters: "list[_native.Waiter]",
+        tickets: "list[_native.TicketWaiter]",
     ) -> None:
         if handover.reason == "fault":
             self._answering.report_core_fault()
-        if not waiters and (pipeline := self._pipelines.of_scope(key.scope)):
+        if not (waiters or tickets) and (pipeline := self._pipelines.of_scope(key.scope)):
             pipeline.refresh(key, handover)
         for descriptor, waited_s, query in waiters:
             self._answering.readers[descriptor].take_pending(query, waited_s, handover)
+        for ticket, waited_s, octets in tickets:
+            self._answering.take_ticket(ticket, octets, waited_s, handover)

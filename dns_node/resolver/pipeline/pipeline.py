@@ -224,7 +224,7 @@ class Pipeline:
             return "own_zone"
         if self.policy.has_client_rule(recurse.client.real_address):
             return "policy"
-        return "question" if recurse.client.transport.is_datagram else "transport"
+        return "question" if self._answering.is_native_for(recurse.client) else "transport"
 
     def _reject(self, pending: PendingQuestion, excess: Excess) -> Reply | None:
         """Return the reply to a question that exceeds a limit, or None to drop it. A client whose

@@ -16,7 +16,7 @@ use dns_node_core::message_cache::MessageCache;
 use dns_node_core::neighbours::Neighbours;
 use dns_node_core::query_lines::{LineSettings, QueryLines};
 use dns_node_core::router_options::Mac;
-use dns_node_core::serve::Server;
+use dns_node_core::serve::{Server, StreamLimits};
 use dns_node_core::shared_block::SharedBlock;
 use dns_node_core::tcp::Connection;
 use dns_node_core::{Decision, Snapshot, Store, Transport};
@@ -296,7 +296,7 @@ impl Core {
         crate::take_fault()
     }
 
-    /// One wake-up of a UDP socket: (received, (punts, answers, resolved), each or None).
+    /// One wake-up of a UDP socket: (received, (punts, answers, resolved, replies), each or None).
     fn serve<'py>(
         &mut self,
         python: Python<'py>,
@@ -309,10 +309,11 @@ impl Core {
         let mut told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);
         let served =
             self.server.serve(socket, is_wildcard, Now { s: now_s, us: now_us }, &mut told);
-        told.error.map_or(Ok((served.received, (told.punts, told.answers, told.resolved))), Err)
+        let lists = (told.punts, told.answers, told.resolved, told.replies);
+        told.error.map_or(Ok((served.received, lists)), Err)
     }
 
-    /// One turn of a stream: (consumed, queries, replies, end, answers or None).
+    /// One turn of a stream: (consumed, queries, replies, end, tickets, answers or None).
     #[allow(clippy::too_many_arguments)]
     fn serve_stream<'py>(
         &mut self,
@@ -322,41 +323,49 @@ impl Core {
         port: u16,
         transport_name: &str,
         now_s: f64,
+        now_us: u64,
         queries_max: usize,
+        waiting_max: usize,
         wants_answers: bool,
     ) -> PyResult<Bound<'py, PyTuple>> {
         let client = client(address, port, transport(transport_name)?)?;
-        let now = Now { s: now_s, us: 0 }; // what comes over a stream is not limited
+        let now = Now { s: now_s, us: now_us };
+        let limits = StreamLimits { queries: queries_max, waiting: waiting_max };
         let mut told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);
         let mut answered =
             |query: &[u8], reply: &[u8], source| told.note(query, reply, &client, source);
-        let done = self.server.serve_stream(octets, &client, now, queries_max, &mut answered);
+        let done = self.server.serve_stream(octets, &client, now, limits, &mut answered);
         if let Some(error) = told.error {
             return Err(error);
         }
         let replies = PyBytes::new(python, self.server.stream(done.replies_octets));
         let end = end_name(done.end);
-        (done.consumed, done.queries, replies, end, told.answers).into_pyobject(python)
+        (done.consumed, done.queries, replies, end, done.tickets, told.answers)
+            .into_pyobject(python)
     }
 
     /// Serve each of the readable TCP *sockets* once. Return those that Python has to go on with,
     /// each with the result of `tcp::serve`.
+    #[allow(clippy::too_many_arguments)]
     fn serve_connections<'py>(
         &mut self,
         python: Python<'py>,
         sockets: &Bound<'py, PyList>,
         now_s: f64,
+        now_us: u64,
         queries_max: usize,
+        waiting_max: usize,
         wants_answers: bool,
     ) -> PyResult<Bound<'py, PyList>> {
-        let (unfinished, now) = (PyList::empty(python), Now { s: now_s, us: 0 });
+        let (unfinished, now) = (PyList::empty(python), Now { s: now_s, us: now_us });
+        let limits = StreamLimits { queries: queries_max, waiting: waiting_max };
         for item in sockets {
             let (socket, address, port, _): (RawFd, &str, u16, Bound<'py, PyAny>) =
                 item.extract()?;
             let connection = Connection { socket, client: client(address, port, Transport::Tcp)? };
             let told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);
             let (server, buffer) = (&mut self.server, &mut self.out);
-            let left = tcp::serve(python, &connection, server, buffer, told, now, queries_max)?;
+            let left = tcp::serve(python, &connection, server, buffer, told, now, limits)?;
             if let Some(left) = left {
                 unfinished.append((&item, left))?;
             }
@@ -420,7 +429,7 @@ impl Core {
 type Sample<'py> = (u64, Vec<(String, Bound<'py, PyBytes>)>);
 
 /// What the lists of a wake-up are.
-type Lists<'py> = (List<'py>, List<'py>, List<'py>);
+type Lists<'py> = (List<'py>, List<'py>, List<'py>, List<'py>);
 type List<'py> = Option<Bound<'py, PyList>>;
 
 impl Core {

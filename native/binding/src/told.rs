@@ -18,6 +18,8 @@ pub struct Told<'py, 'l> {
     pub punts: Option<Bound<'py, PyList>>,
     /// Queries that were answered after resolving them, with the descriptor of their socket.
     pub resolved: Option<Bound<'py, PyList>>,
+    /// Replies that Python has to send on connections (`dns_node._native.TicketReply`).
+    pub replies: Option<Bound<'py, PyList>>,
     /// Queries that were answered, when that is wanted.
     pub answers: Option<Bound<'py, PyList>>,
     /// What went wrong while telling.
@@ -34,6 +36,7 @@ impl<'py, 'l> Told<'py, 'l> {
             lines,
             punts: None,
             resolved: None,
+            replies: None,
             answers: None,
             error: None,
         }
@@ -146,6 +149,24 @@ impl Witness for Told<'_, '_> {
         let (waited_s, upstream) =
             (provenance.waited.as_secs_f64(), provenance.upstream.map(ToString::to_string));
         if let Err(error) = made.and_then(|made| list.append((socket, waited_s, upstream, made))) {
+            self.error = Some(error);
+        }
+    }
+
+    fn answered_ticket(
+        &mut self,
+        ticket: u64,
+        provenance: Provenance<'_>,
+        query: &[u8],
+        reply: &[u8],
+        client: &Client,
+    ) {
+        let to_log = self.log(query, reply, client, provenance).then(|| {
+            let upstream = provenance.upstream.map(ToString::to_string);
+            (query, provenance.waited.as_secs_f64(), provenance.source.name(), upstream)
+        });
+        let list = self.replies.get_or_insert_with(|| PyList::empty(self.python));
+        if let Err(error) = list.append((ticket, reply, to_log)) {
             self.error = Some(error);
         }
     }

@@ -4,7 +4,7 @@
 //! and handed up too: one query must never end a worker, for it would come back.
 
 use std::os::fd::RawFd;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use crate::client::Client;
@@ -18,6 +18,7 @@ use crate::outbox::Outbox;
 use crate::query_lines::Source;
 use crate::resolver::pipeline::client_reply::Composer;
 use crate::resolver::pipeline::questions::Questions;
+use crate::resolver::pipeline::task::ReplyPath;
 use crate::respond::respond;
 use crate::sampler::Samples;
 use crate::scratch::Scratch;
@@ -67,8 +68,20 @@ pub enum StreamEnd {
     Drop,
 }
 
+/// The next ticket for a query on a stream. It is unique even if a worker replaces its core.
+static NEXT_TICKET: AtomicU64 = AtomicU64::new(0);
+
+/// The limits of one call of `Server::serve_stream`.
+#[derive(Clone, Copy, Debug)]
+pub struct StreamLimits {
+    /// Maximum number of queries.
+    pub queries: usize,
+    /// Maximum number of queries that wait for the resolver. With 0, such queries fall back.
+    pub waiting: usize,
+}
+
 /// The result of a turn of a stream.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Streamed {
     /// Octets consumed, up to the end of a message.
     pub consumed: usize,
@@ -76,6 +89,8 @@ pub struct Streamed {
     pub queries: usize,
     /// Octets of replies, each behind its length, in `Server::stream`.
     pub replies_octets: usize,
+    /// The index and the ticket of each consumed query that waits for the resolver.
+    pub tickets: Vec<(usize, u64)>,
     /// Why it ended.
     pub end: StreamEnd,
 }
@@ -264,7 +279,7 @@ impl Server {
                 Decision::Drop => (),
                 Decision::Wait => {
                     let back = datagrams.return_address(number, socket);
-                    turn.keep_waiter(back);
+                    turn.keep_waiter(ReplyPath::Datagram(back));
                 }
                 Decision::Punt => {
                     punts += 1;
@@ -280,7 +295,7 @@ impl Server {
     }
 
     /// Answer whole queries at the beginning of *octets*, which *client* sent over a stream: at
-    /// most *queries_max*, and `STREAM_REPLIES_OCTETS` of replies, which are in `stream` then.
+    /// most *limits*, and `STREAM_REPLIES_OCTETS` of replies, which are in `stream` then.
     ///
     /// Calls *answered* with each query and its reply.
     pub fn serve_stream(
@@ -288,7 +303,7 @@ impl Server {
         octets: &[u8],
         client: &Client,
         now: Now,
-        queries_max: usize,
+        limits: StreamLimits,
         answered: &mut OnAnswer<'_>,
     ) -> Streamed {
         let begin = Instant::now();
@@ -297,10 +312,13 @@ impl Server {
             return done;
         }
         let is_readable = self.renew().is_ok();
-        let (mut turn, _, stream) = self.turn(now, false);
+        let (mut turn, _, stream) = self.turn(now, limits.waiting > 0);
         let mut replies = 0;
         while let Some(query) = framed(&octets[done.consumed..]) {
-            if done.queries == queries_max || done.replies_octets >= STREAM_REPLIES_OCTETS {
+            if done.queries == limits.queries
+                || done.tickets.len() == limits.waiting.max(1)
+                || done.replies_octets >= STREAM_REPLIES_OCTETS
+            {
                 done.end = StreamEnd::Share;
                 break;
             }
@@ -319,6 +337,12 @@ impl Server {
             }
             done.consumed += 2 + query.len();
             done.queries += 1;
+            if decision == Decision::Wait {
+                let ticket = NEXT_TICKET.fetch_add(1, Ordering::Relaxed);
+                turn.keep_waiter(ReplyPath::Stream(ticket));
+                done.tickets.push((done.queries - 1, ticket));
+                continue;
+            }
             let Decision::Reply(size) = decision else {
                 done.end = StreamEnd::Drop;
                 break;
@@ -334,6 +358,9 @@ impl Server {
         self.reset();
         if replies > 0 {
             self.places.write_latency(begin.elapsed(), replies, self.numbers);
+        }
+        if let Some(questions) = self.questions.as_mut().filter(|_| !done.tickets.is_empty()) {
+            questions.schedule();
         }
         self.write_tally();
         done

@@ -7,7 +7,7 @@ use std::os::fd::RawFd;
 
 use crate::client::Client;
 use crate::clock::Now;
-use crate::serve::{Server, StreamEnd, Streamed};
+use crate::serve::{Server, StreamEnd, StreamLimits, Streamed};
 use crate::witness::OnAnswer;
 
 /// A connection that is readable, and has no buffered octets in either direction.
@@ -32,6 +32,7 @@ impl Progress<'_> {
     /// Return whether all that was read has been answered, and all replies have been sent.
     pub fn is_complete(&self) -> bool {
         self.streamed.end == StreamEnd::Empty
+            && self.streamed.tickets.is_empty()
             && self.unanswered.is_empty()
             && self.unsent.is_empty()
     }
@@ -45,14 +46,14 @@ impl Connection {
         server: &'a mut Server,
         buffer: &'a mut [u8],
         now: Now,
-        queries_max: usize,
+        limits: StreamLimits,
         answered: &mut OnAnswer<'_>,
     ) -> Option<Progress<'a>> {
         let octets = self.receive(buffer)?;
-        let streamed = server.serve_stream(octets, &self.client, now, queries_max, answered);
+        let streamed = server.serve_stream(octets, &self.client, now, limits, answered);
         let replies = server.stream(streamed.replies_octets);
         let unsent = &replies[self.send(replies)..];
-        Some(Progress { streamed, unanswered: &octets[streamed.consumed..], unsent })
+        Some(Progress { unanswered: &octets[streamed.consumed..], streamed, unsent })
     }
 
     fn receive<'a>(&self, buffer: &'a mut [u8]) -> Option<&'a [u8]> {

@@ -21,7 +21,7 @@ use crate::query_lines::{Source, LOCAL_TAG};
 use crate::rate::{Kind, Verdict};
 use crate::recursion::admission::{admit, Asker, Excess};
 use crate::resolver::pipeline::questions::Questions;
-use crate::resolver::pipeline::task::{Scope, TaskKey, Waiter, IN};
+use crate::resolver::pipeline::task::{ReplyPath, Scope, TaskKey, Waiter, IN};
 use crate::respond::respond_limited;
 use crate::return_address::ReturnAddress;
 use crate::round_robin::rotate_addresses;
@@ -151,7 +151,7 @@ impl<'a> Turn<'a> {
     }
 
     /// Remember how the client of the last `Decision::Wait` is reached.
-    pub(crate) fn keep_waiter(&mut self, back: ReturnAddress) {
+    pub(crate) fn keep_waiter(&mut self, back: ReplyPath) {
         let (Some(questions), Some(miss)) = (&mut self.questions, self.miss.take()) else { return };
         let (key, scope, asker, waiter) = miss;
         let waiter = Waiter { back, ..waiter };
@@ -277,20 +277,22 @@ impl<'a> Turn<'a> {
             return Decision::Punt;
         }
         let (facts, limits) = (self.scratch.facts(), &self.settings.config.recursion.limits);
-        let asker = Asker::new(client.address, facts.has_good_cookie);
+        let is_proven = client.transport.is_address_proven() || facts.has_good_cookie;
+        let asker = Asker::new(client.address, is_proven);
         let admitted = self.limiter.block.as_ref().map(|block| {
             let apex = scope.resolver.zone_asked(key.qname, self.now.s);
             admit(block, limits, &asker, (key.qname, key.qtype), apex, self.now.us)
         });
         let excess = match admitted.transpose() {
             Ok(admitted) => {
-                let (query, back) = (query.to_vec(), ReturnAddress::default());
-                let waiter = Waiter { query, back, facts, admitted, since: Instant::now() };
+                let (query, back) = (query.to_vec(), ReplyPath::Datagram(ReturnAddress::default()));
+                let since = Instant::now();
+                let waiter = Waiter { client: *client, query, back, facts, admitted, since };
                 self.miss = Some((TaskKey::new(&key), scope.clone(), asker, waiter));
                 return Decision::Wait;
             }
             // Python explains the refusal to a client whose address is proven.
-            Err(_) if facts.has_good_cookie => return Decision::Punt,
+            Err(_) if is_proven => return Decision::Punt,
             Err(excess) => excess,
         };
         self.tally.add(
@@ -322,7 +324,10 @@ impl<'a> Turn<'a> {
         let parsed = Query::parse(query, client.transport).ok()?;
         let size = compose_found(found, &parsed, client, self.now.s, self.settings, room);
         self.count_blocked(found.error(), room[3] & 15, query, client);
-        if facts.has_good_cookie {
+        if client.transport.is_padded() {
+            return Some(Decision::Reply(pad(query, room, size)));
+        }
+        if client.transport.is_address_proven() || facts.has_good_cookie {
             return Some(Decision::Reply(size));
         }
         self.limit_octets(size, query, client, facts, room)

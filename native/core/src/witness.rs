@@ -2,6 +2,7 @@
 
 use std::os::fd::RawFd;
 
+use crate::client::Client;
 use crate::query_lines::{Provenance, Source};
 use crate::return_address::Sender;
 
@@ -25,5 +26,14 @@ pub trait Witness {
         query: &[u8],
         reply: &[u8],
         sender: &Sender,
+    );
+    /// *reply* has to be sent on the connection that holds *ticket*.
+    fn answered_ticket(
+        &mut self,
+        ticket: u64,
+        provenance: Provenance<'_>,
+        query: &[u8],
+        reply: &[u8],
+        client: &Client,
     );
 }

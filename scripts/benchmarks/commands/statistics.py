@@ -39,7 +39,7 @@ def answer(module: str, store: str, mode: str) -> None:
         for number in range(first, first + BATCH):
             client.send(queries[number % NAMES])
         if mode != "idle":
-            assert core.serve(server.fileno(), False, 0.0, 0, False) == (BATCH, (None, None))
+            assert core.serve(server.fileno(), False, 0.0, 0, False) == (BATCH, (None,) * 4)
     if mode != "idle":
         assert client.recv(512)[6:8] == b"\0\1"
     if mode == "on":

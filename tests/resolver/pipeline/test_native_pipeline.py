@@ -140,7 +140,7 @@ def test_fallbacks_are_counted_by_reason_and_repeat_no_query(native_worker):
         server.rcode = 2
         assert ask(worker, "broken.example.").rcode() == 2
         assert server.asked.count(("broken.example.", 1)) == 1
-        assert fallbacks(worker) == {"transport": 1, "own_zone": 1, "server": 1}
+        assert fallbacks(worker) == {"own_zone": 1, "server": 1}
 
 
 def test_an_answer_is_not_cached_if_its_name_was_blocked_meanwhile(native_worker):

@@ -1,7 +1,7 @@
 //! One connection's part of `Core.serve_connections`.
 
 use dns_node_core::clock::Now;
-use dns_node_core::serve::Server;
+use dns_node_core::serve::{Server, StreamLimits, Streamed};
 use dns_node_core::tcp::Connection;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyTuple};
@@ -18,21 +18,20 @@ pub fn serve<'py>(
     buffer: &mut [u8],
     mut told: Told<'py, '_>,
     now: Now,
-    queries_max: usize,
+    limits: StreamLimits,
 ) -> PyResult<Option<Bound<'py, PyTuple>>> {
     let client = &connection.client;
     let mut answered = |query: &[u8], reply: &[u8], source| told.note(query, reply, client, source);
-    let progress = connection.serve(server, buffer, now, queries_max, &mut answered);
+    let progress = connection.serve(server, buffer, now, limits, &mut answered);
     if let Some(error) = told.error {
         return Err(error);
     }
-    let (queries, unanswered, unsent, end) = match progress {
+    let (end, streamed, unanswered, unsent) = match progress {
         Some(done) if done.is_complete() && told.answers.is_none() => return Ok(None),
-        Some(done) => {
-            (done.streamed.queries, done.unanswered, done.unsent, end_name(done.streamed.end))
-        }
-        None => (0, &[][..], &[][..], "closed"),
+        Some(done) => (end_name(done.streamed.end), done.streamed, done.unanswered, done.unsent),
+        None => ("closed", Streamed::default(), &[][..], &[][..]),
     };
     let (unanswered, unsent) = (PyBytes::new(python, unanswered), PyBytes::new(python, unsent));
-    (queries, unanswered, unsent, end, told.answers).into_pyobject(python).map(Some)
+    let Streamed { queries, tickets, .. } = streamed;
+    (queries, unanswered, unsent, end, tickets, told.answers).into_pyobject(python).map(Some)
 }

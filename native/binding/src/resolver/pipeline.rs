@@ -8,7 +8,7 @@ use dns_node_core::clock::Now;
 use dns_node_core::resolver::fallback::Fallback;
 use dns_node_core::resolver::iterator::resolution_state::ResolutionState;
 use dns_node_core::resolver::pipeline::questions::Questions;
-use dns_node_core::resolver::pipeline::task::{Scope, Task};
+use dns_node_core::resolver::pipeline::task::{ReplyPath, Scope, Task};
 use dns_node_core::serve::Server;
 use pyo3::prelude::*;
 use pyo3::types::PyList;
@@ -21,8 +21,8 @@ use crate::resolver::policy::Policy;
 use crate::resolver::values::Object;
 use crate::told::Told;
 
-/// The answers that Python has to log, and its other work.
-type Resumed<'py> = (Option<Bound<'py, PyList>>, Option<Object<'py>>);
+/// The answers that Python has to log, the replies that it has to send, and its other work.
+type Resumed<'py> = (Option<Bound<'py, PyList>>, Option<Bound<'py, PyList>>, Option<Object<'py>>);
 
 /// The questions that one core resolves.
 #[pyclass(unsendable)]
@@ -86,7 +86,7 @@ impl Pipeline {
         let mut told = Told::new(py, wants_answers).logging_to(&mut core.lines, now_s);
         core.server.resume(Now { s: now_s, us: now_us }, &mut told);
         let work = take_work(py, &mut core.server, now_s)?;
-        told.error.map_or(Ok((told.resolved, work)), Err)
+        told.error.map_or(Ok((told.resolved, told.replies, work)), Err)
     }
 
     /// Resolve no more questions; those in progress fall back.
@@ -153,16 +153,18 @@ fn fallback_to_python<'py>(
     let fresh = ResolutionState::new(task.scope.resolver.clone(), now_s, &[], false, false);
     let state = if is_current { &task.resolution.state } else { &fresh };
     let handover = handover_to_python(py, state, reason.label(), now_s)?;
-    let mut waiters = Vec::new();
+    let (mut waiters, mut tickets) = (Vec::new(), Vec::new());
     for waiter in &task.waiters {
-        let query = Told::new(py, false).punt(
-            &waiter.query,
-            &waiter.back.sender(),
-            waiter.back.source(),
-        )?;
-        waiters.push((waiter.back.socket, waiter.since.elapsed().as_secs_f64(), query));
+        let (query, waited_s) = (&waiter.query[..], waiter.since.elapsed().as_secs_f64());
+        match &waiter.back {
+            ReplyPath::Datagram(back) => {
+                let datagram = Told::new(py, false).punt(query, &back.sender(), back.source())?;
+                waiters.push((back.socket, waited_s, datagram));
+            }
+            ReplyPath::Stream(ticket) => tickets.push((ticket, waited_s, query)),
+        }
     }
-    (key, handover, waiters).into_bound_py_any(py)
+    (key, handover, waiters, tickets).into_bound_py_any(py)
 }
 
 /// Add the classes of this file to *module*.

@@ -4,7 +4,6 @@ use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::time::{Duration, Instant};
 
 use crate::cached_reply::{CachedReply, PREFETCH};
-use crate::client::Client;
 use crate::clock::Now;
 use crate::counters::Counter;
 use crate::decision::Decision;
@@ -13,12 +12,11 @@ use crate::query_lines::{Provenance, Source, LOCAL_TAG};
 use crate::recursion::admission::{note_fruitless, release, Asker};
 use crate::resolver::fallback::Fallback;
 use crate::resolver::pipeline::questions::{ForPython, Questions};
-use crate::resolver::pipeline::task::{Task, Waiter};
+use crate::resolver::pipeline::task::{ReplyPath, Task, Waiter};
 use crate::resolver::policy::check::Answered;
 use crate::resolver::question::Security;
 use crate::serve::Server;
 use crate::store::Store;
-use crate::transport::Transport;
 use crate::witness::Witness;
 
 /// Time after which resolutions pause, so that new queries are read and cached answers do not wait.
@@ -128,8 +126,9 @@ impl Server {
         let Some(apex) = task.scope.resolver.zone_asked(&task.key.question.qname, now.s) else {
             return;
         };
-        for waiter in &task.waiters {
-            let asker = Asker::new(waiter.back.sender().address, waiter.facts.has_good_cookie);
+        for Waiter { client, facts, .. } in &task.waiters {
+            let is_proven = client.transport.is_address_proven() || facts.has_good_cookie;
+            let asker = Asker::new(client.address, is_proven);
             note_fruitless(block, &self.settings.config.recursion.limits, &asker, apex, now.us);
         }
     }
@@ -142,30 +141,36 @@ impl Server {
         now: Now,
         witness: &mut dyn Witness,
     ) {
-        let (query, sender, waited) = (&waiter.query, waiter.back.sender(), provenance.waited);
-        let client =
-            Client { address: sender.address, port: sender.port, transport: Transport::Udp };
+        let (query, client, waited) = (&waiter.query, &waiter.client, provenance.waited);
         let mut outbox = self.outbox.take().unwrap_or_default();
-        let (mut turn, room) = (self.turn(now, false).0, outbox.room());
-        turn.count_query(query, &client);
+        let (mut turn, _, stream) = self.turn(now, false);
+        let room = match waiter.back {
+            ReplyPath::Datagram(_) => outbox.room(),
+            ReplyPath::Stream(_) => &mut stream[..client.transport.size_octets_max()],
+        };
+        turn.count_query(query, client);
         turn.tally.add_resolved(1, waited);
         let found = reply.at(now.s, PREFETCH);
         if let Some(Decision::Reply(size)) =
-            turn.answer_pending(query, &client, waiter.facts, &found, room)
+            turn.answer_pending(query, client, waiter.facts, &found, room)
         {
-            turn.tally.add_reply(query, &room[..size]);
+            let reply = &room[..size];
+            turn.tally.add_reply(query, reply);
             turn.count_cookie(waiter.facts);
-            if witness.wants_answers() {
-                witness.answered_pending(
-                    waiter.back.socket,
-                    provenance,
-                    query,
-                    &room[..size],
-                    &sender,
-                );
+            match &waiter.back {
+                ReplyPath::Datagram(back) => {
+                    if witness.wants_answers() {
+                        let sender = back.sender();
+                        witness.answered_pending(back.socket, provenance, query, reply, &sender);
+                    }
+                    outbox.queue(size, back);
+                    self.places.write_latency(waited, 1, self.numbers);
+                }
+                // The connection counts the reply and its latency, if it is still open.
+                ReplyPath::Stream(ticket) => {
+                    witness.answered_ticket(*ticket, provenance, query, reply, client);
+                }
             }
-            outbox.queue(size, &waiter.back);
-            self.places.write_latency(waited, 1, self.numbers);
         }
         self.outbox = Some(outbox);
     }

@@ -59,6 +59,9 @@ impl Witness for Notes {
     ) {
         self.answered.push(reply.to_vec());
     }
+    fn answered_ticket(&mut self, _: u64, _: Provenance<'_>, _: &[u8], reply: &[u8], _: &Client) {
+        self.answered.push(reply.to_vec());
+    }
 }
 
 fn server() -> (Server, &'static [AtomicU64]) {
@@ -114,15 +117,16 @@ fn a_stream_is_answered_up_to_what_python_must_do() {
     octets.pop();
     let mut seen = 0;
     let mut answered = |_: &[u8], _: &[u8], _: Source| seen += 1;
-    let first = server.serve_stream(&octets, &client, NOW, 64, &mut answered);
+    let at_most = |queries| StreamLimits { queries, waiting: 0 };
+    let first = server.serve_stream(&octets, &client, NOW, at_most(64), &mut answered);
     assert_eq!((first.queries, first.end, first.consumed), (2, StreamEnd::Punt, 29));
     assert_eq!(server.stream(first.replies_octets), &octets[..29]);
     let rest = &octets[first.consumed + 3..];
-    let second = server.serve_stream(rest, &client, NOW, 64, &mut answered);
+    let second = server.serve_stream(rest, &client, NOW, at_most(64), &mut answered);
     assert_eq!((second.queries, second.end, second.consumed), (1, StreamEnd::Empty, 14));
-    let third = server.serve_stream(&octets, &client, NOW, 1, &mut answered);
+    let third = server.serve_stream(&octets, &client, NOW, at_most(1), &mut answered);
     assert_eq!((third.queries, third.end), (1, StreamEnd::Share));
-    let last = server.serve_stream(&[0, 0], &client, NOW, 1, &mut answered);
+    let last = server.serve_stream(&[0, 0], &client, NOW, at_most(1), &mut answered);
     assert_eq!((last.queries, last.end), (1, StreamEnd::Drop));
     assert_eq!(seen, 4);
 }

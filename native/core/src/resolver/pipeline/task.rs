@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::time::Instant;
 
 use crate::cached_reply::Key;
+use crate::client::Client;
 use crate::decision::Facts;
 use crate::recursion::admission::Admitted;
 use crate::resolver::fallback::Fallback;
@@ -49,12 +50,23 @@ impl TaskKey {
     }
 }
 
-/// A client that waits for a reply over UDP.
+/// The way of a reply to a waiting client.
+#[derive(Clone, Copy)]
+pub enum ReplyPath {
+    /// The core sends the reply over UDP.
+    Datagram(ReturnAddress),
+    /// Python sends the reply on the connection that holds this ticket.
+    Stream(u64),
+}
+
+/// A client that waits for a reply.
 pub struct Waiter {
+    /// The client.
+    pub client: Client,
     /// The client's query.
     pub query: Vec<u8>,
     /// Where the reply goes.
-    pub back: ReturnAddress,
+    pub back: ReplyPath,
     /// The state of the client's cookie.
     pub facts: Facts,
     /// The slots of the limits in which the question is counted.
