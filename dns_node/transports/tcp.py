@@ -68,6 +68,7 @@ class TcpConnection(Protocol):
         self._pending = self._batches = 0
         self._fast_descriptor: int | None = None
         """The descriptor of the socket while `TcpFastPath` reads from it."""
+        self._is_reactor_reading = True
         self._relayed: RelayedReply | None = None
         self._peer = ""
         self._is_paused = self._is_input_ended = False
@@ -412,7 +413,7 @@ class TcpConnection(Protocol):
             return
         if is_pausing:
             self._leave_fast_path()
-            self.transport.pauseProducing()
+            self._set_reactor_reading(False)
         elif not self._is_paused:
             self._choose_reader()
 
@@ -421,12 +422,21 @@ class TcpConnection(Protocol):
         fast_path, client = self.factory.fast_path, self._client
         if fast_path is None or not self._fits_fast_path:
             self._leave_fast_path()
-            self.transport.resumeProducing()
+            self._set_reactor_reading(True)
         elif self._fast_descriptor is None:
             descriptor = self.transport.fileno()
-            self.transport.pauseProducing()
+            self._set_reactor_reading(False)
             fast_path.add(self, ClientSocket(descriptor, client.address, client.port, self._local))
             self._fast_descriptor = descriptor
+
+    def _set_reactor_reading(self, is_reading: bool) -> None:
+        if is_reading == self._is_reactor_reading:
+            return  # The transport takes as long to find this out as the core takes for an answer.
+        self._is_reactor_reading = is_reading
+        if is_reading:
+            self.transport.resumeProducing()
+        else:
+            self.transport.pauseProducing()
 
     @property
     def _fits_fast_path(self) -> bool:
