@@ -1,6 +1,7 @@
 """The TLS layer between a client's TCP connection and the DNS or HTTP protocol on top (RFC 7858,
 RFC 8446)."""
 
+import os
 import ssl
 from contextlib import suppress
 from typing import Any, Final
@@ -14,11 +15,15 @@ from dns_node.diagnostics.metrics import INDEX
 from dns_node.transports.certificate import Certificate
 from dns_node.transports.sending import write_now
 from dns_node.transports.server_name import HELLO_OCTETS_MAX, join_records, parse_server_name
+from dns_node.transports.socket_set import SocketSet
 from dns_node.transports.tcp import TcpConnection, TcpFactory
 from dns_node.wire.transport import TLS
 
 RECORD_OCTETS_MAX: Final = 16_384
 """Maximum plaintext size of a TLS record (RFC 8446 section 5.1)."""
+
+READ_OCTETS_MAX: Final = 65_536
+"""Maximum size of one read from a socket."""
 
 _QUERIES: Final = INDEX["queries_tls"]
 _HANDSHAKES: Final = INDEX["tls_handshakes"]
@@ -34,11 +39,20 @@ class TlsConnection(Protocol):
     The limits and idle timeout of *inner* apply from the start, so an unfinished handshake counts
     as a connection without a query. *inner* also reads the PROXY header, which precedes the
     handshake, and may accept a connection without TLS.
+
+    After the handshake, the connection moves from the reactor to *sockets*, and is served in
+    batches with other connections; see `TlsFactory`.
     """
 
     transport: Any
 
-    def __init__(self, inner: Any, context: ssl.SSLContext, counters: Any):
+    def __init__(
+        self,
+        inner: Any,
+        context: ssl.SSLContext,
+        counters: Any,
+        sockets: "SocketSet[TlsConnection]",
+    ):
         self._inner, self._context, self._counters = inner, context, counters
         self._received, self._to_send = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls: Any = None  # Created on the first data, as it takes 50 KiB.
@@ -46,6 +60,14 @@ class TlsConnection(Protocol):
         self._hello = b""
         """The first octets of the handshake, until it is done."""
         self._is_open = self._is_over = self._is_unencrypted = False
+        self._sockets = sockets
+        self._descriptor = -1
+        """The descriptor of the socket while it is in `_sockets`."""
+        self._plaintext = b""
+        """The decrypted data that *inner* has not received yet."""
+        self._has_close_notify = self._has_failed = False
+        self._is_corked = False
+        """Whether small writes wait for `flush`."""
 
     # For the socket
 
@@ -69,15 +91,11 @@ class TlsConnection(Protocol):
         self._received.write(data)
         if not self._is_open:
             self._hello += data[: HELLO_OCTETS_MAX - len(self._hello)]
-        try:
-            if self._is_open or self._handshake():
-                self._read()
-        except ssl.SSLError:
-            self._counters.add(_FAILED, 0 if self._is_open else 1)
-            self._flush()  # the alert says why
-            self._is_open = False  # so that nothing is written any more
-            self._end_reading()
-            self.transport.loseConnection()
+            self._handshake()
+        if self._is_open:
+            self.decrypt()
+        self.deliver()
+        self.flush()
 
     def readConnectionLost(self) -> None:  # noqa: N802
         """Pass the client's half-close on to *inner*, or abort if the handshake is incomplete."""
@@ -93,6 +111,7 @@ class TlsConnection(Protocol):
     def connectionLost(self, reason: Any = None) -> None:  # noqa: N802
         """Stop processing data, and tell *inner* that the connection has closed."""
         self._is_over = True
+        self._leave_set()
         self._inner.connectionLost(reason)
 
     def _pass_header(self, data: bytes) -> bytes:
@@ -106,24 +125,43 @@ class TlsConnection(Protocol):
         self._head = None
         return data[size_octets:]
 
-    def _handshake(self) -> bool:
-        """Go on with the handshake; return whether it is done."""
+    def _handshake(self) -> None:
+        """Go on with the handshake, and open the connection when it is done."""
         try:
             self._tls.do_handshake()
         except ssl.SSLWantReadError:
-            self._flush()
-            return False
+            return
+        except ssl.SSLError:
+            self._counters.add(_FAILED)
+            self._has_failed = True
+            return
         self._is_open = True
         self._inner.take_server_name(parse_server_name(join_records(self._hello)))
         self._hello = b""
         self._counters.add(_HANDSHAKES)
         if self._tls.session_reused:
             self._counters.add(_RESUMED)
-        self._flush()
-        return True
+        self.resumeProducing()
 
-    def _read(self) -> None:
-        """Decrypt the received data and pass it to *inner*."""
+    # The steps of a batch
+
+    def receive(self) -> None:
+        """Read once from the socket."""
+        try:
+            data = os.read(self._descriptor, READ_OCTETS_MAX)
+        except BlockingIOError:
+            return
+        except OSError:
+            self.abortConnection()
+            return
+        if data:
+            self._received.write(data)
+        else:
+            self._leave_set()
+            self.transport.resumeProducing()  # The reactor reads again, and finds the end.
+
+    def decrypt(self) -> None:
+        """Decrypt the complete records that were received."""
         parts = []
         try:
             while self._received.pending or self._tls.pending():
@@ -133,20 +171,43 @@ class TlsConnection(Protocol):
         except ssl.SSLWantReadError:
             pass  # a part of a record
         except ssl.SSLZeroReturnError:
-            self._deliver(parts)
-            self._end_reading()
-            return
-        self._deliver(parts)
+            self._has_close_notify = True
+        except ssl.SSLError:
+            self._has_failed = True
+            self._is_open = False  # so that nothing is written any more
+        self._plaintext = b"".join(parts)
 
-    def _deliver(self, parts: list[bytes]) -> None:
-        if parts:
-            self._inner.dataReceived(parts[0] if len(parts) == 1 else b"".join(parts))
-        if self._to_send.pending:  # A response to a TLS message, such as a key update.
-            self._flush()
+    def deliver(self) -> None:
+        """Pass the decrypted data to *inner*. Its replies wait for `flush`."""
+        plaintext, self._plaintext = self._plaintext, b""
+        if self._has_failed:
+            self.flush()  # the alert says why
+            self._end_reading()
+            self.transport.loseConnection()
+            return
+        if plaintext:
+            self._is_corked = True
+            self._inner.dataReceived(plaintext)
+        if self._has_close_notify:
+            self._end_reading()
+
+    def flush(self) -> None:
+        """Send the encrypted records."""
+        self._is_corked = False
+        if octets := self._to_send.read():
+            write_now(self.transport, octets)
+
+    def _leave_set(self) -> None:
+        if self._descriptor >= 0:
+            self._sockets.remove(self._descriptor)
+            self._descriptor = -1
 
     def _end_reading(self) -> None:
         if not self._is_over:
             self._is_over = True
+            if self._descriptor >= 0:
+                self._leave_set()
+                self.transport.resumeProducing()  # The reactor notices if the client goes away.
             self._inner.readConnectionLost()
 
     # For the inner protocol
@@ -160,11 +221,8 @@ class TlsConnection(Protocol):
 
     def write(self, octets: bytes) -> None:
         """Send *octets*."""
-        if self._is_unencrypted:
-            write_now(self.transport, octets)
-        elif self._is_open and octets:
-            self._tls.write(octets)
-            self._flush()
+        if octets:
+            self.writeSequence([octets])
 
     def writeSequence(self, parts: list[bytes]) -> None:  # noqa: N802
         """Send each of *parts* in a separate TLS record, because some HTTP/2 clients (dnsperf) see
@@ -174,19 +232,38 @@ class TlsConnection(Protocol):
         elif self._is_open and parts:
             for part in parts:
                 self._tls.write(part)
-            self._flush()
+            # Large replies leave at once, so that a slow client pauses *inner* in time.
+            if not self._is_corked or self._to_send.pending > RECORD_OCTETS_MAX:
+                self.flush()
 
-    def _flush(self) -> None:
-        if octets := self._to_send.read():
-            write_now(self.transport, octets)
+    def pauseProducing(self) -> None:  # noqa: N802
+        """Stop reading from the client."""
+        self._leave_set()
+        self.transport.pauseProducing()
+
+    def resumeProducing(self) -> None:  # noqa: N802
+        """Read from the client."""
+        if self._is_over or self._is_unencrypted or not self._is_open:
+            self.transport.resumeProducing()
+        elif self._descriptor < 0:
+            self.transport.pauseProducing()
+            self._sockets.add(self.transport.fileno(), self)
+            self._descriptor = self.transport.fileno()
+
+    def abortConnection(self) -> None:  # noqa: N802
+        """Close at once."""
+        self._is_over = True
+        self._leave_set()
+        self.transport.abortConnection()
 
     def loseConnection(self) -> None:  # noqa: N802
         """Send close_notify, and close once everything is sent."""
         self._is_over = True
+        self._leave_set()
         if self._is_open and not self._is_unencrypted:
             with suppress(ssl.SSLError):  # the client need not answer
                 self._tls.unwrap()
-            self._flush()
+            self.flush()
         self.transport.loseConnection()
 
     def __getattr__(self, name: str) -> Any:
@@ -196,11 +273,18 @@ class TlsConnection(Protocol):
 
 
 _DELEGATED: Final = {
-    "abortConnection", "dataBuffer", "getHost", "getPeer", "pauseProducing", "producerPaused",
-    "resumeProducing", "registerProducer", "unregisterProducer", "setTcpNoDelay",
+    "dataBuffer", "getHost", "getPeer", "producerPaused", "registerProducer", "unregisterProducer",
+    "setTcpNoDelay",
 }  # fmt: skip
 """The attributes that are delegated to the TCP transport. Others are not, since they could send
 data unencrypted."""
+
+_STEPS: Final = (
+    TlsConnection.receive,
+    TlsConnection.decrypt,
+    TlsConnection.deliver,
+    TlsConnection.flush,
+)
 
 
 class TlsFactory(Factory):
@@ -210,11 +294,23 @@ class TlsFactory(Factory):
 
     def __init__(self, inner: TcpFactory, certificate: Certificate):
         self._inner, self._certificate = inner, certificate
+        self._sockets: SocketSet[TlsConnection] = SocketSet(inner.clock, self._serve)
 
     def buildProtocol(self, addr: Any) -> TlsConnection:  # noqa: N802
         """Build the inner protocol for a new connection, and return it wrapped in TLS."""
         inner, context = self._inner.buildProtocol(addr), self._certificate[self._inner.kind.name]
-        return TlsConnection(inner, context, self._inner.answering.counters)
+        return TlsConnection(inner, context, self._inner.answering.counters, self._sockets)
+
+    def _serve(self, connections: list[TlsConnection]) -> None:
+        """Take each step for all *connections* before the next. The kernel, OpenSSL and the query
+        path would otherwise evict each other from the processor's caches for every query."""
+        for step in _STEPS:
+            for connection in connections:
+                try:
+                    step(connection)
+                except Exception as error:  # The reactor would stop reading all the others.
+                    self._inner.answering.report("a TLS connection failed", error)
+                    connection.abortConnection()
 
 
 class _DnsOverTls(TcpConnection):
