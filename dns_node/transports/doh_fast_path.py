@@ -8,7 +8,7 @@ import time
 from typing import Any
 
 from dns_node.transports.doh import PATH, HttpRequest
-from dns_node.transports.framing import take_message
+from dns_node.transports.framing import frame, take_message
 from dns_node.transports.http.header_decoder import STATIC_FIELDS
 from dns_node.transports.http.http2 import FREED_OCTETS_MAX, STREAMS_MAX, UNPRODUCTIVE_MAX, Http2
 from dns_node.transports.http.messages import Clock, format_date
@@ -68,6 +68,15 @@ class FastPathDoh(Http2[HttpRequest]):
         return it."""
         self._waiting[stream] = 0
         return HttpRequest(stream, b"GET", PATH, {})
+
+    def respond_late(self, stream: int, reply: bytes) -> bool:
+        """Send *reply* on the open *stream*. Return False if that has to be left to `respond`."""
+        if stream not in self._waiting or self._heads or self._table_update or self._sending:
+            return False
+        sent, _ = self.respond_fast_path([stream], frame(reply))
+        if sent:
+            del self._waiting[stream]
+        return bool(sent)
 
     def fall_back(self, streams: list[int], queries: bytes, unanswered: list[int]) -> list[Asked]:
         """Keep the *unanswered* ones of *streams* open, and return each request with its query."""

@@ -136,9 +136,14 @@ class HttpsConnection(TcpConnection):
         answer_all(answering, asked, client, self._local, self._send, self._defer, served)
 
     def _send(self, request: HttpRequest, reply: bytes | None) -> None:
-        assert self._http is not None, "there was a request"
-        response = NOT_DNS if reply is None else respond_with(reply)
-        self._respond(self._http, request, response)
+        http = self._http
+        assert http is not None, "there was a request"
+        if reply is None:
+            self._respond(http, request, NOT_DNS)
+        elif self._alt_svc or not (
+            isinstance(http, FastPathDoh) and http.respond_late(request.stream, reply)
+        ):
+            self._respond(http, request, respond_with(reply))
 
     def _defer(self, request: HttpRequest) -> Send:
         self._pending += 1

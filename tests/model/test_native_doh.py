@@ -54,7 +54,9 @@ def answer(server, asked):
         if isinstance(query, HttpResponse):
             server.respond(request.stream, query)
         elif reply := reply_to(query):
-            server.respond(request.stream, respond_with(reply))
+            is_sent = isinstance(server, FastPathDoh) and server.respond_late(request.stream, reply)
+            if not is_sent:
+                server.respond(request.stream, respond_with(reply))
 
 
 def receive(server, octets):
