@@ -44,6 +44,19 @@ def test_a_client_that_says_it_is_done_gets_its_answers(secure_worker, certifica
         assert len(found) == 200 and plain.recv(1) == b""
 
 
+def test_a_damaged_record_ends_only_its_own_connection(secure_worker, certificate):
+    context = trusting(certificate)
+    query = framed(dns.message.make_query("web.example.", "A", flags=0).to_wire())
+    with secure(secure_worker, context) as damaged, secure(secure_worker, context) as other:
+        damaged.sendall(query)
+        assert receive_messages(damaged, 1)
+        os.write(damaged.fileno(), b"\x17\3\3\0\x20" + bytes(32))
+        other.sendall(query)
+        with pytest.raises(ssl.SSLError, match="BAD_RECORD_MAC"):
+            damaged.recv(1)
+        assert receive_messages(other, 1)
+
+
 def test_a_session_is_resumed(secure_worker, certificate):
     context = trusting(certificate)
     with secure(secure_worker, context) as connection:

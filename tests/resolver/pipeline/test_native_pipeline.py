@@ -178,7 +178,8 @@ def test_rfc6147_the_reverse_name_of_a_synthesized_address_is_an_alias(native_wo
 
 def test_equal_questions_are_asked_once_and_all_are_answered(native_worker):
     with Upstream(delay_s=0.1) as server, native_worker(stub(server)) as worker:
-        ask(worker, "first.example.", tcp=True)
+        ask(worker, "first.example.")
+        before = natively(worker)
         sockets = send_many(worker, ["web.example.", "WEB.example."] * 30)
         replies = replies_of(sockets)
         assert all(addresses(reply) == ["192.0.2.1"] for reply in replies)
@@ -188,7 +189,7 @@ def test_equal_questions_are_asked_once_and_all_are_answered(native_worker):
         count = worker.count()
         # On a busy machine some are sent when the answer is there.
         late = count["message_cache_hits"]
-        assert (count["recursion_native"], count["recursion_joined"]) == (60 - late, 59 - late)
+        assert (natively(worker) - before, count["recursion_joined"]) == (60 - late, 59 - late)
 
 
 def test_limits_hold_for_what_the_core_asks(native_worker):
