@@ -224,7 +224,9 @@ class Pipeline:
             return "own_zone"
         if self.policy.has_client_rule(recurse.client.real_address):
             return "policy"
-        return "question" if self._answering.is_native_for(recurse.client) else "transport"
+        if recurse.client.is_own or not self._answering.is_native_for(recurse.client):
+            return "transport"
+        return "question"
 
     def _reject(self, pending: PendingQuestion, excess: Excess) -> Reply | None:
         """Return the reply to a question that exceeds a limit, or None to drop it. A client whose
