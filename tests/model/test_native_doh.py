@@ -54,7 +54,9 @@ def answer(server, asked):
         if isinstance(query, HttpResponse):
             server.respond(request.stream, query)
         elif reply := reply_to(query):
-            server.respond(request.stream, respond_with(reply))
+            is_sent = isinstance(server, FastPathDoh) and server.respond_late(request.stream, reply)
+            if not is_sent:
+                server.respond(request.stream, respond_with(reply))
 
 
 def receive(server, octets):
@@ -90,7 +92,7 @@ def compare(reads):
             ready = b"".join(map(with_length, replies[: replies.index(None)]))
             sent, sent_octets = server.respond_fast_path(streams, ready)
             assert ready[:sent_octets] == b"".join(map(with_length, replies[:sent]))
-            answer(server, server.fall_back(streams, queries, sent))
+            answer(server, server.fall_back(streams, queries, streams[sent:]))
             count += sent
         assert state(server) == state(definition)
         assert receive(server, octets[consumed:]) == receive(definition, octets[consumed:])
