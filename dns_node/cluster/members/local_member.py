@@ -17,7 +17,7 @@ from dns_node.cluster.members.founding_secret import (
     founding_path,
     open_founding_secret,
 )
-from dns_node.cluster.members.hello import Peer, PeerRefusal
+from dns_node.cluster.members.hello import KINDS, Peer, PeerRefusal
 from dns_node.cluster.members.identity import open_identity, record_cluster
 from dns_node.cluster.members.join import join
 from dns_node.cluster.members.key_exchange import KeyExchange
@@ -150,6 +150,7 @@ class LocalMember:
     def serve_questions(self, kind: str, answer: Answer) -> QuestionExchange:
         """Register *answer(node, question)* as the handler for members' requests of *kind*. Return
         the exchange through which this node sends its own requests of that kind."""
+        assert kind in KINDS, "other members would refuse the connection"
         exchange = QuestionExchange(partial(self._open_channel, kind), self._is_member, answer)
         self._serve(kind, exchange.serve)
         return exchange
