@@ -89,14 +89,19 @@ class CachedReply(NamedTuple):
     tag: int
 
 
+def message_key(query: Query, scope: int) -> MessageKey:
+    """Return the key of the reply to *query* for the clients of *scope*."""
+    is_do = query.edns is not None and query.edns.is_do
+    return MessageKey(query.qname, query.qtype, query.qclass, is_do, bool(query.flags & CD), scope)
+
+
 def find_cached_reply(
     messages: Messages, recurse: Recurse, settings: AnswerSettings, now_s: float, scope: int = 0
 ) -> CachedReply | None:
     """Look up the query *recurse* in the partition *scope* of the message cache; return None on a
     miss."""
     query = recurse.query
-    is_do = query.edns is not None and query.edns.is_do
-    key = MessageKey(query.qname, query.qtype, query.qclass, is_do, bool(query.flags & CD), scope)
+    key = message_key(query, scope)
     size_octets_max = recurse.client.reply_size_limit(query.edns)
     octets, error, tag = None, None, 0
     if isinstance(messages, NativeMessageCache):

@@ -230,6 +230,7 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     if cached is not None and not cached.is_stale:
         if state.steps is not None:
             state.step(f"{question_text(question)} is in the cache for {cached.ttl_s} s more")
+        state.has_due |= cached.is_due
         return cached
     known = state.heard.get(question) or _synthesize(state, question, cached)
     if known is not None:

@@ -92,6 +92,11 @@ class Resolution:
         return self._main_task.upstream
 
     @property
+    def has_due(self) -> bool:
+        """Whether Python has used a cache entry that is about to expire."""
+        return self._main_task.has_due
+
+    @property
     def steps(self) -> tuple[Step, ...]:
         """The trace of the resolution so far, for the WHY command; empty unless requested."""
         return tuple(self._main_task.steps or ())

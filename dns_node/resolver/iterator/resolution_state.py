@@ -64,6 +64,7 @@ class ResolutionState:
     - *heard*: the results from servers for the names of the alias chain, cacheable or not.
     - *has_stale*: the cache holds expired data for a name that was queried. *is_renewing*: that
       name is *sought*. *stale_target*: its target, if the expired data is an alias.
+    - *has_due*: a cache entry was used that is about to expire.
     - *may_ask*: if false, no queries are sent and only cached and local data is used.
     - *is_known_failure*: the failure came from the cache.
     - *has_retried_parent*: a parent zone was already asked for a fresh referral.
@@ -87,6 +88,7 @@ class ResolutionState:
         "failed_lookups",
         "find_addresses",
         "handover",
+        "has_due",
         "has_retried_parent",
         "has_stale",
         "heard",
@@ -173,7 +175,7 @@ class ResolutionState:
         self.answered_by: NameServer | None = None
         self.upstream: NameServer | None = None
         self.has_stale = self.is_bogus = self.is_known_failure = self.is_spoof_proof = False
-        self.has_retried_parent = self.is_recalling = self.is_renewing = False
+        self.has_retried_parent = self.is_recalling = self.is_renewing = self.has_due = False
         self.handover: Handover | None = None
         self.may_ask = True
         self.stale_target: WireName | None = None

@@ -22,7 +22,7 @@ class PendingQuestion:
 
     __slots__ = (
         "admitted", "began_s", "budget", "found", "has_local", "local", "octets", "question",
-        "matches", "recurse", "policy_check", "send", "handover", "source", "upstream",
+        "matches", "recurse", "policy_check", "send", "handover", "source", "upstream", "has_due",
     )  # fmt: skip
 
     def __init__(self, recurse: Recurse, octets: bytes, local: Local, send: Send, began_s: float):
@@ -37,7 +37,7 @@ class PendingQuestion:
         self.policy_check: PolicyCheck | None = None
         self.budget: Budget | None = None
         self.handover = recurse.handover if isinstance(recurse.handover, Handover) else None
-        self.has_local = False
+        self.has_local = self.has_due = False
         self.matches: list[Match] = []
         self.source = Source.LOCAL  # until a question is resolved
         self.upstream: NameServer | None = None

@@ -16,7 +16,12 @@ from dns_node.dns.answer.respond import Client, Recurse, Reply, respond_limited,
 from dns_node.dns.answer.round_robin import rotate_addresses
 from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.budget import Budget
-from dns_node.resolver.cache.cached_replies import Messages, find_cached_reply, query_of
+from dns_node.resolver.cache.cached_replies import (
+    Messages,
+    find_cached_reply,
+    message_key,
+    query_of,
+)
 from dns_node.resolver.cache.message_cache import MessageKey
 from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.resolution import Resolution
@@ -56,6 +61,7 @@ _BOGUS: Final = INDEX["recursion_bogus"]
 _SECURE: Final = INDEX["recursion_secure"]
 _POLICY: Final = INDEX["recursion_policy"]
 _FAULTS: Final = INDEX["recursion_faults"]
+_PREFETCHES: Final = INDEX["recursion_prefetches"]
 _HITS: Final = INDEX["message_cache_hits"]
 _MISSES: Final = INDEX["message_cache_misses"]
 _RRSET_HITS: Final = INDEX["rrset_cache_hits"]
@@ -272,6 +278,7 @@ class Pipeline:
             if shared.resolution is not None:
                 # Further questions of the policy share the budget of the client's question.
                 pending.budget = shared.resolution.budget
+                pending.has_due |= shared.resolution.has_due
                 pending.note_source(outcome, shared.resolution)
             assert pending.policy_check is not None
             try:
@@ -386,6 +393,8 @@ class Pipeline:
                 verdict.is_shared and not pending.has_local and pending.policy_check.is_current
             )
             reply = self._compose(recurse, outcome, may_cache, tag, verdict.is_rewritten)
+            if may_cache and pending.has_due:
+                self._refresh_for(recurse)
         elif isinstance(verdict, Truncated):
             self._counters.add(_POLICY)
             reply = _truncated(self._compose(recurse, Outcome(0)))
@@ -480,6 +489,13 @@ class Pipeline:
         send(reply.octets if isinstance(reply, Reply) else None)
 
     # ---- prefetch
+
+    def _refresh_for(self, recurse: Recurse) -> None:
+        """Prefetch a reply that was made from RRsets that are about to expire. With several
+        workers, this may be the only use that one of them sees in time."""
+        cache = self.resolver.settings.cache
+        if cache.prefetch and cache.prefetch_uses == 1:
+            self._counters.add(_PREFETCHES, self.refresh(message_key(recurse.query, self.scope)))
 
     def refresh(self, key: MessageKey, handover: Handover | None = None) -> bool:
         """Prefetch a cached reply that is in use and about to expire; return whether the prefetch

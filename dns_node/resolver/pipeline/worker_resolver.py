@@ -199,6 +199,8 @@ class Resolving:
         views = self.answering.settings.views
         is_on, is_first = is_resolving(clients.texts, views.sections), self.pipelines is None
         self.has_had_clients |= is_on
+        if is_new and not is_first:
+            self.others.clear()  # Otherwise the entries would come back with the old settings.
         if is_first and (is_on or self._has_own_lookups):
             self._build_pipelines(settings[""])
         if self.pipelines is not None:

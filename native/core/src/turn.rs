@@ -404,7 +404,7 @@ fn read_key<'q>(
 }
 
 /// The form of questions in `Replies`.
-fn compose_due(key: &Key<'_>) -> Vec<u8> {
+pub(crate) fn compose_due(key: &Key<'_>) -> Vec<u8> {
     let mut due = key.qname.to_vec();
     due.extend(key.qtype.to_be_bytes());
     due.extend(key.qclass.to_be_bytes());

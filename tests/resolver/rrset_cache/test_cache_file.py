@@ -8,7 +8,6 @@ from hypothesis import strategies as st
 
 from dns_node.resolver.cache.cache_file import MAGIC, compose_blocks, parse_blocks
 from dns_node.resolver.cache.credibility import Credibility
-from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.from_config import read, resolver_settings
 from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
 from dns_node.resolver.question import Security

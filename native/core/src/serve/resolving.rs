@@ -17,6 +17,7 @@ use crate::resolver::policy::check::Answered;
 use crate::resolver::question::Security;
 use crate::serve::Server;
 use crate::store::Store;
+use crate::turn::compose_due;
 use crate::witness::Witness;
 
 /// Time after which resolutions pause, so that new queries are read and cached answers do not wait.
@@ -109,6 +110,10 @@ impl Server {
             let is_local = answered.tag == 0 && source_of(task) == Source::Local;
             let tag = if is_local { LOCAL_TAG } else { answered.tag };
             self.replies.cache.put_tagged(&key, reply, tag);
+            // With several workers, this may be the only use that one of them sees in time.
+            if task.resolution.state.has_due.get() && self.replies.cache.prefetch.uses == 1 {
+                self.replies.due.push(compose_due(&key));
+            }
         }
         CachedReply::new(&key, message, 1, now_s, error, true)
     }
