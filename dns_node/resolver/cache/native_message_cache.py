@@ -29,6 +29,7 @@ class NativeMessageCache:
     ):
         self._cache = core.cache()
         self.size_octets_max = size_octets_max
+        self.prefetch = prefetch
         self._due: list[MessageKey] = []
         rule = prefetch.uses, prefetch.percent
         core.configure_recursion(plain(recursion.texts), size_octets_max, stale_s, rule)

@@ -81,6 +81,10 @@ class NativeRRsetCache(RRsetCache):
         """The number of entries removed for lack of room."""
         return self.native.evictions()
 
+    def set_prefetch_percent(self, percent: int) -> None:
+        """Set the last part of an entry's lifetime, in which a prefetch renews it."""
+        self.native.set_prefetch_percent(percent)
+
     def put(
         self,
         owned: OwnedRRset,

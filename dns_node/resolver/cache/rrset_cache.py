@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.message_cache import PREFETCH
 from dns_node.resolver.cache.negative_answers import (
     PROOFS_SIZE_OCTETS_MAX,
     WHOLE_NAME,
@@ -93,6 +94,7 @@ class RRsetCache:
         self.settings = settings
         self.trusts_unproven_nxdomain = trusts_unproven_nxdomain
         self.hits = self.misses = self.evictions = 0
+        self._prefetch_percent = PREFETCH.percent
         self._shared = shared
         self._learnt: set[RRsetKey] | None = None
         self._clear()
@@ -108,6 +110,10 @@ class RRsetCache:
 
     def __len__(self) -> int:
         return len(self._entries)
+
+    def set_prefetch_percent(self, percent: int) -> None:
+        """Set the last part of an entry's lifetime, in which a prefetch renews it."""
+        self._prefetch_percent = percent
 
     # Storing
 
@@ -395,7 +401,7 @@ class RRsetCache:
         kept, left_s, ttl_s = unpack(entry, owner, left_s, is_stale=is_stale)
         state = entry.state
         # The TTL of a cached reply is rounded, so its prefetch may come a second earlier.
-        is_due = not is_stale and left_s <= ttl_s * self.settings.prefetch_percent // 100 + 1
+        is_due = not is_stale and left_s <= ttl_s * self._prefetch_percent // 100 + 1
         entry.state |= USED
         credibility = CREDIBILITIES[state & CREDIBILITY_BITS]
         return FoundRRset(kept, left_s, credibility, is_stale, is_due, unpack_proofs(entry, left_s))

@@ -493,8 +493,7 @@ class Pipeline:
     def _refresh_for(self, recurse: Recurse) -> None:
         """Prefetch a reply that was made from RRsets that are about to expire. With several
         workers, this may be the only use that one of them sees in time."""
-        cache = self.resolver.settings.cache
-        if cache.prefetch and cache.prefetch_uses == 1:
+        if self.resolver.settings.cache.prefetch and self.messages.prefetch.uses == 1:
             self._counters.add(_PREFETCHES, self.refresh(message_key(recurse.query, self.scope)))
 
     def refresh(self, key: MessageKey, handover: Handover | None = None) -> bool:

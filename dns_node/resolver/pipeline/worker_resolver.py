@@ -223,6 +223,7 @@ class Resolving:
             self._flush_messages()
         for resolver in pipelines.resolvers:
             resolver.outstanding_max = max(1, pipelines.first.admission.limits.questions // 2)
+            resolver.cache.set_prefetch_percent(self._prefetch.percent)
 
     def _assign_scopes(self) -> None:
         """Decide which views share a partition of the message cache, and tell the native core."""

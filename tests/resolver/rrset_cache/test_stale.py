@@ -31,7 +31,8 @@ def test_a_stale_absence_is_told_too(cache_of):
 
 
 def test_an_entry_is_due_in_the_configured_part_of_its_life(cache_of):
-    cache = cache_of(prefetch_percent=20)
+    cache = cache_of()
+    cache.set_prefetch_percent(20)
     cache.put(ADDRESS, Credibility.AUTHORITATIVE, 0)
     assert not cache.find(WWW, 1, 0).is_due
     assert not cache.find(WWW, 1, 238).is_due

@@ -44,6 +44,10 @@ impl RRsetCache {
         Ok(RRsetCache { inner: Rc::new(RefCell::new(cache)) })
     }
 
+    fn set_prefetch_percent(&self, percent: u32) {
+        self.inner.borrow_mut().prefetch_percent = percent;
+    }
+
     fn count(&self) -> usize {
         self.inner.borrow().entries().count()
     }

@@ -36,7 +36,6 @@ pub struct CacheSettings {
     pub ttl_max_s: u32,
     pub negative_ttl_max_s: u32,
     pub bare_negative_ttl_s: u32,
-    pub prefetch_percent: u32,
     pub stale_max_s: u32,
     pub stale_ttl_s: u32,
     pub stale_client_timeout_s: f64,

@@ -9,6 +9,7 @@ mod shared_entries;
 use std::collections::HashSet;
 use std::mem::take;
 
+use crate::cached_reply::PREFETCH;
 use crate::name::name_size;
 use crate::resolver::cache::entry_table::EntryTable;
 use crate::resolver::cache::packing::{pack_negative, pack_rrset};
@@ -57,6 +58,8 @@ pub struct RRsetCache {
     pub misses: u64,
     /// The number of entries removed for lack of room.
     pub evictions: u64,
+    /// The last part of an entry's lifetime, in which a prefetch renews it.
+    pub prefetch_percent: u32,
     /// The table shared with this node's other workers, if there are any.
     pub shared: Option<SharedTable>,
     /// The keys of new entries not yet published to Redis, or None if publishing is off.
@@ -81,6 +84,7 @@ impl RRsetCache {
             hits: 0,
             misses: 0,
             evictions: 0,
+            prefetch_percent: PREFETCH.percent,
             shared: None,
             learnt: None,
             size_octets_max,

@@ -168,7 +168,7 @@ impl RRsetCache {
     fn use_fresh(&mut self, slot: usize, now_s: f64) -> Found {
         let entry = &mut self.entries[slot];
         let ttl_s = entry.ttl_s.min((entry.expires_s - now_s).ceil() as u32);
-        let share_s = u64::from(entry.ttl_s) * u64::from(self.settings.prefetch_percent) / 100;
+        let share_s = u64::from(entry.ttl_s) * u64::from(self.prefetch_percent) / 100;
         // The TTL of a cached reply is rounded, so its prefetch may come a second earlier.
         let is_due = u64::from(ttl_s) <= share_s + 1;
         entry.is_used = true;
