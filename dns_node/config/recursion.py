@@ -223,14 +223,18 @@ class QuestionLimitsSection:
 
 @dataclass(frozen=True, slots=True)
 class Cache:
-    """`recursion.cache`: the cache of each worker."""
+    """`recursion.cache`: the caches of a node."""
 
     messages_mib: int = setting(
-        whole(1, 1_048_576, "MiB"), "Size of each worker's cache of whole replies.", 32,
+        whole(1, 1_048_576, "MiB"),
+        "Size of the cache of whole replies, which is divided among the workers.", 32,
         is_live=True,
     )  # fmt: skip
     rrsets_mib: int = setting(
-        whole(1, 1_048_576, "MiB"), "Size of each worker's cache of RRsets.", 64, is_live=True
+        whole(1, 1_048_576, "MiB"),
+        "Size of the cache of RRsets, which all workers share.",
+        64,
+        is_live=True,
     )
     ttl_min_s: int = setting(
         whole(0, 300, "seconds"), "Shorter TTLs are raised to this value.", 0, is_live=True
@@ -274,7 +278,7 @@ class Cache:
     )
     persistent: bool = setting(
         boolean(),
-        "Whether a worker that stops saves its cache in the data directory for the next one.",
+        "Whether a node that stops saves its cache in the data directory for the next start.",
         True,
         is_live=True,
     )
@@ -409,7 +413,7 @@ class RecursionSection:
     limits: QuestionLimitsSection = setting(
         section_shape(QuestionLimitsSection), "How much the questions of clients may cost.", {}
     )
-    cache: Cache = setting(section_shape(Cache), "The caches of each worker.", {})
+    cache: Cache = setting(section_shape(Cache), "The caches of the node.", {})
     shared_cache: SharedCacheSection = setting(
         section_shape(SharedCacheSection), "A cache that workers of all nodes share.", {}
     )

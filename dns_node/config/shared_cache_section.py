@@ -29,7 +29,7 @@ class SharedCacheSection:
     servers: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=False, may_be_name=True)),
         "The Redis server, or some of the Sentinels or of the nodes of a Redis Cluster. Without "
-        "any, each worker has only its own cache.",
+        "any, each node has only its own cache.",
         [],
         is_live=True,
     )

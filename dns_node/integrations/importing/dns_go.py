@@ -12,7 +12,7 @@ from dns_node.integrations.importing.model.keyed_values import (
     seconds,
 )
 
-_SHARDS: Final = "each worker has caches of its own."
+_SHARDS: Final = "the caches have no locks, so they need no shards."
 _LOGIN: Final = "the first start prints a link for logging in; make accounts with ctl ACCOUNT."
 _SHARED: Final = "recursion.shared_cache does the same."
 

@@ -5,7 +5,7 @@ from typing import NamedTuple, Protocol
 from dns_node.dns.answer.edns import compose_opt
 from dns_node.dns.answer.query import Query
 from dns_node.dns.answer.respond import IDENTITY_SIZE_OCTETS_MAX, AnswerSettings, Recurse, Reply
-from dns_node.resolver.cache.message_cache import MessageCache, MessageKey
+from dns_node.resolver.cache.message_cache import MessageCache, MessageKey, Prefetch
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache
 from dns_node.wire.codes import CD, RD
 from dns_node.wire.edns import UDP_SIZE_OCTETS, Edns
@@ -14,6 +14,8 @@ from dns_node.wire.rrset import WireName
 
 class Messages(Protocol):
     """The interface of the cache of complete replies, implemented in Python and in Rust."""
+
+    prefetch: Prefetch
 
     def __len__(self) -> int:
         """Return the number of cached replies."""

@@ -231,7 +231,7 @@ pub struct RecursionSection {
     pub aggressive_nsec: bool,
     /// How much the questions of clients may cost.
     pub limits: QuestionLimitsSection,
-    /// The caches of each worker.
+    /// The caches of the node.
     pub cache: Cache,
     /// A cache that workers of all nodes share.
     pub shared_cache: SharedCacheSection,
@@ -308,13 +308,13 @@ impl Default for QuestionLimitsSection {
     }
 }
 
-/// `recursion.cache`: the cache of each worker.
+/// `recursion.cache`: the caches of a node.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct Cache {
-    /// Size of each worker's cache of whole replies.
+    /// Size of the cache of whole replies, which is divided among the workers.
     pub messages_mib: u32,
-    /// Size of each worker's cache of RRsets.
+    /// Size of the cache of RRsets, which all workers share.
     pub rrsets_mib: u32,
     /// Shorter TTLs are raised to this value.
     pub ttl_min_s: u32,
@@ -333,7 +333,7 @@ pub struct Cache {
     pub prefetch_uses: u32,
     /// An answer is refreshed when it is used while at most this part of its TTL is left.
     pub prefetch_percent: u32,
-    /// Whether a worker that stops saves its cache in the data directory for the next one.
+    /// Whether a node that stops saves its cache in the data directory for the next start.
     pub persistent: bool,
 }
 
