@@ -30,7 +30,8 @@ RANDOM = {"random", "secrets", "uuid"}
 
 SHELLS = {
     "resolver/cache": "shared_cache_link",
-    "resolver/upstreams": "datagrams doq_client faults named_servers outgoing_queries shared_queries "
+    "resolver/upstreams": "datagrams doq_client faults named_servers outgoing_queries "
+    "shared_queries "
     "own_addresses random_numbers streams",
     "resolver/feeds": "*",
     "resolver/pipeline": "*",
