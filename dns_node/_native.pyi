@@ -45,6 +45,7 @@ class Core:
         ignored_clients: Sequence[str],
         ignored_names: Sequence[bytes],
         ignored_macs: Sequence[str],
+        ignored_ids: Sequence[str],
     ) -> None: ...
     def end_log(self) -> None: ...
     def take_lines(self) -> tuple[bytes, int] | None: ...
@@ -87,6 +88,7 @@ class Core:
         address: str,
         port: int,
         transport_name: str,
+        claimed_id: str,
         now_s: float,
         now_us: int,
         queries_max: int,
@@ -119,7 +121,7 @@ class Core:
     def facts(self) -> tuple[int, bytes, bool, bool]: ...
     def take_refused(self) -> list[str]: ...
     def take_sample(
-        self, of_blocked: bool, key_of: Callable[[str, str], str | None] | None = None
+        self, of_blocked: bool, key_of: Callable[[str, str, str], str | None] | None = None
     ) -> tuple[int, list[tuple[str, bytes]]]: ...
     def take_fault(self) -> str | None: ...
     def cache(self) -> Cache: ...
@@ -192,6 +194,7 @@ class ZoneTransfer:
 def compose_digested(apex_key: bytes, rows: Sequence[tuple[bytes, bytes]]) -> bytes: ...
 def read_doh_requests(
     octets: bytes,
+    path: bytes,
     static_fields: tuple[tuple[bytes, bytes], ...],
     dynamic_fields: tuple[tuple[bytes, bytes], ...],
     last_stream: int,

@@ -471,11 +471,6 @@ class Answering:
         )
         return reply.octets if isinstance(reply, Reply) else None
 
-    def is_native_for(self, client: Client) -> bool:
-        """Return whether the native core is there and may answer the queries of *client*."""
-        has_listed_id = client.claimed_id and self.settings.views.has_id(client.claimed_id)
-        return self.native is not None and not has_listed_id
-
     def count_blocked(self, octets: bytes, client: Client, rcode: int | None) -> None:
         """Count a query whose answer a policy has replaced by one with *rcode*, or dropped."""
         count_block(self.counters, rcode)
@@ -486,7 +481,7 @@ class Answering:
         if (key := self._top_list_key(*client.sender)) is not None:
             sampler.note(octets, key)
 
-    def _top_list_key(self, address: str, mac: str, device_id: str = "") -> str | None:
+    def _top_list_key(self, address: str, mac: str, device_id: str) -> str | None:
         """Return the identifier of a client in the top lists, or None to leave the client out."""
         if not (mac or device_id):
             return address
@@ -650,15 +645,16 @@ class Answering:
         assert self.native is not None
         try:
             consumed, queries, replies, end, tickets, answers = self.native.serve_stream(
-                octets, client.address, client.port, client.transport.name, time.time(),
-                time.monotonic_ns() // 1000, queries_max, waiting_max, bool(self.sinks),
+                octets, client.address, client.port, client.transport.name, client.claimed_id,
+                time.time(), time.monotonic_ns() // 1000, queries_max, waiting_max,
+                bool(self.sinks),
             )  # fmt: skip
         except BaseException as error:
             self.disable_core(error)
             return 0, 0, b"", "lost", ()
         self._take_lines()
         if answers:
-            self._log_answers(answers, local, client.transport)
+            self._log_answers(answers, local, client.transport, claimed_id=client.claimed_id)
         if end == "punt":
             self.report_core_fault()
         return consumed, queries, replies, end, tickets
@@ -703,7 +699,9 @@ class Answering:
                 if to_log is not None:
                     query, waited_s, source, upstream = to_log
                     answer = query, reply, client.address, client.port, source
-                    self._log_answers([answer], local, client.transport, waited_s, upstream)
+                    self._log_answers(
+                        [answer], local, client.transport, waited_s, upstream, client.claimed_id
+                    )
             except Exception as error:  # The other connections still need their replies.
                 self.report("a reply could not be sent", error)
 
@@ -754,10 +752,11 @@ class Answering:
         transport: Transport,
         resolving_s: float | None = None,
         upstream: str | None = None,
+        claimed_id: str = "",
     ) -> None:
         now_s = time.time()
         for query, reply, address, port, source in answers:
-            client = Client(address, port, transport)
+            client = Client(address, port, transport, claimed_id=claimed_id)
             self._log_event(
                 Event(now_s, client, local, query, reply, "", resolving_s, Source(source), upstream)
             )

@@ -25,6 +25,8 @@ class FastPathDoh(Http2[HttpRequest]):
     def __init__(self, native: Any, clock: Clock = time.time):
         super().__init__(HttpRequest, clock=clock)
         self._read, self._compose = native.read_doh_requests, native.compose_doh_responses
+        self.path = PATH
+        """The only URL path that `read_fast_path` accepts. It may end in a device id."""
 
     def read_fast_path(self, octets: bytes) -> tuple[int, list[int], bytes]:
         """Parse the fast-path requests, if any, at the start of *octets*; the caller passes the
@@ -43,7 +45,7 @@ class FastPathDoh(Http2[HttpRequest]):
         ):
             return 0, [], b""
         consumed, bodies_octets, streams, queries = self._read(
-            octets, STATIC_FIELDS, self._decoder.entries, self._last,
+            octets, self.path, STATIC_FIELDS, self._decoder.entries, self._last,
             STREAMS_MAX - len(self._waiting), FREED_OCTETS_MAX - self._freed_octets,
         )  # fmt: skip
         if streams:
@@ -67,7 +69,7 @@ class FastPathDoh(Http2[HttpRequest]):
         """Turn the fast-path request on *stream* into a regular one that awaits `respond`, and
         return it."""
         self._waiting[stream] = 0
-        return HttpRequest(stream, b"GET", PATH, {})
+        return HttpRequest(stream, b"GET", self.path, {})
 
     def respond_late(self, stream: int, reply: bytes) -> bool:
         """Send *reply* on the open *stream*. Return False if that has to be left to `respond`."""

@@ -66,8 +66,9 @@ class FirstStreams:
             octets = client.recv(READ_OCTETS)
             address, port = client.getpeername()[:2]
             consumed, _, replies, end, *_ = self._core.serve_stream(
-                stream.octets + octets, address, port, "tcp", time.time(), 0, QUERIES_MAX, 0, False
-            )
+                stream.octets + octets, address, port, "tcp", "", time.time(), 0, QUERIES_MAX, 0,
+                False,
+            )  # fmt: skip
             stream.octets = (stream.octets + octets)[consumed:]
             stream.replies = replies[_send(client, replies) :]
         except BlockingIOError:  # The descriptor was reused since the last poll.

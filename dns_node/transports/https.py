@@ -42,6 +42,8 @@ class HttpsConnection(TcpConnection):
         self._alt_svc: tuple[Field, ...] = ()
         """The Alt-Svc field for HTTP/3.  Only the first response has it: clients remember it."""
         self._is_unencrypted = False
+        self._path_client: Client | None = None
+        """The client of requests for `FastPathDoh.path`, once a request has set that path."""
 
     @property
     def _is_shared(self) -> bool:
@@ -60,7 +62,7 @@ class HttpsConnection(TcpConnection):
             return 0, False
         self._buffer.clear()
         done = 0
-        has_core = self.factory.answering.is_native_for(self._client)
+        has_core = self.factory.answering.native is not None
         if isinstance(http, FastPathDoh) and has_core and self._may_answer and not self._alt_svc:
             consumed, streams, queries = http.read_fast_path(octets)
             if streams:
@@ -88,19 +90,20 @@ class HttpsConnection(TcpConnection):
         """Answer the *queries* of the fast-path requests on *streams* with the native core.
         Requests that can't be answered this way fall back to the general HTTP/2 path."""
         answering = self.factory.answering
+        client = self._path_client or self._client
         answering.counters.add(_QUERIES_HTTPS, len(streams))
         _, done, replies, end, tickets = answering.serve_stream(
-            queries, self._client, self._local, len(streams), len(streams)
+            queries, client, self._local, len(streams), len(streams)
         )
         others = streams.copy()
         for index, ticket in reversed(tickets):
             send = counted(answering, self._defer(http.keep_open(others.pop(index))))
-            answering.await_ticket(ticket, self._client, self._local, send)
+            answering.await_ticket(ticket, client, self._local, send)
         sent, sent_octets = http.respond_fast_path(others, replies)
         if sent < len(others):
             asked = http.fall_back(streams, queries, others[sent:])
             served = done - len(tickets) - sent, replies[sent_octets:], end
-            self._answer_asked(asked, self._client, served)
+            self._answer_asked(asked, client, served)
 
     def _answer_requests(self, http: Server[HttpRequest], requests: list[HttpRequest]) -> None:
         by_client: dict[Client, list[Asked]] = {}
@@ -111,7 +114,12 @@ class HttpsConnection(TcpConnection):
             elif isinstance(query := read_query(request), HttpResponse):
                 self._respond(http, request, query)
             else:
-                by_client.setdefault(with_path_id(client, request), []).append((request, query))
+                client = with_path_id(client, request)
+                by_client.setdefault(client, []).append((request, query))
+                if isinstance(http, FastPathDoh) and request.forwarding is None:
+                    # A device uses the same path, and so the same id, for all its requests.
+                    http.path = request.target.partition(b"?")[0]
+                    self._path_client = client
         for client, asked in by_client.items():
             self.factory.answering.counters.add(_QUERIES_HTTPS, len(asked))
             self._answer_asked(asked, client)

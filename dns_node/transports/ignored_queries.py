@@ -8,6 +8,7 @@ from dns_node.config.devices_section import (
     Sender,
     is_network,
     parse_address,
+    parse_id,
     parse_mac,
 )
 from dns_node.config.worker_settings import Logging
@@ -32,6 +33,7 @@ class Ignored:
         addresses = filter(parse_address, self._identifiers)
         self.networks = Networks([*filter(is_network, items), *addresses])
         self.macs = tuple(filter(parse_mac, self._identifiers))
+        self.ids = tuple(filter(parse_id, self._identifiers))
         self.names = frozenset(map(parse_name, settings.ignored_names))
 
     def has_sender(self, sender: Sender) -> bool:

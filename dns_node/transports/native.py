@@ -51,6 +51,7 @@ def configure_log(core: "Core", ignored: Ignored, node: str, worker: int) -> Non
         ignored.networks.texts,
         list(ignored.names),
         ignored.macs,
+        ignored.ids,
     )
 
 

@@ -244,7 +244,7 @@ class TcpConnection(Protocol):
         """Answer one batch. Return the number of queries, and whether the batch limit was
         reached."""
         answering = self.factory.answering
-        if answering.is_native_for(self._client):
+        if answering.native is not None:
             return self._answer_natively(began_s)
         done = self._answer_in_python(QUERIES_PER_BATCH_MAX, began_s)
         answering.counters.add(_BATCHES, 1 if done else 0)
@@ -443,7 +443,7 @@ class TcpConnection(Protocol):
         return (
             self._batches >= BATCHES_BEFORE_FAST_PATH
             and self._pending + WAITING_PER_READ_MAX <= PENDING_MAX
-            and self.factory.answering.is_native_for(self._client)
+            and self.factory.answering.native is not None
             and not (self._buffer or self._next_batch or has_unsent(self.transport))
         )
 

@@ -33,7 +33,7 @@ def answer_all(
     replies, and the reason for stopping (`Answering.serve_stream`).
     """
     while asked:
-        if served is None and answering.is_native_for(client):
+        if served is None and answering.native is not None:
             octets = b"".join([frame(query) for _, query in asked])
             _, done, replies, end, tickets = answering.serve_stream(
                 octets, client, local, len(asked), len(asked)

@@ -193,6 +193,16 @@ def test_everyday_requests_take_the_shortcut(is_post, is_coded, has_priority):
     assert compare([first, b"".join(others)]) == len(others)
 
 
+@pytest.mark.parametrize("path", ["/dns-query/tab", "/dns-query/tablet", "/dns-query"])
+def test_only_requests_for_the_path_of_the_connection_take_the_shortcut(path):
+    server = FastPathDoh(find_module())
+    server.receive(PREFACE + frame(4, 0, 0))
+    server.path = b"/dns-query/tab"
+    fields = [(":method", "GET"), (":scheme", "https"), (":path", f"{path}?dns={'A' * 16}", True)]
+    _, streams, _ = server.read_fast_path(frame(1, 5, 1, hpack.Encoder().encode(fields)))
+    assert bool(streams) == (path == "/dns-query/tab")
+
+
 def test_the_shortcut_waits_until_the_size_of_the_table_is_confirmed():
     client = Client()
     first, second, third = (client.ask(bytes(12)) for _ in range(3))

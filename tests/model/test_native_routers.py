@@ -1,4 +1,4 @@
-"""Clients behind routers get the same replies, log lines and top lists from core and Python."""
+"""Core and Python agree on replies, logs and top lists for clients behind routers or with ids."""
 
 import base64
 import json
@@ -9,6 +9,7 @@ from random import Random
 import dns.edns
 import dns.message
 import dns.rrset
+import msgspec
 import pytest
 
 from dns_node.config.worker_settings import Access, Logging, WorkerSettings
@@ -20,7 +21,7 @@ from dns_node.transports.events import Lines
 from dns_node.transports.framing import frame
 from dns_node.transports.native import NativeReader
 from dns_node.transports.query_log import line_of
-from dns_node.wire.transport import TCP
+from dns_node.wire.transport import TCP, TLS
 from tests.dns.answer.dict_view import wire, zone_from_text
 from tests.dns.answer.example_zones import EXAMPLE, OTHER
 from tests.dns.answer.test_devices import read
@@ -33,15 +34,19 @@ LOCAL = ("127.0.0.1", 53)
 ROUTER, ROUTER_AND_RESOLVER, HOST = "10.0.0.1", "2001:db8::1", "10.0.0.2"
 MACS = [f"00:00:5e:00:53:f{digit}" for digit in "abcde"]
 ADDRESSES = ["10.0.0.7", "10.0.0.8", "10.0.0.9", "10.1.0.9", "192.0.2.1", "2001:db8::7"]
+PHONE, LAPTOP, WATCH = "phone-0123456789", "laptop-0123456789", "w" * 63
 DEVICES = [
-    {"name": "Tablet", "addresses": ["10.0.0.7"], "macs": [MACS[0]]},
-    {"name": "Ignored", "addresses": ["10.0.0.8"], "macs": [MACS[1]]},
-    {"name": "Printer", "macs": [MACS[2]]},
+    {"name": "Tablet", "addresses": ["10.0.0.7"], "macs": [MACS[0]], "ids": ["tab"]},
+    {"name": "Ignored", "addresses": ["10.0.0.8"], "macs": [MACS[1]], "ids": ["quiet"]},
+    {"name": "Printer", "macs": [MACS[2]], "ids": ["ink"]},
+    {"name": "Phone", "ids": [PHONE], "roaming": True},
+    {"name": "Laptop", "ids": [LAPTOP], "roaming": True},
+    {"name": "Watch", "ids": [WATCH], "roaming": True},
 ]
 VIEWS = [
-    {"name": "home", "networks": ["10.0.0.0/24"], "zones": ["other"]},
-    {"name": "kids", "devices": ["tablet", "2001:db8::7"]},
-    {"name": "guests", "networks": ["10.1.0.0/16"], "devices": [MACS[3]], "recursion": False},
+    {"name": "home", "networks": ["10.0.0.0/24"], "zones": ["other"], "devices": ["Laptop"]},
+    {"name": "kids", "devices": ["tablet", "2001:db8::7", "Phone", "console"]},
+    {"name": "guests", "networks": ["10.1.0.0/16"], "devices": [MACS[3], "tv"], "recursion": False},
 ]
 SETTINGS = answer_settings(
     WorkerSettings(
@@ -122,13 +127,48 @@ def test_replies_log_lines_and_top_lists_equal_those_of_python(core, reader, see
         python.begin()
         expected = python.answer(query, client, LOCAL)
         python.end()
-        assert fast.is_native_for(client)
         assert fast.serve_stream(frame(query), client, LOCAL, 1, 0)[2] == frame(expected)
     assert fast_log == python_log
     assert {dict(line)["view"] for line in fast_log} == {"home", "kids", "guests", None}
     top = fast.take_top()
     assert top == python.take_top()
     assert top["clients"].keys() & MACS == {MACS[0], MACS[2]}
+
+
+class Sink(list):
+    """Keeps the events that dnstap would get, except for their time."""
+
+    def put(self, event):
+        self.append(msgspec.structs.replace(event, at_s=0))
+        return True
+
+
+@pytest.mark.parametrize("has_sink", [False, True])
+@pytest.mark.parametrize("seed", range(4))
+def test_an_id_has_the_same_effects_as_in_python(core, reader, seed, has_sink):
+    random = Random(seed)
+    (fast, fast_log), (python, python_log) = (make_answering(reader, one) for one in (core, None))
+    for answering in (fast, python):
+        answering.sinks = [Sink()] if has_sink else []
+        if seed % 2:
+            answering.use_neighbours(Neighbours([f"{HOST}/32"]), None)
+            answering.update_neighbours({HOST: MACS[0]})
+    logged_ids = ["tab", "ink", "console", "tv", PHONE, LAPTOP, WATCH]
+    for _ in range(500):
+        address = random.choice([ROUTER, ROUTER_AND_RESOLVER, HOST, *ADDRESSES])
+        claimed_id = random.choice([*logged_ids, "quiet", "tablet", "unlisted", ""])
+        client = Client(address, 4000, TLS, claimed_id=claimed_id)
+        name = random.choice(["www.example.", "nosuch.example.", "other."])
+        query = a_query(random, name, flags=0, use_edns=int(random.random() < 0.05))
+        if random.random() < 0.05:
+            query = query[:14]
+        python.begin()
+        expected = python.answer(query, client, LOCAL)
+        python.end()
+        assert fast.serve_stream(frame(query), client, LOCAL, 1, 0)[2] == frame(expected)
+    assert fast_log == python_log and fast.sinks == python.sinks
+    assert {dict(line).get("device_id") for line in fast_log} == {*logged_ids, None}
+    assert fast.take_top() == python.take_top()
 
 
 def test_a_device_gets_the_cached_reply_of_its_view(core, reader):

@@ -78,7 +78,7 @@ def over_https(worker, server_name, path="/dns-query"):
     return subprocess.check_output([*words, "-o", "/dev/null", url, url], timeout=DEADLINE_S)
 
 
-def over_http3(worker, server_name, path="/dns-query"):
+def over_http3(worker, server_name, path="/dns-query", query=None):
     with QuicClient(port_of(worker, "http3"), alpn="h3", server_name=server_name) as client:
         http, found = H3Connection(client.connect().quic), []
 
@@ -91,7 +91,7 @@ def over_http3(worker, server_name, path="/dns-query"):
             (b":method", b"POST"), (b":scheme", b"https"), (b":authority", b"localhost"),
             (b":path", path.encode()), (b"content-type", b"application/dns-message"),
         ])  # fmt: skip
-        http.send_data(0, question(), end_stream=True)
+        http.send_data(0, query or question(), end_stream=True)
         return client.until(body)
 
 

@@ -100,8 +100,8 @@ def test_requests_that_come_together_each_get_their_own_response(secure_worker, 
     assert secure_worker.count()["queries_https"] == before + 3 * len(kinds) - 3
 
 
-def ask_by_http2(client, stream, query, *, is_post):
-    path = "/dns-query" if is_post else f"/dns-query?dns={encoded(query)}"
+def ask_by_http2(client, stream, query, *, is_post, path="/dns-query"):
+    path = path if is_post else f"{path}?dns={encoded(query)}"
     fields = [
         (":method", "POST" if is_post else "GET"), (":scheme", "https"), (":authority", "a"),
         hpack.NeverIndexedHeaderTuple(":path", path), ("content-type", TYPE["Content-Type"]),

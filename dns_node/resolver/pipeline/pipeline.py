@@ -148,7 +148,7 @@ class Pipeline:
             limits = self.resolver.settings.limits
             pending.budget = Budget(limits, self._clock.seconds() - waited_s)
         try:
-            is_looked_up = self._answering.is_native_for(recurse.client)
+            is_looked_up = self._answering.native is not None
             if not is_looked_up and self._answer_from_cache(pending):
                 return
             if self._admit(pending):
@@ -224,7 +224,7 @@ class Pipeline:
             return "own_zone"
         if self.policy.has_client_rule(recurse.client.real_address):
             return "policy"
-        if recurse.client.is_own or not self._answering.is_native_for(recurse.client):
+        if recurse.client.is_own or self._answering.native is None:
             return "transport"
         return "question"
 

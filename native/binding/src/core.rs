@@ -10,6 +10,7 @@ use dns_node_core::cached_reply::Prefetch;
 use dns_node_core::clock::Now;
 use dns_node_core::cookies::CookieSecrets;
 use dns_node_core::counters::Places;
+use dns_node_core::device_id::DeviceId;
 use dns_node_core::geo::Geo;
 use dns_node_core::mapping::map_numbers;
 use dns_node_core::message_cache::MessageCache;
@@ -175,6 +176,7 @@ impl Core {
         ignored_clients: Vec<String>,
         ignored_names: Vec<Vec<u8>>,
         ignored_macs: Vec<String>,
+        ignored_ids: Vec<String>,
     ) -> PyResult<()> {
         self.lines = Some(QueryLines::new(LineSettings {
             source,
@@ -182,6 +184,8 @@ impl Core {
             ignored_clients: networks(&ignored_clients)?,
             ignored_names,
             ignored_macs: ignored_macs.iter().filter_map(|text| Mac::parse(text)).collect(),
+            ignored_ids: ignored_ids.iter().filter_map(|text| DeviceId::parse(text)).collect(),
+            recursion: self.server.settings.config.access.recursion.clone(),
             forwarders: self.server.settings.config.access.client_subnet.clone(),
             routers: self.server.settings.config.access.routers.clone(),
             neighbours: self.server.settings.neighbours.clone(),
@@ -220,6 +224,9 @@ impl Core {
         prefetch: (u32, u32),
     ) -> PyResult<()> {
         self.server.settings.config.access.recursion = networks(&recursion)?;
+        if let Some(lines) = &mut self.lines {
+            lines.settings.recursion = self.server.settings.config.access.recursion.clone();
+        }
         let replies = &mut self.server.replies;
         if replies.cache.size_octets_max() != cache_octets_max {
             let tag_uses = std::mem::take(&mut replies.cache.tag_uses);
@@ -268,8 +275,8 @@ impl Core {
     }
 
     /// The sample of all queries, or of the blocked ones: (weight, [(client, question)]).
-    /// A client is its address. If its MAC address is known too, *key_of* is called with both, and
-    /// returns the client, or None to leave the query out.
+    /// A client is its address. If its MAC address or id is known too, *key_of* is called with all
+    /// three, and returns the client, or None to leave the query out.
     #[pyo3(signature = (of_blocked, key_of=None))]
     fn take_sample<'py>(
         &mut self,
@@ -283,8 +290,12 @@ impl Core {
         let mut queries = Vec::new();
         for one in kept {
             let address = one.address.to_string();
-            let key = match (&key_of, one.mac) {
-                (Some(key_of), Some(mac)) => key_of.call1((address, mac.to_string()))?.extract()?,
+            let key = match &key_of {
+                Some(key_of) if one.mac.is_some() || one.device_id.is_some() => {
+                    let mac = one.mac.map(|mac| mac.to_string()).unwrap_or_default();
+                    let id = one.device_id.as_ref().map_or("", DeviceId::as_str);
+                    key_of.call1((address, mac, id))?.extract()?
+                }
                 _ => Some(address),
             };
             queries.extend(key.map(|key| (key, PyBytes::new(python, one.question()))));
@@ -322,13 +333,15 @@ impl Core {
         address: &str,
         port: u16,
         transport_name: &str,
+        claimed_id: &str,
         now_s: f64,
         now_us: u64,
         queries_max: usize,
         waiting_max: usize,
         wants_answers: bool,
     ) -> PyResult<Bound<'py, PyTuple>> {
-        let client = client(address, port, transport(transport_name)?)?;
+        let mut client = client(address, port, transport(transport_name)?)?;
+        client.claimed_id = DeviceId::parse(claimed_id);
         let now = Now { s: now_s, us: now_us };
         let limits = StreamLimits { queries: queries_max, waiting: waiting_max };
         let mut told = Told::new(python, wants_answers).logging_to(&mut self.lines, now_s);

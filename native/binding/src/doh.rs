@@ -8,6 +8,7 @@ use pyo3::types::{PyBytes, PyTuple};
 #[pyfunction]
 pub fn read_doh_requests<'py>(
     octets: &[u8],
+    path: &[u8],
     static_fields: &Bound<'py, PyTuple>,
     dynamic_fields: &Bound<'py, PyTuple>,
     last_stream: u32,
@@ -22,7 +23,8 @@ pub fn read_doh_requests<'py>(
         };
         field.ok()?.extract::<(&[u8], &[u8])>().ok()
     };
-    let found = doh::read_requests(octets, &table, Room { last_stream, streams, bodies_octets });
+    let room = Room { last_stream, streams, bodies_octets };
+    let found = doh::read_requests(octets, path, &table, room);
     let queries = PyBytes::new(static_fields.py(), &found.queries);
     (found.consumed, found.bodies_octets, found.streams, queries)
 }

@@ -27,7 +27,7 @@ pub fn native_key<'a>(parts: &KeyParts<'a>) -> Key<'a> {
 pub fn client(address: &str, port: u16, transport: Transport) -> PyResult<Client> {
     let text = address.split('%').next().unwrap_or_default();
     let address: IpAddr = text.parse().map_err(|_| PyValueError::new_err("not an address"))?;
-    Ok(Client { address, port, transport })
+    Ok(Client::new(address, port, transport))
 }
 
 /// The transport that Python calls *name*.

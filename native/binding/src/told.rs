@@ -116,7 +116,7 @@ impl<'py, 'l> Told<'py, 'l> {
 }
 
 fn udp_client(sender: &Sender) -> Client {
-    Client { address: sender.address, port: sender.port, transport: Transport::Udp }
+    Client::new(sender.address, sender.port, Transport::Udp)
 }
 
 impl Witness for Told<'_, '_> {

@@ -27,8 +27,7 @@ fn main() {
     }
     let mut store = Store::open(Path::new(&arguments[1])).expect("a store");
     let settings = Settings::default();
-    let client =
-        Client { address: IpAddr::V4(Ipv4Addr::LOCALHOST), port: 4000, transport: Transport::Udp };
+    let client = Client::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 4000, Transport::Udp);
     let mut scratch = Scratch::default();
     let mut out = vec![0; 1232];
     let (mut sizes, mut punts) = (0, 0);

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use crate::device_id::DeviceId;
 use crate::transport::Transport;
 
 /// A client: the address and port that the query came from, and how it came.
@@ -13,4 +14,14 @@ pub struct Client {
     pub port: u16,
     /// How the query came.
     pub transport: Transport,
+    /// The id in the TLS server name or the URL path. Anybody can send any id.
+    pub claimed_id: Option<DeviceId>,
+}
+
+impl Client {
+    /// Return a client that has sent no id.
+    #[inline]
+    pub const fn new(address: IpAddr, port: u16, transport: Transport) -> Self {
+        Client { address, port, transport, claimed_id: None }
+    }
 }

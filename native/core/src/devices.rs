@@ -1,10 +1,10 @@
 //! The identifiers of named devices (`dns_node.config.devices_section`).
-//!
-//! Python answers the clients that send an id, so only IP and MAC addresses decide a view here.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use serde::Deserialize;
+
+use crate::device_id::DeviceId;
 
 /// One of `devices`, as far as the core reads it. Python has put all values into canonical form.
 #[derive(Default, Deserialize)]
@@ -14,6 +14,7 @@ struct Section {
     addresses: Vec<String>,
     macs: Vec<String>,
     ids: Vec<String>,
+    roaming: bool,
 }
 
 /// The identifiers of each device, by its name in lower case and by each of its identifiers.
@@ -22,12 +23,18 @@ struct Section {
 pub struct Devices {
     identifiers: Vec<Vec<String>>,
     numbers: HashMap<String, usize>,
+    is_roaming: BTreeMap<DeviceId, bool>,
 }
 
 impl Devices {
     /// Return no devices; the generated defaults call this.
     pub fn of(_none: &[()]) -> Self {
         Devices::default()
+    }
+
+    /// Return the ids of all devices, each with whether its device is roaming.
+    pub fn ids(&self) -> impl Iterator<Item = (DeviceId, bool)> + '_ {
+        self.is_roaming.iter().map(|(&id, &is_roaming)| (id, is_roaming))
     }
 
     /// Return the identifiers that *reference*, an item of `views[].devices`, stands for.
@@ -45,6 +52,9 @@ impl From<Vec<Section>> for Devices {
         // A name takes precedence over the identifiers of all devices.
         for (number, section) in sections.iter().enumerate() {
             devices.numbers.entry(section.name.to_lowercase()).or_insert(number);
+            for id in section.ids.iter().filter_map(|text| DeviceId::parse(text)) {
+                devices.is_roaming.entry(id).or_insert(section.roaming);
+            }
         }
         for (number, Section { addresses, macs, ids, .. }) in sections.into_iter().enumerate() {
             let identifiers = [addresses, macs, ids].concat();

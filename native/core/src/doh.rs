@@ -7,7 +7,6 @@ use std::borrow::Cow;
 
 use crate::hpack::{read_fields, Field};
 
-const PATH: &[u8] = b"/dns-query";
 const CONTENT_TYPE: &[u8] = b"application/dns-message";
 const DNS_HEADER_OCTETS: usize = 12;
 const FRAME_OCTETS_MAX: usize = 16_384;
@@ -49,15 +48,18 @@ pub struct Requests {
 /// Return the plain requests that *octets* begin with; *table* returns a field by its index.
 ///
 /// A plain request is a GET in one frame, or a POST in two that follow each other, which the
-/// definition reads as a query, and which leaves the table alone.
+/// definition reads as a query, and which leaves the table alone. It must be for *path*.
 pub fn read_requests<'a>(
     octets: &'a [u8],
+    path: &[u8],
     table: &impl Fn(usize) -> Option<Field<'a>>,
     room: Room,
 ) -> Requests {
     let (mut found, mut rest) = (Requests::default(), octets);
     while found.streams.len() < room.streams {
-        let Some((stream, query, body_octets)) = take_request(&mut rest, table) else { break };
+        let Some((stream, query, body_octets)) = take_request(&mut rest, path, table) else {
+            break;
+        };
         let is_new = stream & 1 == 1 && stream > *found.streams.last().unwrap_or(&room.last_stream);
         let has_room = found.bodies_octets + body_octets <= room.bodies_octets;
         if !is_new || !has_room || query.len() < DNS_HEADER_OCTETS {
@@ -75,6 +77,7 @@ pub fn read_requests<'a>(
 /// Take one request; return its stream, its query and the size of its body.
 fn take_request<'a>(
     octets: &mut &'a [u8],
+    path: &[u8],
     table: &impl Fn(usize) -> Option<Field<'a>>,
 ) -> Option<(u32, Cow<'a, [u8]>, usize)> {
     let (flags, stream, payload) = take_frame(octets, HEADERS)?;
@@ -85,10 +88,10 @@ fn take_request<'a>(
     let head = read_head(block, table)?;
     let (query, body_octets) = match (&*head.method, flags & END_STREAM != 0) {
         (b"GET", true) => {
-            let text = head.path.strip_prefix(PATH)?.strip_prefix(b"?dns=")?;
+            let text = head.path.strip_prefix(path)?.strip_prefix(b"?dns=")?;
             (decode_base64url(text)?.into(), 0)
         }
-        (b"POST", false) if head.path == PATH && head.content_type == CONTENT_TYPE => {
+        (b"POST", false) if head.path == path && head.content_type == CONTENT_TYPE => {
             let (flags, of_body, body) = take_frame(octets, DATA)?;
             (flags & END_STREAM != 0 && of_body == stream).then_some((body.into(), body.len()))?
         }

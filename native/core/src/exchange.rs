@@ -11,7 +11,7 @@ use crate::router_options::Forwarded;
 use crate::rrtypes::{AXFR, IXFR, TKEY};
 use crate::scratch::Scratch;
 use crate::settings::Settings;
-use crate::views::View;
+use crate::views::{Identified, View};
 
 /// QR.
 pub const QR: u16 = 0x8000;
@@ -118,11 +118,8 @@ impl<'x> Exchange<'x> {
         scratch.facts.has_good_cookie = cookie.is_good;
         let forwarded = Forwarded::of(&query, client.address, &settings.config.access.routers);
         scratch.real_address = forwarded.address.unwrap_or(client.address);
-        let mac = settings.neighbours.identify(forwarded, client.address).mac;
-        let view = settings.config.views.view_of(scratch.real_address, mac, &settings.geo);
-        let may_recurse = view
-            .recursion
-            .unwrap_or_else(|| settings.config.access.recursion.lists(client.address));
+        let named = settings.neighbours.identify(forwarded, client.address);
+        let Identified { view, device_id, may_recurse } = settings.identify(client, named);
         scratch.view_number = if view.name.is_empty() { 0 } else { view.number as u8 + 1 };
         let mut exchange = Exchange {
             query,
@@ -137,7 +134,7 @@ impl<'x> Exchange<'x> {
             view_prefix: 0,
         };
         if let Some(data) = query.edns.and_then(|edns| edns.subnet) {
-            exchange.take_subnet(data, forwarded != Forwarded::default());
+            exchange.take_subnet(data, forwarded != Forwarded::default() || device_id.is_some());
             if exchange.subnet.is_some_and(|subnet| subnet.may_embed_ipv4()) {
                 return Err(Decision::Punt);
             }
@@ -146,7 +143,7 @@ impl<'x> Exchange<'x> {
     }
 
     /// The option of an unlisted resolver is ignored, well-formed or not (RFC 7871 section 7.2.1).
-    /// A client that *is_named* by a router keeps its own view.
+    /// A client that *is_named* by a router or an id keeps its own view.
     fn take_subnet(&mut self, data: &'x [u8], is_named: bool) {
         let config = &self.settings.config;
         if self.is_relayed()

@@ -9,6 +9,7 @@ use std::net::IpAddr;
 
 use crate::access::Networks;
 use crate::client::Client;
+use crate::device_id::DeviceId;
 use crate::geo::Geo;
 use crate::name::is_at_or_below;
 use crate::neighbours::Neighbours;
@@ -16,7 +17,7 @@ use crate::query::{Query, HEADER_SIZE_OCTETS};
 use crate::router_options::{Forwarded, Mac};
 use crate::rrtypes::SOA;
 use crate::transport::Transport;
-use crate::views::Views;
+use crate::views::{Identified, Views};
 use answer::put_answer;
 pub use provenance::{Provenance, Source, LOCAL_TAG};
 
@@ -36,10 +37,14 @@ pub struct LineSettings {
     pub ignored_clients: Networks,
     /// The MAC addresses of clients that are left out.
     pub ignored_macs: Vec<Mac>,
+    /// The ids of clients that are left out.
+    pub ignored_ids: Vec<DeviceId>,
     /// Names that are left out with all names below them, in wire format and lower case.
     pub ignored_names: Vec<Vec<u8>>,
     /// Resolvers whose Client Subnet option may choose the view; Python writes their lines.
     pub forwarders: Networks,
+    /// The clients in `access.recursion`, whose ids count without roaming.
+    pub recursion: Networks,
     /// Routers that may name their clients.
     pub routers: Networks,
     /// The MAC addresses of the clients in the connected networks.
@@ -128,16 +133,19 @@ impl QueryLines {
             _ => return None,
         };
         let named = Forwarded::of(&parsed, client.address, &settings.routers);
-        let Forwarded { address, mac } = settings.neighbours.identify(named, client.address);
+        let named = settings.neighbours.identify(named, client.address);
+        let Identified { view, device_id, .. } =
+            settings.views.identify(client, named, &settings.recursion, &settings.geo);
+        let Forwarded { address, mac } = named;
         let address = address.unwrap_or(client.address);
-        if settings.ignores_client(address, mac) || settings.ignores(parsed.qname()) {
+        if settings.ignores_client(address, mac, device_id) || settings.ignores(parsed.qname()) {
             return Some(());
         }
         out.extend_from_slice(&self.head);
         put_address(out, address)?;
         put_number(out, "\",\"port\":", client.port.into());
         put(out, ",\"view\":");
-        match settings.views.view_of(address, mac, &settings.geo).name.as_str() {
+        match view.name.as_str() {
             "" => put(out, "null"),
             name => serde_json::to_writer(&mut *out, name).ok()?,
         }
@@ -172,6 +180,9 @@ impl QueryLines {
         if let Some(mac) = mac {
             write!(out, ",\"mac\":\"{mac}\"").ok()?;
         }
+        if let Some(id) = device_id {
+            write!(out, ",\"device_id\":\"{}\"", id.as_str()).ok()?;
+        }
         put(out, "}\n");
         self.count += 1;
         Some(())
@@ -179,9 +190,10 @@ impl QueryLines {
 }
 
 impl LineSettings {
-    fn ignores_client(&self, address: IpAddr, mac: Option<Mac>) -> bool {
+    fn ignores_client(&self, address: IpAddr, mac: Option<Mac>, id: Option<&DeviceId>) -> bool {
         self.ignored_clients.lists(address)
             || mac.is_some_and(|mac| self.ignored_macs.contains(&mac))
+            || id.is_some_and(|id| self.ignored_ids.contains(id))
     }
 
     fn ignores(&self, qname: &[u8]) -> bool {

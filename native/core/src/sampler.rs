@@ -4,6 +4,7 @@
 use std::net::IpAddr;
 
 use crate::client::Client;
+use crate::device_id::DeviceId;
 use crate::query::Query;
 use crate::refused_clients::RefusedClients;
 use crate::router_options::{Forwarded, Mac};
@@ -22,6 +23,8 @@ pub struct Sampled {
     pub address: IpAddr,
     /// The MAC address that a listed router has added.
     pub mac: Option<Mac>,
+    /// The id that the client has sent, if it counts.
+    pub device_id: Option<DeviceId>,
     size: u8,
     octets: [u8; NAME_OCTETS_MAX],
 }
@@ -70,14 +73,15 @@ impl Sampler {
 
     #[cold]
     fn keep(&mut self, query: &[u8], client: &Client, settings: &Settings) {
-        let named = identify(query, client, settings).unwrap_or_default();
-        let Forwarded { address, mac } = settings.neighbours.identify(named, client.address);
-        let address = address.unwrap_or(client.address);
+        let forwarded = identify(query, client, settings);
+        let named = settings.neighbours.identify(forwarded.unwrap_or_default(), client.address);
+        let device_id = forwarded.and_then(|_| settings.identify(client, named).device_id.copied());
+        let address = named.address.unwrap_or(client.address);
         let question = query.get(HEADER_OCTETS..).unwrap_or_default();
         let size = question.len().min(NAME_OCTETS_MAX);
         let mut octets = [0; NAME_OCTETS_MAX];
         octets[..size].copy_from_slice(&question[..size]);
-        self.kept.push(Sampled { address, mac, size: size as u8, octets });
+        self.kept.push(Sampled { address, mac: named.mac, device_id, size: size as u8, octets });
         if self.kept.len() == SAMPLE_SIZE {
             for pair in 0..SAMPLE_SIZE / 2 {
                 let chosen = 2 * pair + self.below(2) as usize;
@@ -111,7 +115,8 @@ impl Sampler {
 /// Return the client that a listed router has named, if *octets* are a readable request.
 fn identify(octets: &[u8], client: &Client, settings: &Settings) -> Option<Forwarded> {
     let routers = &settings.config.access.routers;
-    if routers.is_empty() || octets.len() < HEADER_OCTETS || octets[2] & 0x80 != 0 {
+    let may_be_named = !routers.is_empty() || client.claimed_id.is_some();
+    if !may_be_named || octets.len() < HEADER_OCTETS || octets[2] & 0x80 != 0 {
         return None;
     }
     let query = Query::parse(octets, client.transport).ok()?;

@@ -245,8 +245,7 @@ impl Server {
                 view.expect(ahead.as_ref().and_then(|ahead| ahead.guess(number)));
             }
             let sender = datagrams.sender(number);
-            let client =
-                Client { address: sender.address, port: sender.port, transport: Transport::Udp };
+            let client = Client::new(sender.address, sender.port, Transport::Udp);
             let (query, room) = datagrams.query_and_room(number);
             let has_proxy_header =
                 query.starts_with(PROXY_SIGNATURE) || query.starts_with(PROXY_TEXT_SIGNATURE);

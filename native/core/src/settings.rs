@@ -1,10 +1,12 @@
 //! What answers depend on.
 
+use crate::client::Client;
 use crate::config::{Identity, WorkerSettings};
 use crate::cookies::CookieSecrets;
 use crate::geo::Geo;
 use crate::neighbours::Neighbours;
-use crate::views::View;
+use crate::router_options::Forwarded;
+use crate::views::{Identified, View};
 
 /// The settings that answers depend on (`AnswerSettings` of `dns_node.dns.answer.respond`).
 #[derive(Clone, Debug)]
@@ -28,9 +30,18 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// Return the view and the rights of *client*; see `Views::identify`.
+    #[inline]
+    pub fn identify(&self, client: &Client, named: Forwarded) -> Identified<'_> {
+        self.config.views.identify(client, named, &self.config.access.recursion, &self.geo)
+    }
+
     /// The scope of the cached replies that the clients of *view* may have, if it is known.
     #[inline]
     pub fn scope_of(&self, view: &View) -> Option<u16> {
+        if self.config.access.recursion.is_empty() && !self.config.views.has_recursion() {
+            return None; // The resolver is off, even for roaming devices; Python refuses them.
+        }
         if self.config.views.is_empty() {
             return Some(0);
         }

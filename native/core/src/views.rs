@@ -2,13 +2,17 @@
 //!
 //! Signed queries are handed up, so keys don't matter here.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use serde::Deserialize;
 
+use crate::access::Networks;
+use crate::client::Client;
+use crate::device_id::DeviceId;
 use crate::devices::Devices;
 use crate::geo::Geo;
-use crate::router_options::Mac;
+use crate::router_options::{Forwarded, Mac};
 
 /// One of `views`, as far as the core reads it.
 #[derive(Default, Deserialize)]
@@ -48,6 +52,23 @@ pub struct View {
     devices: Vec<String>,
 }
 
+/// The settings for an id that a device or a view lists.
+#[derive(Clone, Copy, Debug, Default)]
+struct ListedId {
+    view_number: Option<usize>,
+    is_roaming: bool,
+}
+
+/// The result of `Views::identify`.
+pub struct Identified<'a> {
+    /// The view of the client.
+    pub view: &'a View,
+    /// The id that the client has claimed, if it is listed and counts at this address.
+    pub device_id: Option<&'a DeviceId>,
+    /// Whether the client may use the resolver.
+    pub may_recurse: bool,
+}
+
 /// The views of a node.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "Vec<Section>")]
@@ -64,6 +85,7 @@ pub struct Views {
     by_device: Vec<(IpAddr, usize)>,
     /// The MAC addresses of these devices, in the same form.
     by_mac: Vec<(Mac, usize)>,
+    by_id: BTreeMap<DeviceId, ListedId>,
 }
 
 impl Views {
@@ -84,10 +106,15 @@ impl Views {
         self.others.hidden = private;
     }
 
-    /// Put the addresses of *devices* into the first view that lists them.
+    /// Put the identifiers of *devices* into the first view that lists them.
     pub fn assign(&mut self, devices: &Devices) {
         self.by_device = self.index(devices, |text| text.parse().ok());
         self.by_mac = self.index(devices, Mac::parse);
+        let listed = |(id, is_roaming)| (id, ListedId { view_number: None, is_roaming });
+        self.by_id = devices.ids().map(listed).collect();
+        for (id, number) in self.index(devices, DeviceId::parse) {
+            self.by_id.entry(id).or_default().view_number = Some(number);
+        }
     }
 
     /// Return the identifiers that *parse* accepts, sorted, each with the number of its view.
@@ -112,9 +139,51 @@ impl Views {
         self.named.is_empty()
     }
 
+    /// Return whether a view allows recursion regardless of `access.recursion`.
+    pub fn has_recursion(&self) -> bool {
+        self.named.iter().any(|view| view.recursion == Some(true))
+    }
+
+    /// Return the view and the rights of *client*, as `_identify` in `dns_node.dns.answer.respond`
+    /// does. *named* comes from a router or the neighbour table; *recursion* is `access.recursion`.
+    #[inline]
+    pub fn identify(
+        &self,
+        client: &Client,
+        named: Forwarded,
+        recursion: &Networks,
+        geo: &Geo,
+    ) -> Identified<'_> {
+        let view = self.view_of(named.address.unwrap_or(client.address), named.mac, geo);
+        let may_recurse = view.recursion.unwrap_or_else(|| recursion.lists(client.address));
+        let by_id = client.claimed_id.as_ref().and_then(|id| self.accept_id(id, view, may_recurse));
+        by_id.unwrap_or(Identified { view, device_id: None, may_recurse })
+    }
+
+    /// Return the client with the *claimed* id, or None if the id does not count. The view
+    /// *present* and *may_recurse* apply without the id.
+    ///
+    /// Ids can be guessed, so an id never adds a private zone, and it opens the resolver only to a
+    /// roaming device.
+    fn accept_id<'a>(
+        &'a self,
+        claimed: &DeviceId,
+        present: &'a View,
+        may_recurse: bool,
+    ) -> Option<Identified<'a>> {
+        let (id, listed) = self.by_id.get_key_value(claimed)?;
+        let view = listed.view_number.map_or(present, |number| &self.named[number]);
+        let adds_zones = view.number != present.number
+            && view.zones.iter().any(|apex| present.zones.binary_search(apex).is_err());
+        if adds_zones || !(listed.is_roaming || may_recurse) {
+            return None;
+        }
+        Some(Identified { view, device_id: Some(id), may_recurse: view.recursion.unwrap_or(true) })
+    }
+
     /// Return the view of the client at *address*. Its *mac* takes precedence.
     #[inline]
-    pub fn view_of(&self, address: IpAddr, mac: Option<Mac>, geo: &Geo) -> &View {
+    fn view_of(&self, address: IpAddr, mac: Option<Mac>, geo: &Geo) -> &View {
         if self.is_empty() {
             return &self.others;
         }

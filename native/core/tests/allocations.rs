@@ -59,6 +59,7 @@ fn answers_allocate_nothing_once_there_is_room() {
                 address,
                 port: 4000,
                 transport: if who & 1 != 0 { Transport::Tcp } else { Transport::Udp },
+                claimed_id: None,
             };
             let view = snapshot.as_ref();
             let decision = respond(query, view, &client, 0.0, &settings, &mut scratch, &mut out);

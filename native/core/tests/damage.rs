@@ -76,6 +76,7 @@ fn ask(path: &Path, queries: &[&[u8]], chance: &mut Chance) -> (usize, usize) {
             address,
             port: 4000,
             transport: if chance.below(2) == 0 { Transport::Tcp } else { Transport::Udp },
+            claimed_id: None,
         };
         let view = snapshot.as_ref();
         match respond(query, view, &client, 0.0, &settings, &mut scratch, &mut out) {

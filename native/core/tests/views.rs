@@ -7,7 +7,7 @@ use dns_node_core::{respond, Client, Decision, Scratch, Settings, Snapshot, Stor
 
 fn answer(query: &[u8], view: &Snapshot<'_>, host: u8, settings: &Settings) -> Vec<u8> {
     let address = IpAddr::V4(Ipv4Addr::new(127, 0, 0, host));
-    let client = Client { address, port: 4000, transport: Transport::Udp };
+    let client = Client::new(address, 4000, Transport::Udp);
     let (mut scratch, mut out) = (Scratch::default(), [0; 1232]);
     match respond(query, Some(view), &client, 0.0, settings, &mut scratch, &mut out) {
         Decision::Reply(size) => out[..size].to_vec(),

@@ -27,7 +27,8 @@ pub const SEEDS: [&[u8]; 4] = [
 
 /// Read *input* as requests, and respond to them; nothing may exceed its room.
 pub fn read_frames(input: &[u8]) {
-    let found = read_requests(input, &|index| TABLE.get(index.checked_sub(1)?).copied(), ROOM);
+    let table = |index: usize| TABLE.get(index.checked_sub(1)?).copied();
+    let found = read_requests(input, b"/dns-query", &table, ROOM);
     assert!(found.consumed <= input.len() && found.bodies_octets <= ROOM.bodies_octets);
     assert!(found.streams.len() <= ROOM.streams && found.streams.is_sorted_by(|a, b| a < b));
     assert!(!SEEDS[..3].contains(&input) || found.consumed == input.len(), "a plain request");

@@ -77,7 +77,7 @@ impl Bench {
             IpAddr::V4(Ipv4Addr::new(127, 0, 0, 1 + query.get(1).map_or(0, |id| id % 3)))
         };
         let port = if who & HAS_NO_PORT != 0 { 0 } else { 4000 };
-        let client = Client { address, port, transport: transport_of(who) };
+        let client = Client::new(address, port, transport_of(who));
         let settings = &self.settings[match (who & MAY_NOT_ASK != 0, who & HAS_NO_COOKIES != 0) {
             (true, _) => 2,
             (_, true) => 0,

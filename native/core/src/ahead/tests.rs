@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use super::*;
 use crate::{respond, Client, Decision, Scratch, Settings, Snapshot, Store, Transport};
 
-const CLIENT: Client =
-    Client { address: IpAddr::V4(Ipv4Addr::LOCALHOST), port: 4000, transport: Transport::Udp };
+const CLIENT: Client = Client::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 4000, Transport::Udp);
 
 /// The small store of the fuzz targets, copied: LMDB wants to write a lock file.
 fn store(name: &str) -> (Store, PathBuf) {

@@ -108,7 +108,7 @@ fn a_panic_is_handed_up_and_the_rest_is_answered() {
 #[test]
 fn a_stream_is_answered_up_to_what_python_must_do() {
     let (mut server, _) = server();
-    let client = Client { address: [127, 0, 0, 1].into(), port: 1, transport: Transport::Tcp };
+    let client = Client::new([127, 0, 0, 1].into(), 1, Transport::Tcp);
     let mut octets = Vec::new();
     for query in [&[1; 12][..], &[2; 13], b"?", &[3; 12], &[4; 12]] {
         octets.extend((query.len() as u16).to_be_bytes());
