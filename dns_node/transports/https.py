@@ -28,6 +28,9 @@ from dns_node.transports.tcp import PENDING_MAX, TcpConnection, TcpFactory
 from dns_node.transports.whole_queries import answer_all, counted
 from dns_node.wire.transport import HTTP3, HTTPS
 
+UNREAD_OCTETS_MAX: Final = 65_536
+"""Reading pauses while more octets of HTTP/1.1 requests are queued behind a deferred reply."""
+
 _QUERIES_HTTPS: Final = INDEX["queries_https"]
 _USE_HTTPS: Final = refuse(403, b"Use HTTPS. Only the proxies in http.proxies may use plain HTTP.")
 
@@ -75,6 +78,11 @@ class HttpsConnection(TcpConnection):
             self._answer_requests(http, requests)
         self._flush(http)
         return done, False
+
+    def _pause_reading(self, is_pausing: bool) -> None:
+        if self._pending and self._http and self._http.unread_octets > UNREAD_OCTETS_MAX:
+            is_pausing = True
+        super()._pause_reading(is_pausing)
 
     def _begin_http(self, first_octets: bytes) -> Server[HttpRequest] | None:
         ports = self.factory.answering.settings.config.ports
