@@ -230,8 +230,14 @@ class TlsConnection(Protocol):
         if self._is_unencrypted and parts:
             write_now(self.transport, b"".join(parts))
         elif self._is_open and parts:
-            for part in parts:
-                self._tls.write(part)
+            try:
+                for part in parts:
+                    self._tls.write(part)
+            except ssl.SSLError:
+                # If this raised, a deferred reply would stay pending, and the connection open.
+                self._is_open = False
+                self.abortConnection()
+                return
             # Large replies leave at once, so that a slow client pauses *inner* in time.
             if not self._is_corked or self._to_send.pending > RECORD_OCTETS_MAX:
                 self.flush()
