@@ -1,6 +1,6 @@
 //! The steps of a query that neither the zones nor the message cache can answer.
 
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
 use std::time::{Duration, Instant};
 
 use crate::cached_reply::{CachedReply, PREFETCH};
@@ -44,11 +44,18 @@ impl Server {
             return;
         };
         let (began, is_readable) = (Instant::now(), self.renew().is_ok());
-        while questions.has_ready() && began.elapsed() < SLICE {
-            self.run_question(&mut questions, is_readable, now, witness);
-        }
+        let outcome = catch_unwind(AssertUnwindSafe(|| {
+            while questions.has_ready() && began.elapsed() < SLICE {
+                self.run_question(&mut questions, is_readable, now, witness);
+            }
+        }));
         self.reset();
+        // The questions must survive a panic: the reactor watches their descriptor, and Python
+        // takes over their clients.
         self.questions = Some(questions);
+        if let Err(panic) = outcome {
+            resume_unwind(panic);
+        }
         self.write_tally(); // Before a client can know that it was answered.
         let sent = self.outbox.as_mut().map(|outbox| outbox.flush()).unwrap_or_default();
         self.tally.add(Counter::RepliesUdp, sent.replies);
