@@ -3,6 +3,7 @@
 import contextlib
 import signal
 import socket
+import ssl
 import struct
 
 import dns.edns
@@ -13,6 +14,7 @@ import h2.connection
 import h2.events
 import pytest
 
+from dns_node.system import pipe
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.tcp import BATCHES_BEFORE_FAST_PATH, PENDING_MAX
 from dns_node.wire.edns_codes import TCP_KEEPALIVE
@@ -24,9 +26,10 @@ from tests.resolver.pipeline.upstream import Upstream, forward
 from tests.transports.proxy_header import compose_header
 from tests.transports.quic_client import QuicClient
 from tests.transports.secure_client import connect, make_certificate, secure, trusting
-from tests.transports.test_https import ask_by_http2
+from tests.transports.test_devices import over_http3
+from tests.transports.test_https import ask_by_http2, encoded
 from tests.transports.test_logs import Collector, fields
-from tests.transports.worker_process import WorkerProcess
+from tests.transports.worker_process import WorkerProcess, settings_of
 
 pytestmark = pytest.mark.needs("native")
 on_each_transport = pytest.mark.parametrize("kind", ["tcp", "tls", "https"])
@@ -67,12 +70,13 @@ class Http2Client(FramingClient):
 
     def __init__(self, connection):
         super().__init__(connection)
+        self.path = "/dns-query"
         self._http = h2.connection.H2Connection()
         self._http.initiate_connection()
 
     def _encode(self, query):
         query.id = self._http.get_next_available_stream_id()
-        ask_by_http2(self._http, query.id, query.to_wire(), is_post=False)
+        ask_by_http2(self._http, query.id, query.to_wire(), is_post=False, path=self.path)
         return self._http.data_to_send()
 
     def _decode(self, octets):
@@ -267,3 +271,53 @@ def test_the_core_resolves_for_a_client_over_quic(own_zones, certificate, server
     ):
         query = dns.message.make_query("web.example.", "A", id=0).to_wire()
         assert addresses(client.ask(query)) == ADDRESS and begun_natively(worker) == 1
+
+
+def test_the_core_resolves_for_a_client_over_http3(own_zones, certificate, server):
+    with WorkerProcess(own_zones, quic=True, **forward(server)) as worker:
+        query = dns.message.make_query("web.example.", "A", id=0).to_wire()
+        reply = dns.message.from_wire(over_http3(worker, "localhost", query=query))
+        assert addresses(reply) == ADDRESS and begun_natively(worker) == 1
+
+
+@on_each_transport
+def test_waiting_queries_are_answered_after_the_core_is_disabled(start, server):
+    worker, client = start(forward(server))
+    server.holds = True
+    client.send("a.example.", "b.example.")
+    await_in_flight(worker, 2)
+    too_large_for_the_core = settings_of(**forward(server), limits={"zone_file_s": 1 << 32})
+    pipe.send(worker.pair.far, {"do": "settings", "settings": too_large_for_the_core})
+    until(lambda: worker.counters.snapshot()["answer_faults"] == 1, "the core is disabled")
+    server.holds = False
+    assert [addresses(client.receive()) for _ in range(2)] == [ADDRESS] * 2
+    assert addresses(client.ask("c.example.")) == ADDRESS
+    socket.socket.shutdown(client.socket, socket.SHUT_WR)
+    until(lambda: worker.counters.snapshot()["tcp_open"] == 0, "the connection is released")
+
+
+def http1_request(name, padding_octets=0):
+    query = encoded(dns.message.make_query(name, "A").to_wire())
+    fields = f"Host: a\r\nPadding: {'a' * padding_octets}\r\n"
+    return f"GET /dns-query?dns={query} HTTP/1.1\r\n{fields}\r\n".encode()
+
+
+def test_reading_pauses_while_http1_requests_queue_behind_a_query(own_zones, certificate, server):
+    context = trusting(certificate, protocols=("http/1.1",))
+    with (
+        WorkerProcess(own_zones, encrypted=True, **forward(server)) as worker,
+        secure(worker, context, connect(worker, "https")) as connection,
+    ):
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 18)
+        server.holds = True
+        connection.sendall(http1_request("web.example."))
+        await_in_flight(worker, 1)
+        request, sent = http1_request("www.ours.", 8000), 1
+        connection.setblocking(False)
+        with pytest.raises(ssl.SSLWantWriteError):
+            while sent < 1000:
+                connection.send(request)
+                sent += 1
+                worker.ping()  # A worker that reads keeps up.
+        server.holds = False
+        until(lambda: worker.count()["replies_tcp"] == sent, "all requests are answered")
