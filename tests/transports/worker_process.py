@@ -95,6 +95,7 @@ class WorkerProcess:
             return bind_worker(places, ports)
 
         self.sockets = bind() if namespace is None else namespace.inside(bind)
+        self.memory_fd = memory_fd
         self.port = self.sockets.udp[0].port
         self.pair = pipe.make_pair()
         self.counters_fd = create_memory_file("counters")

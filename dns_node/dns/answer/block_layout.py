@@ -19,6 +19,7 @@ store a whole number at once.
 **Areas**, 122,880 octets per worker, each written only by its worker:
 
 - 0: the number of notices written so far, u64.
+- 8: the number of times that the worker's resolver has started, u64.
 - 64: a ring buffer of 64 notices.
 - 18,496: the number of open TCP connections, u64.
 - 20,480: 16,384 u16 connection counts, by hash of the client (an IPv4 address or an IPv6 /64).

@@ -70,6 +70,7 @@ class SharedBlock:
         self._secrets_version = octets[SECRETS_AT : SECRETS_AT + 8].cast("Q")
         areas = [AREAS_AT + number * AREA_SIZE_OCTETS for number in range(self.workers)]
         self._notice_counts = [octets[at : at + 8].cast("Q") for at in areas]
+        self.resolver_starts = [octets[at + 8 : at + 16].cast("Q") for at in areas]
         self._rings = [octets[at + NOTICES_AT : at + CONNECTIONS_AT] for at in areas]
         self.connections = [
             octets[at + CONNECTIONS_AT : at + CONNECTIONS_AT + 8].cast("Q") for at in areas

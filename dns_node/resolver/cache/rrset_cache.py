@@ -335,7 +335,7 @@ class RRsetCache:
         """Return whether any worker has a fresh NODATA for *owner* and *rrtype*, however
         credible."""
         key = key_of(owner, rrtype)
-        self.read_shared([key], now_s)
+        self._copy_shared([key], now_s)
         entry = self._entries.get(key)
         if entry is None or entry.state & KIND_BITS != NEGATIVE or now_s >= entry.expires_s:
             return False
@@ -483,7 +483,12 @@ class RRsetCache:
 
     def read_shared(self, keys: Iterable[RRsetKey], now_s: float) -> bool:
         """Copy the entries under *keys* that are newer in the shared table. Return whether the
-        cache changed."""
+        cache changed; the caller then repeats its search, so the last miss does not count."""
+        has_changed = self._copy_shared(keys, now_s)
+        self.misses = max(0, self.misses - has_changed)
+        return has_changed
+
+    def _copy_shared(self, keys: Iterable[RRsetKey], now_s: float) -> bool:
         if self._shared is None:
             return False
         has_changed = False

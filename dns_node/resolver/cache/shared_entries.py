@@ -16,6 +16,7 @@ from dns_node.wire.rrtypes import AAAA, CNAME, DNAME, A
 _HEAD: Final = struct.Struct("<dIB")
 """The expiry time, the original TTL and the state. The packed data follows."""
 _FAILURE_S_MAX: Final = 300
+_BATCH: Final = 1000
 
 
 def version_of(entry: RRsetEntry) -> float:
@@ -45,10 +46,13 @@ def find_shared(table: SharedTable, key: RRsetKey, now_s: float) -> RRsetEntry |
 
 def fresh_entries(table: SharedTable, now_s: float) -> Iterator[RRsetEntry]:
     """Yield the unexpired RRsets and negative answers of *table*."""
-    for key, value in table.items():
-        entry = _parse(key, value)
-        if now_s < entry.expires_s and entry.packed and not entry.is_failure:
-            yield entry
+    slot = -1
+    while batch := table.items(slot + 1, _BATCH):
+        slot = batch[-1][0]
+        for _, key, value in batch:
+            entry = _parse(key, value)
+            if now_s < entry.expires_s and entry.packed and not entry.is_failure:
+                yield entry
 
 
 def answer_keys(question: Question) -> list[RRsetKey]:

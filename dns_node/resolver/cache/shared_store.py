@@ -67,6 +67,11 @@ class SharedTable:
         """A number that changes whenever records are added or removed."""
         return self._head[0]
 
+    @property
+    def turnovers(self) -> float:
+        """How many times the whole ring has been overwritten."""
+        return max(0.0, self.head / self._ring_words - 1)
+
     def hash(self, octets: bytes) -> bytes:
         """Return 8 octets that only the workers of this node can derive from *octets*."""
         digest: bytes = siphash24(octets, key=self._secret).digest()
@@ -114,25 +119,28 @@ class SharedTable:
             self._head[0] += 1
         return removed
 
-    def items(self) -> Iterator[tuple[bytes, bytes]]:
-        """Yield the keys and values of this group."""
-        for _, key, value in self._records():
-            if key.startswith(self._prefix):
-                yield key[len(self._prefix) :], value
+    def items(self, first_slot: int, count: int) -> list[tuple[int, bytes, bytes]]:
+        """Return the slot, key and value of up to *count* records of this group."""
+        own = (
+            (slot, key.removeprefix(self._prefix), value)
+            for slot, key, value in self._records(first_slot)
+            if key.startswith(self._prefix)
+        )
+        return list(islice(own, count))
 
     def size(self) -> tuple[int, int]:
         """Return the number of records in all groups, and their size in octets. For more than a
         thousand records, both are estimates."""
         sample = list(islice(self._records(), _SAMPLE))
-        factor = len(self._index) / (sample[-1][0] + 1) if len(sample) == _SAMPLE else 1
+        slots = sample[-1][0] + 1 if len(sample) == _SAMPLE else len(self._index)
         octets = sum(16 + len(key) + len(value) for _, key, value in sample)
-        return round(len(sample) * factor), round(octets * factor)
+        return len(sample) * len(self._index) // slots, octets * len(self._index) // slots
 
-    def _records(self) -> Iterator[tuple[int, bytes, bytes]]:
+    def _records(self, first_slot: int = 0) -> Iterator[tuple[int, bytes, bytes]]:
         """Yield the slot, key and value of each intact record of this kind."""
         if not self.head:
             return  # Reading the index would allocate its memory.
-        for slot in compress(range(len(self._index)), self._index):
+        for slot in compress(range(first_slot, len(self._index)), self._index[first_slot:]):
             word = self._index[slot]
             if word & _KIND == self._kind and (record := self._read(word)):
                 yield slot, *record

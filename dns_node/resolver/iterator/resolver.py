@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator
 
+from msgspec.structs import replace
+
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.cache.shared_entries import fresh_entries
@@ -72,16 +74,21 @@ class Resolver(ResolverState):
 
     def look_up_more_servers(self, now_s: float, local: LocalData | None) -> Iterator[Resolution]:
         """Yield resolutions for the background. Each looks up another name server of a zone that is
-        in use, because that server may be nearer, and can stand in for the known ones."""
+        in use, because that server may be nearer, and can stand in for the known ones. It gets a
+        quarter of the queries of a client's question."""
 
         def look_up(state: ResolutionState, delegation: Delegation) -> Subtask[Outcome]:
             yield from ServerSearch(state, delegation, 0, now_s).look_up_one()
             return Outcome(NOERROR)
 
+        limits = self.settings.limits
+        limits = replace(limits, queries_max=limits.queries_max // 4)
         for apex in self.take_incomplete_zones():
             if delegation := self.delegations.find(apex, now_s):
                 question = Question(apex, NS)
-                state = ResolutionState(self, question, now_s, find_addresses, local=local)
+                state = ResolutionState(
+                    self, question, now_s, find_addresses, local=local, budget=Budget(limits, now_s)
+                )
                 yield Resolution(state, look_up(state, delegation))
 
     def zone_asked(self, qname: WireName, now_s: float) -> WireName | None:
@@ -104,9 +111,8 @@ class Resolver(ResolverState):
 
     def dump(self, now_s: float) -> Iterator[RRsetEntry]:
         """Yield the unexpired RRsets and negative answers of all workers."""
-        if self.shared is None:
-            return self.cache.dump(now_s)
-        return fresh_entries(self.shared.table(Kind.RRSET), now_s)
+        table = self.shared_table(Kind.RRSET)
+        return self.cache.dump(now_s) if table is None else fresh_entries(table, now_s)
 
     def flush(self, apex: WireName | None = None) -> int:
         """Remove everything cached about *apex* and the names below it, or about all names if

@@ -82,12 +82,11 @@ class ResolverState:
         native: Any = None,
         shared: SharedState | None = None,
     ):
-        def table(kind: Kind, variant: bytes = b"") -> SharedTable | None:
-            return shared.table(kind, native, variant) if shared else None
-
         workers = shared.workers if shared else 1
         sizes = table_sizes(settings.cache, is_native=native is not None, workers=workers)
         self.shared = shared
+        self._native = native
+        table = self.shared_table
         self.settings = settings
         self.rng = rng
         self.is_own = is_own
@@ -135,6 +134,10 @@ class ResolverState:
         self.server_sets = ServerSets(root, self.delegations.configured(), self._reserve())
         self.core = self._make_core(native) if native else None
         """The native core's side of this resolver, or None without a core."""
+
+    def shared_table(self, kind: Kind, variant: bytes = b"") -> SharedTable | None:
+        """Return this resolver's table of *kind* in shared memory, or None if it shares nothing."""
+        return self.shared.table(kind, self._native, variant) if self.shared else None
 
     def _make_core(self, native: Any) -> "_native.Resolver":
         settings, is_own, strategy_s = self.settings, self.is_own, self.settings.limits.time_max_s

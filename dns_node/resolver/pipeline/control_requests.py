@@ -134,7 +134,7 @@ def _manage_cache(
         "rrset octets": rrset_octets,
         "rrset hits": sum(cache.hits for cache in caches),
         "rrset misses": sum(cache.misses for cache in caches),
-        "evictions": sum(cache.evictions for cache in caches),
+        "evictions": resolving.others.evictions(resolvers),
         "cuts": cuts[0] if cuts else sum(len(each.delegations) for each in resolvers),
         "servers": sum(len(each.name_servers) for each in resolvers),
     }

@@ -78,6 +78,13 @@ class OtherWorkers:
         identity = msgspec.json.encode(settings) + partition.octets
         return SharedState(memory, self.workers, identity, self._native_queries)
 
+    def note_start(self) -> bool:
+        """Return whether the shared entries have outlived an earlier process of this worker. The
+        saved cache is then older, and may have entries that were flushed since."""
+        starts = self._block.resolver_starts[self._worker]
+        starts[0] += 1
+        return self._memory is not None and starts[0] > 1
+
     def clear(self) -> None:
         """Remove all shared entries."""
         if self._memory is not None:
@@ -86,13 +93,13 @@ class OtherWorkers:
     def size(self, resolvers: Sequence[Resolver], kind: Kind) -> tuple[int, int] | None:
         """Return the number and the size of the shared entries of *kind* that this worker reports,
         or None if its *resolvers* share nothing."""
-        if (shared := resolvers[0].shared) is None:
+        if self._memory is None or (table := resolvers[0].shared_table(kind)) is None:
             return None
         if not self.is_first:
             return 0, 0
-        table = shared.table(kind)
-        if kind not in self._sizes or self._sizes[kind][0] != table.head:
-            self._sizes[kind] = table.head, table.size()
+        head = self._memory.table(kind).head
+        if kind not in self._sizes or self._sizes[kind][0] != head:
+            self._sizes[kind] = head, table.size()
         return self._sizes[kind][1]
 
     def rrsets_size(self, resolvers: Sequence[Resolver]) -> tuple[int, int]:
@@ -100,3 +107,9 @@ class OtherWorkers:
         caches = [resolver.cache for resolver in resolvers]
         own = sum(map(len, caches)), sum(cache.size_octets for cache in caches)
         return self.size(resolvers, Kind.RRSET) or own
+
+    def evictions(self, resolvers: Sequence[Resolver]) -> int:
+        """Return the number of RRsets that were removed for lack of room; an estimate if shared."""
+        if self._memory is None or (size := self.size(resolvers, Kind.RRSET)) is None:
+            return sum(resolver.cache.evictions for resolver in resolvers)
+        return round(size[0] * self._memory.table(Kind.RRSET).turnovers)

@@ -207,8 +207,10 @@ class Resolving:
             self.pipelines.first.admission.limits = limits
             self._assign_resolvers(self.pipelines)
         self._use_messages(settings[""], is_new)
-        if is_first and self.is_persistent:
-            self.load()
+        if is_first and self.pipelines is not None:
+            has_newer_cache = self.others.note_start()
+            if self.is_persistent and not has_newer_cache:
+                self.load()
         self.answering.recursion = (self.pipelines if views else self.pipeline) if is_on else None
 
     def _assign_resolvers(self, pipelines: Pipelines) -> None:

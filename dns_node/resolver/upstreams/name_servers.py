@@ -387,7 +387,7 @@ def choose_probe(candidates: Sequence[NameServer], now_s: float, random: int) ->
         each
         for each in candidates
         if (is_any or each.rtt_s < 0.0 or each.timeouts)
-        and now_s >= each.probed_s + PROBE_S * 4 ** min(each.timeouts, 4)
+        and abs(now_s - each.probed_s) >= PROBE_S * 4 ** min(each.timeouts, 4)
     )
     return min(due, key=lambda each: each.probed_s, default=None)
 

@@ -7,7 +7,7 @@ from tests.resolver.pipeline import test_views
 from tests.resolver.pipeline.clients import addresses, ask, outlive, replies_of, send_many, until
 from tests.resolver.pipeline.test_control_requests import run
 from tests.resolver.pipeline.upstream import Upstream, stub
-from tests.transports.worker_process import fill, workers_of_node
+from tests.transports.worker_process import WorkerProcess, fill, workers_of_node
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("both_paths")]
 
@@ -110,6 +110,23 @@ def test_the_cache_outlives_a_restart_with_another_number_of_workers(tmp_path, s
     [server.address] = NEW
     with workers_of_node(tmp_path, count, **settings) as workers:
         assert answers(workers[::-1]) == [OLD] * count
+
+
+def test_a_restarted_worker_has_the_cache_of_the_others_but_nothing_flushed(tmp_path, server):
+    fill(tmp_path)
+    settings = stub(server, cache={"persistent": True})
+    with workers_of_node(tmp_path, 2, **settings) as (first, second):
+        answers([first])
+        run(first, "cache", what="dump")
+        run(first, "flush", what="all")
+        ask(second, "ftp.example.")
+        [server.address] = NEW
+        first.child.kill()
+        first.child.wait()
+        shared = {"block_fd": first.block_fd, "memory_fd": first.memory_fd}
+        with WorkerProcess(tmp_path, **shared, **settings) as restarted:
+            assert addresses(ask(restarted, "ftp.example.")) == OLD
+            assert answers([restarted, second]) == [NEW] * 2
 
 
 def test_the_cache_follows_when_a_node_goes_down_to_one_worker_and_up_again(own_zones, server):

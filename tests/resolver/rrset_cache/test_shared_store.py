@@ -68,6 +68,19 @@ def test_other_kinds_groups_and_sizes_see_nothing(descriptor, memory, module):
     assert larger.table(Kind.RRSET, native=module).get(b"key") is None
 
 
+@pytest.mark.parametrize("count", [999, 5000])
+def test_records_are_listed_in_batches_and_counted(descriptor, count):
+    memory = SharedMemory(descriptor, bytes(16), 32 * SIZE_OCTETS)
+    python, core = memory.table(Kind.RRSET), memory.table(Kind.RRSET, native=native)
+    for number in range(count):
+        core.put(b"%d" % number, b"value")
+    memory.table(Kind.ADDRESS).put(b"other", b"kind")
+    first = python.items(0, 500)
+    assert first + core.items(first[-1][0] + 1, count) == python.items(0, count + 1)
+    assert python.size() == core.size()
+    assert python.size()[0] == pytest.approx(count, rel=0.1 if count > 1000 else 0)
+
+
 def test_a_smaller_store_frees_memory(descriptor):
     larger = SharedMemory(descriptor, bytes(16), 16 * SIZE_OCTETS).table(Kind.RRSET)
     for number in range(200):
@@ -99,10 +112,10 @@ def test_a_record_with_any_damaged_octet_is_missing(descriptor, tables):
     assert reader.get(b"key") == b"value"
 
 
-def test_a_store_full_of_garbage_is_empty_and_usable(descriptor, memory, tables):
+def test_a_store_full_of_garbage_is_empty_and_usable(descriptor, tables):
     writer, reader = tables
     os.pwrite(descriptor, random.Random(1).randbytes(SIZE_OCTETS), STORE_AT)
-    assert not list(memory.table(Kind.RRSET).items())
+    assert not reader.items(0, 10)
     for key in (b"%d" % number for number in range(500)):
         assert reader.get(key) is None
         writer.put(key, key)

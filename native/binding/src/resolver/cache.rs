@@ -267,11 +267,8 @@ impl RRsetCache {
         self.inner.borrow_mut().has_no_data(owner, rrtype, now_s)
     }
 
-    fn read_shared(&self, keys: Vec<Vec<u8>>, now_s: f64) -> PyResult<bool> {
-        let mut cache = self.inner.borrow_mut();
-        keys.iter().try_fold(false, |has_changed, key| {
-            Ok(cache.read_shared(to_key(key)?, now_s) || has_changed)
-        })
+    fn read_shared(&self, keys: Vec<Vec<u8>>, now_s: f64) -> bool {
+        self.inner.borrow_mut().read_shared(keys.iter().filter_map(|key| parse_key(key)), now_s)
     }
 
     fn note_learnt(&self, key: &[u8]) -> PyResult<()> {

@@ -68,6 +68,14 @@ impl SharedTable {
         self.0.get(key, b"")
     }
 
+    fn size(&self) -> (u64, u64) {
+        self.0.size()
+    }
+
+    fn items(&self, first_slot: usize, count: usize) -> Vec<(usize, Vec<u8>, Vec<u8>)> {
+        self.0.items(first_slot).take(count).collect()
+    }
+
     fn put(&self, key: &[u8], value: &[u8]) {
         self.0.put(key, b"", value);
     }

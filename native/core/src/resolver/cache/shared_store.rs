@@ -18,6 +18,8 @@ const POSITION: u64 = (1 << 48) - 1;
 const HEADER_OCTETS: usize = 16;
 /// The kind and the group, with which every key begins.
 const PREFIX_OCTETS: usize = 9;
+const KEY_AT: usize = HEADER_OCTETS + PREFIX_OCTETS;
+const SAMPLE: usize = 1000;
 
 /// The records of one kind and group.
 #[derive(Clone)]
@@ -105,19 +107,46 @@ impl SharedTable {
 
     /// Remove the records whose key *matches*, in all groups; return their number.
     pub fn remove(&self, matches: impl Fn(&[u8]) -> bool) -> usize {
-        if self.head.load(Relaxed) == 0 {
-            return 0; // Reading the index would allocate its memory.
-        }
-        let is_meant = |word| {
-            let record = (word & KIND == u64::from(self.prefix[0])).then(|| self.read(word));
-            record.flatten().is_some_and(|(record, value_at)| {
-                matches(&record[HEADER_OCTETS + PREFIX_OCTETS..value_at])
-            })
-        };
-        let meant = self.index.iter().filter(|slot| is_meant(slot.load(Acquire)));
-        let removed = meant.filter(|slot| slot.swap(0, Relaxed) != 0).count();
+        let meant =
+            self.records(0).filter(|(_, record, value_at)| matches(&record[KEY_AT..*value_at]));
+        let removed = meant.filter(|(slot, ..)| self.index[*slot].swap(0, Relaxed) != 0).count();
         self.head.fetch_add(u64::from(removed > 0), Relaxed);
         removed
+    }
+
+    /// Return the slot, key and value of each record of this group, from *first_slot* on.
+    pub fn items(&self, first_slot: usize) -> impl Iterator<Item = (usize, Vec<u8>, Vec<u8>)> + '_ {
+        self.records(first_slot)
+            .filter(|(_, record, _)| record[HEADER_OCTETS..].starts_with(&self.prefix))
+            .map(|(slot, record, value_at)| {
+                (slot, record[KEY_AT..value_at].into(), record[value_at..].into())
+            })
+    }
+
+    /// Return the number of records in all groups, and their size in octets. For more than
+    /// `SAMPLE` records, both are estimates.
+    pub fn size(&self) -> (u64, u64) {
+        let (mut count, mut octets, mut slots) = (0, 0, 0);
+        for (slot, record, _) in self.records(0).take(SAMPLE) {
+            (count, octets, slots) = (count + 1, octets + record.len(), slot + 1);
+        }
+        let slots = if count == SAMPLE { slots } else { self.index.len() };
+        let scale = |number: usize| number as u64 * self.index.len() as u64 / slots as u64;
+        (scale(count), scale(octets))
+    }
+
+    /// Return the slot of each intact record of this kind, with the result of `read`.
+    fn records(&self, first_slot: usize) -> impl Iterator<Item = (usize, Vec<u8>, usize)> + '_ {
+        // Reading the index of an unused store would allocate its memory.
+        let index = if self.head.load(Relaxed) == 0 { &[] } else { self.index };
+        let words = index
+            .iter()
+            .enumerate()
+            .skip(first_slot)
+            .map(|(slot, word)| (slot, word.load(Acquire)));
+        words.filter(|(_, word)| word & KIND == u64::from(self.prefix[0])).filter_map(
+            |(slot, word)| self.read(word).map(|(record, value_at)| (slot, record, value_at)),
+        )
     }
 
     fn locate(&self, name: &[u8], suffix: &[u8]) -> (&[AtomicU64], u64) {

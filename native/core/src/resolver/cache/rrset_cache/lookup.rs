@@ -68,7 +68,7 @@ impl RRsetCache {
 
     /// Return whether any worker has a fresh NODATA for *owner* and *rrtype*, however credible.
     pub fn has_no_data(&mut self, owner: &[u8], rrtype: u16, now_s: f64) -> bool {
-        self.read_shared((owner, rrtype), now_s);
+        self.copy_shared((owner, rrtype), now_s);
         let is_no_data = |entry: &RRsetEntry| entry.is(Kind::Negative) && entry.is_fresh(now_s);
         self.entries
             .find_if((owner, rrtype), is_no_data)

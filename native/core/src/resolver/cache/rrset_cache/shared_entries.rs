@@ -9,8 +9,15 @@ use crate::rrtypes::{A, AAAA, CNAME, DNAME};
 const FAILURE_S_MAX: f64 = 300.0;
 
 impl RRsetCache {
-    /// Copy the entry under *key* if it is newer in the shared table; return whether it was.
-    pub fn read_shared(&mut self, key: Key<'_>, now_s: f64) -> bool {
+    /// Copy the entries under *keys* that are newer in the shared table. Return whether the cache
+    /// changed; the caller then repeats its search, so the last miss does not count.
+    pub fn read_shared<'k>(&mut self, keys: impl IntoIterator<Item = Key<'k>>, now_s: f64) -> bool {
+        let has_changed = keys.into_iter().filter(|&key| self.copy_shared(key, now_s)).count() > 0;
+        self.misses = self.misses.saturating_sub(has_changed.into());
+        has_changed
+    }
+
+    pub(super) fn copy_shared(&mut self, key: Key<'_>, now_s: f64) -> bool {
         let Some(entry) = self.find_shared(key, now_s) else { return false };
         let learnt_s = entry.learnt_s();
         self.entries.get(key).is_none_or(|own| own.learnt_s() < learnt_s)
@@ -20,27 +27,23 @@ impl RRsetCache {
     /// Read the shared entries that usually answer *question*; return whether the cache changed.
     pub(super) fn read_answers(&mut self, question: &Question, now_s: f64) -> bool {
         let types = [WHOLE_NAME, CNAME, question.qtype];
-        types.map(|rrtype| self.read_shared((&question.qname, rrtype), now_s)).contains(&true)
+        self.read_shared(types.map(|rrtype| (&question.qname[..], rrtype)), now_s)
     }
 
     /// Read the shared entries that matter if those of `read_answers` give no fresh answer.
     pub(super) fn read_others(&mut self, question: &Question, has_stale: bool, now_s: f64) -> bool {
-        let (qname, mut has_changed) = (&question.qname[..], false);
-        let mut read = |name: &[u8], rrtype| has_changed |= self.read_shared((name, rrtype), now_s);
-        for name in ancestors(qname).skip(1).filter(|name| *name != ROOT) {
-            read(name, WHOLE_NAME);
-            read(name, DNAME);
-        }
+        let qname = &question.qname[..];
+        let above = ancestors(qname).skip(1).filter(|name| *name != ROOT);
+        let mut keys: Vec<_> = above.flat_map(|name| [(name, WHOLE_NAME), (name, DNAME)]).collect();
         // Failures, and failures to refresh.
-        for flags in 0..if has_stale { 4 } else { 2 } {
-            read(&[qname, &[flags]].concat(), question.qtype);
-        }
+        let flags = if has_stale { 0..4 } else { 0..2 };
+        let flagged: Vec<_> = flags.map(|flags| [qname, &[flags]].concat()).collect();
+        keys.extend(flagged.iter().map(|name| (&name[..], question.qtype)));
         if has_stale {
             // An address shows that the name exists and is not an alias.
-            read(qname, A);
-            read(qname, AAAA);
+            keys.extend([(qname, A), (qname, AAAA)]);
         }
-        has_changed
+        self.read_shared(keys, now_s)
     }
 
     /// Write *entry* to the shared table, unless that has a newer one, or a stronger one that is fresh.
