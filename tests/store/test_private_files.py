@@ -7,9 +7,8 @@ import pytest
 from dns_node.cluster.members.snapshot import _begin_partial
 from dns_node.cluster.members.snapshot_messages import SnapshotManifest
 from dns_node.cluster.replication.journal_disk import JournalDisk
-from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
-from dns_node.resolver.settings import CacheSettings, ResolverSettings
+from dns_node.resolver.settings import ResolverSettings
 from dns_node.store.private_files import new_file, write_file
 from tests.features.backups.places import backup_of, make_node, place, restore, store_in
 
@@ -38,7 +37,7 @@ def test_no_file_of_a_node_is_for_others(tmp_path):
     make_node(node)
     JournalDisk(node / "other" / "journal").close()
     _begin_partial(node / "incoming", SnapshotManifest("s", 1, 1, "c", ("0",), 9, bytes(32)))
-    ResolverFiles(node, 0, None, None).dump(RRsetCache(CacheSettings()), ResolverSettings(), 0.0)
+    ResolverFiles(node, 0, None, None).dump((), ResolverSettings())
     backup_of(node, node / "backup")
     restore(str(node / "backup"), place(node / "restored"), None)
     found = modes(node)

@@ -7,6 +7,7 @@ import os
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from typing import Annotated, Final
 
 import msgspec
@@ -130,14 +131,18 @@ def read_cpu_s(pid: int) -> float | None:
         return None
 
 
-def read_memory_octets(pid: int) -> int:
-    """Return the unshared resident memory of the process *pid*; 0 if it is unavailable."""
-    try:
-        with open(f"/proc/{pid}/statm", "rb") as file:
-            _, resident, shared, *_ = map(int, file.read().split())
-    except OSError:
-        return 0
-    return max(0, resident - shared) * os.sysconf("SC_PAGE_SIZE")
+def read_memory_octets(pids: Iterable[int]) -> int:
+    """Return the resident memory of the processes *pids*, without mapped files. Their shared
+    memory, which holds the resolver's cache, counts once."""
+    own_kib = shared_kib = 0
+    for pid in pids:
+        with suppress(OSError), open(f"/proc/{pid}/status", "rb") as file:
+            for line in file:
+                if line.startswith(b"RssAnon:"):
+                    own_kib += int(line.split()[1])
+                elif line.startswith(b"RssShmem:"):
+                    shared_kib = max(shared_kib, int(line.split()[1]))
+    return (own_kib + shared_kib) << 10
 
 
 class _Sample(Struct, frozen=True):
@@ -174,7 +179,7 @@ class OwnStatistics:
         """Return the memory used by the node process and its workers. The value is cached until the
         next `sample`."""
         if self._memory_octets is None:
-            self._memory_octets = sum(map(read_memory_octets, (os.getpid(), *self._workers.pids())))
+            self._memory_octets = read_memory_octets((os.getpid(), *self._workers.pids()))
         return self._memory_octets
 
     def readings(self) -> Readings:
