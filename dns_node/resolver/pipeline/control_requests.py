@@ -112,6 +112,8 @@ def _flush(resolving: Resolving, pipelines: Pipelines, request: FlushCache) -> d
             assert request.type is not None
             removed = messages.flush_all()
             removed += sum(each.flush_type(request.type) for each in resolvers)
+    # Aliases may lead other replies to the name. They are made again from the remaining RRsets.
+    messages.flush_all()
     return {"removed": removed}
 
 
@@ -156,7 +158,7 @@ def _manage_anchors(resolving: Resolving, request: ManageAnchors) -> dict[str, A
         elif not sum(anchors.remove(name) for anchors in sets):
             return {"is_unknown": True}
         # Earlier replies were validated with the other anchors.
-        pipelines.first.messages.flush_subtree(name)
+        pipelines.first.messages.flush_all()
         for resolver in resolvers:
             resolver.flush(name)
     held = sets[0].current(resolving.now_s)

@@ -13,7 +13,7 @@ import pytest
 from dns_node.system import pipe
 from dns_node.wire.rrtypes import AAAA, A
 from tests.dns.answer.dict_view import zone_from_text
-from tests.resolver.pipeline.clients import WAIT_S, ask
+from tests.resolver.pipeline.clients import WAIT_S, addresses, ask
 from tests.resolver.pipeline.conftest import OURS
 from tests.resolver.pipeline.upstream import Upstream, section, stub
 from tests.transports.worker_process import WorkerProcess, fill
@@ -196,3 +196,23 @@ def test_a_route_below_our_zone_is_asked_and_our_zone_answers_for_all_else(tmp_p
             assert ask(worker, "elsewhere.example.").rcode() == 3
             told = run(worker, "why", name="dc1.ad.example.", type=A, is_fresh=False)["lines"]
     assert any("route for ad.example." in line for line in told)
+
+
+class Aliasing(Upstream):
+    """Answers that alias.example. is an alias of web.example."""
+
+    def reply_to(self, query, is_tcp=False):
+        reply, name = super().reply_to(query, is_tcp), query.question[0].name
+        if name == dns.name.from_text("alias.example."):
+            reply.answer = [dns.rrset.from_text(name, 60, "IN", "CNAME", "web.example.")]
+        return reply
+
+
+@pytest.mark.parametrize("what", ["name", "subtree"])
+def test_a_flush_also_ends_the_replies_whose_aliases_lead_to_the_name(own_zones, what):
+    with Aliasing() as server, WorkerProcess(own_zones, **stub(server)) as worker:
+        ask(worker, "alias.example.")
+        server.address = "192.0.2.2"
+        run(worker, "flush", what=what, name="web.example.")
+        assert addresses(ask(worker, "alias.example.")) == ["192.0.2.2"]
+        assert times_asked(server, "alias.example.") == 1
