@@ -75,7 +75,8 @@ def test_a_server_that_has_become_slow_is_left():
     site = Site(0.01, 0.03)
     site.ask(5)
     site.hosts[0].delay_s = 0.2
-    assert took(site.ask(15), 0.03)
+    assert site.ask().seconds < 0.07
+    assert took(site.ask(), 0.03)
 
 
 @pytest.mark.parametrize("others_s", [(), (0.02,), (0.3,)])
@@ -98,7 +99,7 @@ def test_a_dead_server_is_counted_avoided_and_used_again_when_it_is_back():
     assert sum(len(played.asks) for played in later) < 55
     assert site.resolver.name_servers.of(Server("198.18.0.0")).timeouts
     site.hosts[0].is_dead = False
-    site.world.now_s += 300
+    site.world.now_s += 16
     assert took(site.ask(2), 0.01)
 
 

@@ -27,6 +27,7 @@ def finish_background_query(exchange: Exchange, event: Event, now_s: float) -> N
     elif exchange.is_early:
         exchange.reply = event
     else:
+        server.demote()  # Another server was quicker, so a slow reply counts in full.
         is_udp = exchange.ask.transport is UDP
         server.note_reply(event.rtt_s if is_udp else event.rtt_s / 2, exchange.kind)
         server.replied_s = now_s

@@ -54,7 +54,8 @@ UNKNOWN_OVERDUE_S: Final = 0.2
 """Time after which the reply of a server is overdue if its round-trip time is unknown."""
 JITTER_S: Final = 0.01
 PROBE_S: Final = 1.0
-"""Minimum interval between two probes of a server. Each timeout multiplies it by four."""
+"""Minimum interval between two probes of a server. The first two timeouts each multiply it by
+four."""
 PROBE_ONE_IN: Final = 32
 """One query in so many is accompanied by a probe of a server that was measured before."""
 LAME_S: Final = 60.0
@@ -387,7 +388,7 @@ def choose_probe(candidates: Sequence[NameServer], now_s: float, random: int) ->
         each
         for each in candidates
         if (is_any or each.rtt_s < 0.0 or each.timeouts)
-        and abs(now_s - each.probed_s) >= PROBE_S * 4 ** min(each.timeouts, 4)
+        and abs(now_s - each.probed_s) >= PROBE_S * 4 ** min(each.timeouts, 2)
     )
     return min(due, key=lambda each: each.probed_s, default=None)
 

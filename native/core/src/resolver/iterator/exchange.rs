@@ -77,6 +77,7 @@ impl Exchange {
         self.role = Role::Measuring;
         if let Some(reply) = self.reply.take() {
             self.ask.server.read_shared();
+            self.ask.server.demote(); // Another server was quicker, so a slow reply counts in full.
             note_reply(&self.ask, &reply, now_s);
             self.ask.server.write_shared();
         }

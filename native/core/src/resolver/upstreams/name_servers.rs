@@ -451,7 +451,7 @@ pub fn choose_probe(
         let timeouts = server.timeouts.get();
         (is_any || server.known_rtt_s().is_none() || timeouts > 0)
             && (now_s - server.probed_s.get()).abs()
-                >= PROBE_S * f64::from(4u32.pow(timeouts.min(4)))
+                >= PROBE_S * f64::from(4u32.pow(timeouts.min(2)))
     };
     let due = candidates.iter().filter(is_due);
     due.min_by(|one, other| one.probed_s.get().total_cmp(&other.probed_s.get())).cloned()
