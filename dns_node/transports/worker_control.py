@@ -44,6 +44,11 @@ class Stop(Command, frozen=True, tag="stop"):
     """Finish the open queries and exit. Sent by the supervisor."""
 
 
+class SaveCache(Command, frozen=True, tag="save"):
+    """Save the cache, if it is persistent, for the workers of an in-place upgrade. They start
+    before this one stops. Sent by the supervisor."""
+
+
 class NodeStarted(msgspec.Struct, frozen=True):
     """The supervisor has started the node process."""
 
@@ -51,7 +56,16 @@ class NodeStarted(msgspec.Struct, frozen=True):
     state: Literal["started"]
 
 
-ToWorker = Ping | RunRequest | OpenGeneration | FollowExchange | ApplySettings | Stop | NodeStarted
+ToWorker = (
+    Ping
+    | RunRequest
+    | OpenGeneration
+    | FollowExchange
+    | ApplySettings
+    | Stop
+    | SaveCache
+    | NodeStarted
+)
 
 
 class Answering(msgspec.Struct, frozen=True):

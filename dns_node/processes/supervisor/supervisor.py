@@ -400,7 +400,9 @@ class Supervisor:
         if self._stop_stage:
             return
         self._cancel_upgrade()
-        if not self._has_successor:
+        if self._has_successor:
+            self._workers.save_cache()
+        else:
             self._notes.notify("STOPPING=1")
         self._stop_stage = "node"
         self._stop_deadline_s = now_s + self._launch.stop_node_s

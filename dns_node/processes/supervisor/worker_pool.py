@@ -52,6 +52,12 @@ class WorkerPool:
             self._notes.say("info", f"{slot.name} stops, because fewer workers are configured")
             pipe.send(slot.pair.far, {"do": "stop"})
 
+    def save_cache(self) -> None:
+        """Have the running workers save the resolver's cache."""
+        for slot in self._slots:
+            if slot.child is not None:
+                pipe.send(slot.pair.far, {"do": "save"})
+
     def admit(self, number: int) -> None:
         """Start sending queries to the new worker *number*, which has reported that it is ready."""
         for slot in self._slots:

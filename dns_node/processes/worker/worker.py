@@ -391,6 +391,8 @@ class Worker:
                 self._send(worker_control.Pong(echo))
             case worker_control.Stop():
                 self._retire()
+            case worker_control.SaveCache() if self._resolving.load().is_persistent:
+                self._resolving.load().dump()
             case worker_control.NodeStarted():
                 self.report_ready()
 

@@ -51,9 +51,9 @@ class ResolverFiles:
         name = f"{self._cache_name}-{number}" if number else self._cache_name
         return self._write(self._folder / name, chain((_digest_of(settings, partition),), blocks))
 
-    def remove_other_files(self) -> None:
-        """Remove all cache files but this worker's number 0, for the clients in no view."""
-        for path in set(self._folder.glob("cache-*")) - {self._folder / self._cache_name}:
+    def remove_cache_files(self) -> None:
+        """Remove the cache files of all workers and views, so that no outdated one is loaded."""
+        for path in list(self._folder.glob("cache-*")):
             with contextlib.suppress(OSError):  # `dump` reports a folder that can't be written.
                 path.unlink()
 

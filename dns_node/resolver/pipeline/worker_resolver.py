@@ -329,7 +329,7 @@ class Resolving:
             return 0
         if not self.others.is_first:
             return 0
-        self._files.remove_other_files()
+        self._files.remove_cache_files()
         return sum(
             self._files.dump(resolver.dump(self.now_s), resolver.settings, partition.octets, number)
             for number, (resolver, partition) in enumerate(self.pipelines.partitions.items())

@@ -129,6 +129,22 @@ def test_a_restarted_worker_has_the_cache_of_the_others_but_nothing_flushed(tmp_
             assert answers([restarted, second]) == [NEW] * 2
 
 
+@pytest.mark.parametrize("is_persistent", [True, False])
+def test_the_workers_of_an_upgrade_get_the_cache_while_the_old_ones_run(
+    tmp_path, server, is_persistent
+):
+    fill(tmp_path)
+    settings = stub(server, cache={"persistent": is_persistent})
+    with workers_of_node(tmp_path, 2, **settings) as old:
+        answers(old[1:])
+        for worker in old:
+            worker.send({"do": "save"})
+        assert any(tmp_path.glob("resolver/cache-*")) == is_persistent
+        [server.address] = NEW
+        with workers_of_node(tmp_path, 2, **settings) as new:
+            assert answers(new) == [OLD if is_persistent else NEW] * 2
+
+
 def test_the_cache_follows_when_a_node_goes_down_to_one_worker_and_up_again(own_zones, server):
     def scale(worker, count):
         def size():
