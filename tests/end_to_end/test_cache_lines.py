@@ -27,7 +27,7 @@ from tests.resolver.pipeline.upstream import Upstream
 pytestmark = [pytest.mark.long, pytest.mark.needs("root")]  # to read the workers' memory
 
 BLOCK, READERS = "memfd:dns-node-limits", "lock.mdb"
-LINE_OCTETS = {BLOCK: 128, READERS: 64}
+LINE_OCTETS = {BLOCK: 128, READERS: 64, "memfd:dns-node-resolver": 128}
 """Some processors fetch lines in pairs; but LMDB gives each reader only 64 octets."""
 
 EXEMPT, LIMITED = "127.0.0.1", "127.0.1.1"
@@ -127,6 +127,7 @@ class Pair:
         return {
             (name, at)
             for name, size in LINE_OCTETS.items()
+            if before[name] != after[name]
             for at in range(0, len(before[name]), size)
             if before[name][at : at + size] != after[name][at : at + size]
         }
@@ -143,13 +144,13 @@ def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
         yield Pair(cluster.start_all(), stack)
 
 
-def test_workers_can_both_write_only_the_shared_block_and_the_table_of_readers(pair: Pair) -> None:
+def test_workers_can_both_write_only_the_block_the_cache_and_the_table_of_readers(pair: Pair) -> None:
     assert common_memory(*(worker.pid for worker in pair.workers)).keys() == LINE_OCTETS.keys()
 
 
 @pytest.mark.parametrize("questions", [OWN, CACHED], ids=["zones", "cache"])
 def test_no_line_is_written_by_both_workers(pair: Pair, questions: list[tuple[str, str]]) -> None:
-    # The first rounds fill the caches, and the workers post what they learn on their board.
+    # The first rounds fill the caches, including the shared one.
     eventually(
         lambda: not set.intersection(*pair.written(EXEMPT, questions)),
         20, "a round without a common line",
