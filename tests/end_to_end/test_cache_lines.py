@@ -144,7 +144,9 @@ def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
         yield Pair(cluster.start_all(), stack)
 
 
-def test_workers_can_both_write_only_the_block_the_cache_and_the_table_of_readers(pair: Pair) -> None:
+def test_workers_can_both_write_only_the_block_the_cache_and_the_table_of_readers(
+    pair: Pair,
+) -> None:
     assert common_memory(*(worker.pid for worker in pair.workers)).keys() == LINE_OCTETS.keys()
 
 
