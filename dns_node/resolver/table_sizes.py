@@ -2,7 +2,7 @@
 
 The tables other than the caches of RRsets and replies together get a quarter of the size of those
 two caches, plus `BASE_OCTETS`. With several workers, most of the memory is shared, and each worker
-keeps only copies of what it has used lately.
+keeps only copies of its recently used entries.
 """
 
 from typing import Final, NamedTuple

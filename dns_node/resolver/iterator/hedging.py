@@ -194,7 +194,7 @@ class Race:
         return max(overdue_s, FORWARDER_OVERDUE_S) if self._delegation.is_forwarder else overdue_s
 
     def _attempt(self, server: NameServer) -> Attempt:
-        """Return the parameters of an ordinary query, which starts no test of a silent server."""
+        """Return the parameters of a query that starts no test of a silent server."""
         state, delegation = self._state, self._delegation
         attempt = first_attempt(
             server,

@@ -27,7 +27,7 @@ from dns_node.wire.edns_codes import STALE_ANSWER, STALE_NXDOMAIN_ANSWER
 def find_cached(state: ResolutionState, question: Question) -> LookupResult | None:
     """Return the cached result for *question*, fresh or stale, or None.
 
-    Unless this worker has a result with time to live, the other workers may have a newer one.
+    If this worker's result is missing, stale or about to expire, the shared table is read too.
     """
     cache, cached = state.resolver.cache, _from_own_cache(state, question)
     if cached is not None and not (cached.is_stale or cached.is_due):
