@@ -151,7 +151,7 @@ def blocked_name() -> Shape:
         trial = ParseContext(reading.base_dir, reading.problems)
         found = inner.read(value, path, trial)
         for warning in trial.warnings:
-            found = reading.refuse(path, f"{shown_json(value)} is not a name.", warning.hint)
+            found = reading.refuse(path, f"{shown_json(value)} is not a name.", str(warning.hint))
         return found
 
     return Shape(inner.expected, read)

@@ -21,6 +21,10 @@ _USER_DEFINED_KEYS: Final = ("zone_templates", "members.sites", "openid.groups")
 """Settings whose keys are user-defined names, which are shown unchanged."""
 
 
+class Addition(str):
+    """A sentence about items that a list has gained."""
+
+
 def describe_setting_change(name: str, before: str | None, after: str | None) -> Iterator[str]:
     """Yield one or more sentences that describe the change of the setting *name* from the JSON
     *before* to the JSON *after*. None means the default."""
@@ -85,12 +89,15 @@ def _are(kind: type, *values: Any) -> bool:
 
 def _compare_lists(title: str, key: str, old: list[Any], new: list[Any]) -> Iterator[str]:
     before, after = _by_identity(old), _by_identity(new)
-    for verb, ours, others in (("added", after, before), ("removed", before, after)):
+    for kind, verb, ours, others in (
+        (Addition, "added", after, before),
+        (str, "removed", before, after),
+    ):
         items = [item for identity, item in ours.items() if identity not in others]
         if any(isinstance(item, dict) for item in items):
-            yield from (f"{title}: {verb} {_shown(key, item)}" for item in items)
+            yield from (kind(f"{title}: {verb} {_shown(key, item)}") for item in items)
         elif items:
-            yield f"{title}: {verb} {_shown(key, items)}"
+            yield kind(f"{title}: {verb} {_shown(key, items)}")
     kept = [identity for identity in after if identity in before]
     for identity in kept:
         yield from _compare(f"{title}, {identity[0]}", "", before[identity], after[identity])

@@ -16,6 +16,7 @@ from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.schema import General, Settings
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 
 FILE_NAME = "cluster-settings.json"
 """The file in a node's data directory that caches the cluster-wide settings for the next startup: a
@@ -76,7 +77,7 @@ def find_setting(name: str) -> ClusterSetting:
     import difflib
 
     nearest = difflib.get_close_matches(name[:80].lower(), ALL, 1)
-    hint = f"Did you mean {nearest[0]}?" if nearest else "SETTINGS all lists them."
+    hint = f"Did you mean {nearest[0]}?" if nearest else Hint("SETTINGS all lists them.")
     raise InputError([Problem(name[:80], "is not a cluster setting.", hint)])
 
 

@@ -7,6 +7,7 @@ from dns_node.config.network_ranges import CONNECTED, spans_of
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, Logging
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.suggestions import did_you_mean
 
 
@@ -74,7 +75,10 @@ def find_unknown_ignored_clients(
                 "logging.ignored_clients",
                 f"there is no device {item}, so no queries are left out for it.",
                 did_you_mean(item, (each.name for each in sections))
-                or "Give the device this name with DEVICE add, or list its address.",
+                or Hint(
+                    "Give the device this name with DEVICE add, or list its address.",
+                    page="Give the device this name, or list its address.",
+                ),
             )
 
 

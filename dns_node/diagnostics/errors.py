@@ -9,19 +9,44 @@ import pwd
 
 import msgspec
 
+from dns_node.diagnostics.messages import Hint, Message, about_change, join_hint, page_text
+
 
 class Problem(msgspec.Struct, frozen=True):
     """One problem: *where* it is (file:line, key path, command), *what* it is, and the *hint*.
     ``str(problem)`` is the line for the user."""
 
     where: str
-    what: str
-    hint: str = msgspec.field(default="", name="cure")
+    what: str | Message
+    """Plain text is not filtered, so it may quote only what its reader has sent or may read."""
+    hint: str | Hint = msgspec.field(default="", name="cure")
     """Advice on how to fix the problem.  Serialized under its released name, ``cure``."""
+    change: int = 0
+    """The position of the edit that has the problem, from 1; 0 for the whole request."""
+
+    @property
+    def code(self) -> str:
+        """The code of the message; '' for plain text."""
+        return self.what.code if isinstance(self.what, Message) else ""
 
     def __str__(self) -> str:
-        text = f"{self.where}: {self.what}" if self.where else self.what
-        return f"{text} {self.hint}" if self.hint else text
+        text = f"{self.where}: {self.what}" if self.where else str(self.what)
+        return about_change(self.change, f"{text} {self.hint}" if self.hint else text)
+
+    def as_warning(self, code: str) -> Message:
+        """Return this problem as a warning, with *code* unless it has its own."""
+        where = f"{self.where}: " if self.where else ""
+        return Message.warning(
+            self.code or code,
+            "{where:public}{what:public}",
+            self.hint,
+            where=where,
+            what=str(self.what),
+        )
+
+    def for_page(self) -> str:
+        """Return what the problem is and how to fix it, without console commands."""
+        return join_hint(page_text(self.what), page_text(self.hint))
 
 
 class NeedsForce(Problem, frozen=True):
@@ -43,7 +68,10 @@ class InputError(DnsNodeError):
     def __init__(self, problems: "list[Problem] | tuple[Problem, ...]"):
         assert problems, "an InputError without a problem tells the user nothing"
         self.problems = tuple(problems)
-        super().__init__("\n".join(str(problem) for problem in self.problems))
+        super().__init__()
+
+    def __str__(self) -> str:
+        return "\n".join(map(str, self.problems))
 
 
 class UnavailableError(InputError):

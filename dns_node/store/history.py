@@ -1,20 +1,16 @@
 """History rows: the changes of each revision, who made them, through which interface and why."""
 
-import re
 from collections.abc import Callable, Mapping
-from typing import Final
 
 import msgspec
 
+from dns_node.diagnostics.stored_messages import Event
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import with_serial
-
-_FILE_EVENT: Final = re.compile(r"zone file (.*) of node (.*) for (\S+): (\S+)", re.DOTALL)
-_SECRET_CHANGED: Final = re.compile(r"secret (.*) changed", re.DOTALL)
 
 
 class FileEvent(msgspec.Struct, frozen=True):
@@ -26,7 +22,7 @@ class FileEvent(msgspec.Struct, frozen=True):
 
     def __str__(self) -> str:
         node, path, zone = self.source.node, self.source.path, name_text(self.source.origin)
-        return f"zone file {path} of node {node} for {zone}: {self.mode}"
+        return Event.ZONE_FILE.line(path, node, zone, self.mode)
 
 
 class SecretChanged(msgspec.Struct, frozen=True):
@@ -35,19 +31,17 @@ class SecretChanged(msgspec.Struct, frozen=True):
     name: str
 
     def __str__(self) -> str:
-        return f"secret {self.name} changed"
+        return Event.SECRET_CHANGED.line(self.name)
 
 
 def parse_event(line: str) -> FileEvent | SecretChanged | str:
     """Parse *line*, an item of `HistoryRow.others`, into the event whose ``str()`` it is. Return
-    any other line unchanged.
-
-    The wording of these events is part of the storage format.
-    """
-    if file := _FILE_EVENT.fullmatch(line):
-        return FileEvent(SourceKey(file[2], file[1], parse_name(file[3])), file[4])
-    secret = _SECRET_CHANGED.fullmatch(line)
-    return SecretChanged(secret[1]) if secret else line
+    any other line unchanged."""
+    if file := Event.ZONE_FILE.parse(line):
+        path, node, zone, mode = file
+        return FileEvent(SourceKey(node, path, parse_name(zone)), mode)
+    secret = Event.SECRET_CHANGED.parse(line)
+    return SecretChanged(secret[0]) if secret else line
 
 
 class RRsetDiff(msgspec.Struct, frozen=True, array_like=True):

@@ -85,5 +85,5 @@ def test_a_zone_whose_journal_does_not_apply_is_refused(copy, tmp_path, file, da
 def test_a_missing_journal_is_reported_if_the_file_may_be_out_of_date(copy, tmp_path):
     shutil.rmtree(copy / "journal")
     source = open_configuration(str(copy / "knot.conf"), str(tmp_path), None)
-    assert any("data.mdb" in each for each in read(source, "changes").warnings)
-    assert not any("data.mdb" in each for each in read(source, "flushed").warnings)
+    assert any("data.mdb" in each for each in map(str, read(source, "changes").warnings))
+    assert not any("data.mdb" in each for each in map(str, read(source, "flushed").warnings))

@@ -1,11 +1,18 @@
 """Replies show an account that is limited by zone, name or type only what it may read."""
 
+import asyncio
 import json
 
 import pytest
 
-from dns_node.service.access.redaction import Redactor
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Message
+from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import parse_stored
 from dns_node.service.access.rules import known_rules
+from dns_node.service.actions.action import Access, action
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.request import Actor
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
@@ -124,10 +131,71 @@ def test_why_does_not_follow_an_alias_into_unreadable_records(node, denied, is_s
     assert ("payroll" in reply, "10.0.0.5" in reply) == (is_shown, is_shown)
 
 
-def test_any_message_loses_the_names_of_other_tenants_and_keeps_the_rest(node):
-    shown = Actor("http", "x", known_rules((TENANT,))).read_filter(0)
-    redact = Redactor(shown, node.store.shared_snapshot()).redact_outcome
-    own = "www.shop.example. needs ns.example.net, 192.0.2.1 (RFC 1034 section 3.6.2)."
-    assert redact(own) == own
-    assert "corp" not in redact("corp.example, (Payroll.corp.example.) or name=*.corp.example.")
-    assert "10." not in redact("payroll.corp.example. A is 60 A 10.0.0.5 by now, not absent")
+def for_tenant(node, message):
+    return node.store.message_filter(Actor("http", "x", known_rules((TENANT,)))).filter(message)
+
+
+@pytest.mark.parametrize(
+    ("kind", "value", "is_shown"),
+    [
+        ("name", "www.shop.example.", True),
+        ("name", "ns.example.net", True),
+        ("name", "Payroll.corp.example.", False),
+        ("found", "*.corp.example.", False),
+        ("zone", "corp.example", False),
+        ("name", "not a name", False),
+        ("public", "payroll.corp.example.", True),
+        ("data", "10.0.0.5", False),
+        ("", "anything", False),
+        ("future", "anything", False),
+    ],
+)
+def test_the_kind_of_an_argument_decides_who_sees_it(node, kind, value, is_shown):
+    message = Message.note("code", f"about {{it:{kind}}}", f"Remove {value}", it=value)
+    assert (value in repr(for_tenant(node, message))) == is_shown
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "payroll.corp.example. A is 60 A 10.0.0.5 by now, not absent",
+        "payroll.corp.example. A is 60 A 10.0.0.5, and cut off…",
+        "setting access.query is 10.0.0.5 by now, not the default",
+        "a later release says 10.0.0.5",
+    ],
+)
+def test_a_stored_line_shows_no_data_of_others(node, line):
+    assert "10." not in str(for_tenant(node, parse_stored(line)))
+
+
+def test_an_error_that_an_action_raises_passes_the_filter(node):
+    problem = Problem("", Message.error("code", "{it:name}", it="payroll.corp.example."), "payroll")
+
+    @action(right=Access.ANY_ACCOUNT)
+    async def fail(call):
+        raise call.body
+
+    for rules in (TENANT, "allow read"):
+        for error in (InputError([problem]), ActionError(Code.INVALID, problem)):
+            with pytest.raises(type(error)):
+                asyncio.run(
+                    fail(Call(node, Actor("http", "x", known_rules((rules,))), {}, None, error))
+                )
+            assert ("payroll" in repr(error.problems)) == (rules != TENANT)
+
+
+def test_a_repeated_request_shows_no_more_than_the_first(node):
+    client = Client(node, "allow update on shop.example")
+    body = {"changes": [add("www.shop.example", "A", "10.0.0.6", ttl=60)]}
+    for _ in range(2):
+        status, reply = client.ask("POST", "/v1/changes", body, idempotency_key="once")
+        assert (status, reply["messages"][0]["code"]) == (200, "ttl_changed")
+        assert "777" not in json.dumps(reply) and "arpa" not in json.dumps(reply)
+
+
+def test_a_refusal_quotes_own_records_that_point_into_another_zone(node):
+    do(node, "ADD: lab.shop.example NS payroll.corp.example.")
+    rules = "allow read, update, create, apex on *shop.example"
+    assert "payroll" in told(
+        node, rules, "PUT", "/v1/zones/lab.shop.example/delegation", {}, status=409
+    )

@@ -9,7 +9,8 @@ from dns_node.features.history.wording import TEXT_MAX
 from dns_node.interfaces.console.session import Session
 from dns_node.service.actions.replies import reply_to
 from dns_node.service.changes.answer import answer_to
-from dns_node.service.changes.consequences import NamesInherited, find_inheriting_zones
+from dns_node.service.changes.consequences import find_inheriting_zones
+from dns_node.wire.names import name_text
 from tests.interfaces.fake_node import FakeNode, ask, dialog, made
 
 
@@ -94,7 +95,9 @@ def test_names_of_a_zone_that_goes_belong_to_the_zone_above_it(console: Session)
     done = Applied(9, True, ((b"\x04shop" + apex, -1), (apex, 7)))
     with console.talk.api.store.snapshot() as snapshot:
         found = list(find_inheriting_zones(snapshot, done, is_resolving=True))
-    assert found == [NamesInherited(((b"\x04shop" + apex, apex),))]
+    assert [each.values for each in found] == [
+        {"zone": f"shop.{name_text(apex)}", "heir": name_text(apex)}
+    ]
     said = reply_to(answer_to(done, tuple(found)), "DROP").lines
     assert said[0] == "names in shop.example.com. now belong to zone example.com."
 

@@ -16,7 +16,6 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.consequences import (
     HiddenRecords,
-    LocalNameServer,
     NamesBelowHidden,
     NamesHidden,
     Obstacle,
@@ -149,7 +148,7 @@ def test_new_domains_and_those_for_examples_are_made_as_ever(node):
     node.workers.domains["example.com."] = "zone"
     answer = change(node, add("www.example.com."), add("www.new.example."))
     assert isinstance(answer, Done)
-    assert isinstance(answer.consequences[0], LocalNameServer)
+    assert answer.consequences[0].code == "local_name_server"
 
 
 def test_without_clients_of_a_resolver_nothing_is_hidden(tmp_path):

@@ -2,12 +2,12 @@
 
 import re
 
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.replication.status import MemberProgress, MemberRelease, ReplicaStatus
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.service.changes.pending_upgrade import NAMED_MAX, name_members
 
-NOT_YET = Problem("", too_new(5, 3))
+NOT_YET = Problem("", Reason.TOO_NEW.message(5, 3))
 
 
 def member(node, reads=None, *, version="1.0.0", silence_s=0.0, is_connected=True):

@@ -10,10 +10,9 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.answer import Done, Refused, Unknown, Visibility
-from dns_node.service.changes.consequences import LocalNameServer, NamesReleased
 from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.changes.request import Actor, Edits, Options, Undo
-from dns_node.wire.names import parse_name
+from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import CNAME, A
 from tests.interfaces.fake_node import FakeNode
 
@@ -49,8 +48,10 @@ def test_done_says_revision_and_zones_and_what_to_know(node):
     assert isinstance(answer, Done) and answer.has_changed
     assert answer.revision == revision(node)
     assert [apex for apex, _ in answer.zones] == [ZONE]
-    assert answer.consequences == (LocalNameServer((ZONE,)),)
-    assert change(node, DropZone(ZONE)).consequences == (NamesReleased((ZONE,), True),)
+    (warning,) = answer.consequences
+    assert (warning.code, warning.values["zones"]) == ("local_name_server", (name_text(ZONE),))
+    (note,) = change(node, DropZone(ZONE)).consequences
+    assert note.values == {"zones": (name_text(ZONE),), "how": "resolved"}
     with node.store.snapshot() as snapshot:
         row = snapshot.history(answer.revision)
     assert (row.interface, row.actor, row.reason) == ("api", "alice", "moved")

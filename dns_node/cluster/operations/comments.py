@@ -44,9 +44,11 @@ from dns_node.cluster.operations.note_values import (
 )
 from dns_node.cluster.operations.operation import LogOperation
 from dns_node.cluster.operations.well_formed import is_name
-from dns_node.cluster.operations.wording import rrset_name
+from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.store.history import HistoryRow, KeyDiff, ZoneDiff
 from dns_node.store.rows import KEY_OCTETS_MAX, StoreSnapshot
+from dns_node.wire.names import name_text
+from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS, SOA
 
@@ -81,7 +83,7 @@ class PutComments(LogOperation, frozen=True, tag="comments"):
     def execute(self, draft: Draft) -> None:
         for owner, rrtype, text in self.comments:
             if (why := self._put(draft, owner, rrtype, lines_of(text))) and not self.is_of_file:
-                draft.refuse(f"no comment on {rrset_name(owner, rrtype)}: {why}.")
+                draft.refuse(Reason.BAD_COMMENT.line(name_text(owner), type_text(rrtype), why))
 
     def _put(self, draft: Draft, owner: WireName, rrtype: int, lines: list[str]) -> str:
         """Set one comment.  Return the reason for a failure, or '' on success."""
@@ -115,7 +117,7 @@ class PutComments(LogOperation, frozen=True, tag="comments"):
         if draft.is_deriving or (stated and self.is_of_file):
             return stated
         if stated not in (None, stored):
-            draft.note("a comment can't make a record automatic; REVERSE ZONE on adopt does that")
+            draft.note(Note.COMMENT_IGNORED.line())
         return stored
 
     def count_items(self) -> int:

@@ -6,16 +6,15 @@ from typing import ClassVar, Self
 
 import msgspec
 
-from dns_node.cluster.operations.reasons import SerialConflict
 from dns_node.cluster.operations.well_formed import ID_OCTETS_MAX, is_bad_rrset, is_name, is_record
 from dns_node.cluster.operations.wording import (
     VALUE_CHARACTERS_MAX,
     add_line,
-    rrset_name,
     rrset_text,
     shortened,
 )
 from dns_node.config.cluster_settings import VIEWS, is_large
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.differences import merge
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.owner import Owner, describe_owner, owner_of, owner_prefix
@@ -24,6 +23,7 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.store.rows import AccountRow, StoreSnapshot
 from dns_node.wire.names import ROOT, name_text
+from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import SOA_OCTETS_MIN, with_serial
@@ -61,9 +61,7 @@ class StoreRevisionIs(Condition, frozen=True, tag="rev"):
 
     def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         at = snapshot.revision()
-        return (
-            "" if at == self.revision else f"if-revision={self.revision}, but the store is at {at}"
-        )
+        return "" if at == self.revision else Reason.REVISION_DIFFERS.line(self.revision, at)
 
 
 class ZoneSerialIs(Condition, frozen=True, tag="serial"):
@@ -75,9 +73,9 @@ class ZoneSerialIs(Condition, frozen=True, tag="serial"):
     def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         header, name = snapshot.zone(self.apex), name_text(self.apex)
         if header is None:
-            return f"there is no zone {name}"
+            return Reason.NO_ZONE.line(name)
         if header.serial != self.serial:
-            return f"zone {name} has serial {header.serial}, not {self.serial}"
+            return Reason.SERIAL_DIFFERS.line(name, header.serial, self.serial)
         return ""
 
 
@@ -97,8 +95,8 @@ class RRsetIs(Condition, frozen=True, tag="is"):
         now = None if node is None else node.get(self.rrtype)
         if _comparable(now) == _comparable(self.rrset):
             return ""
-        name = rrset_name(self.owner, self.rrtype)
-        return f"{name} is {rrset_text(now)} by now, not {rrset_text(self.rrset)}"
+        name, kind = name_text(self.owner), type_text(self.rrtype)
+        return Reason.RRSET_CONFLICT.line(name, kind, rrset_text(now), rrset_text(self.rrset))
 
     def is_malformed(self) -> bool:
         if super().is_malformed() or not is_record(self.rrtype, 0, ()):
@@ -129,8 +127,8 @@ class OverlayHas(Condition, frozen=True, tag="layer"):
         if without_spelling(now) == without_spelling(self.rrset):
             return ""
         if self.overlay == POOLS:
-            return f"the pool {name_text(self.owner)} has changed since"
-        return f"{name_text(self.owner)} has changed in the view {self.overlay} since"
+            return Reason.POOL_CHANGED.line(name_text(self.owner))
+        return Reason.VIEW_CHANGED.line(name_text(self.owner), self.overlay)
 
 
 class ViewShows(Condition, frozen=True, tag="shows"):
@@ -161,8 +159,8 @@ class ViewShows(Condition, frozen=True, tag="shows"):
         now = self.now(snapshot, self.apex, self.view_name, self.owner, self.rrtype).rrset
         if now == _comparable(self.rrset):
             return ""
-        name = rrset_name(self.owner, self.rrtype)
-        return f"{name} is {rrset_text(now)} in the view {self.view_name} by now"
+        name, kind = name_text(self.owner), type_text(self.rrtype)
+        return Reason.VIEW_CONFLICT.line(name, kind, rrset_text(now), self.view_name)
 
     def is_malformed(self) -> bool:
         is_too_long = len(self.view_name.encode()) > ID_OCTETS_MAX
@@ -183,13 +181,13 @@ class ZoneIs(Condition, frozen=True, tag="zone"):
     def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         header, name = snapshot.zone(self.apex), name_text(self.apex)
         if self.zone_id is None:
-            return "" if header is None else f"zone {name} exists by now"
+            return "" if header is None else Reason.ZONE_APPEARED.line(name)
         if header is None:
-            return f"zone {name} is gone by now"
+            return Reason.ZONE_GONE.line(name)
         if header.zone_id != self.zone_id:
-            return f"zone {name} was published again since"
+            return Reason.ZONE_REPLACED.line(name)
         if self.serial is not None and header.serial != self.serial:
-            return str(SerialConflict(name, header.serial, self.serial))
+            return Reason.SERIAL_CONFLICT.line(name, header.serial, self.serial)
         return ""
 
 
@@ -209,8 +207,7 @@ class ZoneIsFrom(Condition, frozen=True, tag="from"):
         header, name = snapshot.zone(self.apex), name_text(self.apex)
         if header is None or header.origin.startswith(self.origin):
             return ""
-        hint = f"to hand it over, delete it there or run DROP {name}"
-        return f"zone {name} belongs to {describe_owner(owner_of(header))}; {hint}"
+        return Reason.OTHER_OWNER.line(name, describe_owner(owner_of(header)))
 
 
 class KeyIs(Condition, frozen=True, tag="key"):
@@ -223,7 +220,7 @@ class KeyIs(Condition, frozen=True, tag="key"):
         now = snapshot.value(self.key)
         if now == self.value:
             return ""
-        return f"key {self.key} is {_shown(now)} by now, not {_shown(self.value)}"
+        return Reason.KEY_CONFLICT.line(self.key, _shown(now), _shown(self.value))
 
 
 class SettingIs(Condition, frozen=True, tag="setting"):
@@ -237,8 +234,8 @@ class SettingIs(Condition, frozen=True, tag="setting"):
         if now == self.value:
             return ""
         if self.name == VIEWS or is_large(self.name, snapshot.meta().schema):
-            return f"setting {self.name} has changed meanwhile"  # It may be too long to quote.
-        return f"setting {self.name} is {now or default} by now, not {self.value or default}"
+            return Reason.SETTING_CHANGED.line(self.name)  # It may be too long to quote.
+        return Reason.SETTING_CONFLICT.line(self.name, now or default, self.value or default)
 
 
 class SecretIs(Condition, frozen=True, tag="secret"):
@@ -297,7 +294,7 @@ class RightsAre(Condition, frozen=True, tag="rights"):
         is_same = row is not None and (row.identity, row.rules) == (self.identity, self.rules)
         if is_same and row and self.proof in ("", row.token_hash, row.password):
             return ""
-        return f"the rights of {self.name} have changed meanwhile"
+        return Reason.RIGHTS_CHANGED.line(self.name)
 
 
 class IsInZone(Condition, frozen=True, tag="in"):
@@ -311,12 +308,12 @@ class IsInZone(Condition, frozen=True, tag="in"):
     def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         found, name = snapshot.enclosing_zone(self.owner), name_text(self.owner)
         if (None if found is None else found[0]) != self.apex:
-            return f"{name} belongs to another zone by now"
+            return Reason.OTHER_ZONE.line(name)
         if found is None or self.has_signatures is None:
             return ""
         if is_signed(snapshot.node(found[1].zone_id, found[0])) == self.has_signatures:
             return ""
-        return f"the zone of {name} is {'no longer' if self.has_signatures else 'now'} signed"
+        return Reason.SIGNING_CHANGED.line(name, "no longer" if self.has_signatures else "now")
 
 
 Precondition = (

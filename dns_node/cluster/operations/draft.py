@@ -3,10 +3,8 @@
 from collections.abc import Iterable
 
 from dns_node.cluster.operations.effects import Effects
-from dns_node.cluster.operations.reasons import (
-    AboutChange,
-)
 from dns_node.cluster.operations.wording import add_line
+from dns_node.diagnostics.stored_messages import Prefix, Reason
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.snapshot import AUTO, Overlay, SourceKey, Tally, ZoneHeader
 from dns_node.store.rows import DeadZone, Meta, StoreSnapshot
@@ -161,7 +159,7 @@ class Draft:
         add_line(self.notes, self._numbered(what, self.number))
 
     def _numbered(self, text: str, number: int) -> str:
-        return str(AboutChange(number, text)) if self._has_several and number else text
+        return Prefix.CHANGE.line(number, text) if self._has_several and number else text
 
     def setting(self, name: str) -> str | None:
         """Return a cluster setting, including pending changes; None if it has its default."""
@@ -256,10 +254,7 @@ class Draft:
         `Command.candidates`. If no template fits, refuse the command and return None."""
         candidate = next(filter(None, map(self.candidate_for, ancestors(owner))), None)
         if candidate is None:
-            self.refuse(
-                f"{name_text(owner)} lies in no zone of this cluster, and none may be created "
-                "for it. Load a zone file with a SOA for the zone that you mean."
-            )
+            self.refuse(Reason.NO_ZONE_FOR_NAME.line(name_text(owner)))
             return None
         zone = self.zone_at(candidate.apex)
         zone.create(self.new_zone_id(), AUTO, self.interface)

@@ -34,10 +34,10 @@ from dns_node.cluster.operations.metered_snapshot import TooMuchWorkError, meter
 from dns_node.cluster.operations.new_zones import evaluate_new_zones
 from dns_node.cluster.operations.older_schema import encode_for_schema_1
 from dns_node.cluster.operations.operation import UnknownSchemaError
-from dns_node.cluster.operations.reasons import TooNew
 from dns_node.cluster.operations.rights import find_missing_right, find_signed_change
 from dns_node.cluster.operations.staged_rows import parse_rows
 from dns_node.cluster.operations.staging import RunStaged, StageRows
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.store.rows import StoreSnapshot
 
 FAULTS = (
@@ -98,9 +98,9 @@ def _evaluate(store: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]
         return TOO_OLD, Effects()
     needed = needed_schema(command)
     if needed > meta.schema:
-        return Rejected((too_new(needed, meta.schema),)), Effects()
+        return Rejected((Reason.TOO_NEW.line(needed, meta.schema),)), Effects()
     if not command.operations:
-        return Rejected(("the command is empty",)), Effects()
+        return Rejected((Reason.EMPTY.line(),)), Effects()
     compose: Callable[[Command], bytes] = compose_command
     if meta.schema == 1:
         command, compose = _as_of_schema_1(command), encode_for_schema_1
@@ -146,11 +146,6 @@ def _as_of_schema_1(command: Command) -> Command:
         first = replace(first, rows=msgspec.Raw(encode_for_schema_1(rows)))
         return replace(command, operations=(first, *command.operations[1:]))
     return command
-
-
-def too_new(needed: int, schema: int) -> str:
-    """Return why a cluster at *schema* can't make a change that needs schema *needed*."""
-    return str(TooNew(needed, schema))
 
 
 def _run_staged(
@@ -203,3 +198,6 @@ def _read_staged(snapshot: StoreSnapshot, change: RunStaged) -> Command | str:
         return why
     is_right = len(staged.operation_id) == OPERATION_ID_OCTETS and needed_schema(staged) <= schema
     return staged if is_right else why
+
+
+too_new = Reason.TOO_NEW.message

@@ -17,6 +17,7 @@ from dns_node.cluster.operations.overlay_changes import (
 )
 from dns_node.cluster.operations.records import find_additions
 from dns_node.cluster.operations.settings import remove_access_lists, zone_limits
+from dns_node.diagnostics.stored_messages import Note, Reason, StoredWarning
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
 from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
@@ -118,7 +119,7 @@ def _finalize_zone(
     if zone.is_there and zone.flags & AUTO and not zone.overlays and _is_bare(draft, zone):
         if _should_auto_delete(draft, command, zone, diff):
             if not zone.is_new:
-                draft.note(f"zone {name_text(zone.apex)} vanished with its last record")
+                draft.note(Note.ZONE_VANISHED.line(name_text(zone.apex)))
             zone.drop()
             changed, diff = {}, []
         elif zone.created_from is not None:
@@ -233,7 +234,7 @@ def _check(
             is_of_copy = finding.is_root_server and zone.is_copy and draft.meta.schema > 2
             is_of_copy |= finding.is_servable and is_lenient
             if not (finding.is_warning or is_legacy or is_old or is_of_copy):
-                draft.refuse(finding.text + _hint(draft, zone, finding), zone.touched_by[owner])
+                draft.refuse(_reason(draft, zone, finding), zone.touched_by[owner])
     if not is_lenient and (zone.tally.dnames or any(DNAME in node for node in changed.values())):
         _check_dnames(draft, zone, changed)
     if zone.apex not in changed and not zone.is_new:
@@ -241,22 +242,21 @@ def _check(
     apex_node = draft.node(zone, zone.apex) or {}
     number = zone.touched_by.get(zone.apex, 0)
     if SOA not in apex_node:
-        why = f"{name_text(zone.apex)} has no SOA record; a zone needs one (RFC 1035 section 5.2)."
+        why = Reason.NO_SOA.line(name_text(zone.apex))
         draft.refuse(why, number)
     if NS not in apex_node and _has_lost_ns(command, zone, number):
         draft.refuse(
-            f"{name_text(zone.apex)} has no NS record left at its apex; a zone needs one "
-            "(RFC 1035 section 5.2). Add another first.",
+            Reason.NO_NS.line(name_text(zone.apex)),
             number,
         )
 
 
-def _hint(draft: Draft, zone: DraftZone, finding: ZoneFinding) -> str:
-    """Return a hint to append to *finding* if a CNAME conflicts with the addresses of a pool."""
+def _reason(draft: Draft, zone: DraftZone, finding: ZoneFinding) -> str:
+    """Return the text of *finding*, with a hint if a CNAME conflicts with a pool."""
     pools = zone.overlay(POOLS) if finding.is_cname_clash else None
     if pools is None or not draft.snapshot.node(pools.zone_id, finding.owner):
-        return ""
-    return f" The addresses are those of a pool: first write POOL {name_text(finding.owner)} remove"
+        return finding.text
+    return Reason.CNAME_AT_POOL.line(*finding.message.values.values())
 
 
 def _has_lost_ns(command: Command, zone: DraftZone, number: int) -> bool:
@@ -300,8 +300,7 @@ def _check_dnames(draft: Draft, zone: DraftZone, changed: dict[WireName, dict[in
 def _refuse_below(draft: Draft, zone: DraftZone, owner: WireName, dname: WireName) -> None:
     number = zone.touched_by.get(owner, zone.touched_by.get(dname, 0))
     draft.refuse(
-        f"{name_text(owner)} lies below the DNAME at {name_text(dname)}, where nothing may be "
-        "(RFC 6672 section 2.4). Remove one of them.",
+        Reason.BELOW_DNAME.line(name_text(owner), name_text(dname)),
         number,
     )
 
@@ -366,7 +365,7 @@ def _publish(
             draft.effects.dead[zone.zone_id] = None
         if zone.created_from is not None:
             name = name_text(zone.apex)
-            draft.notes.append(f"zone {name} created (SOA, NS from the configuration)")
+            draft.notes.append(Note.ZONE_CREATED.line(name))
         # Earlier revisions also used the restored rows, and rolling back to them needs the diff.
         is_told = is_restored and draft.meta.schema > 1
         if zone.is_imported or (published is not None and not is_told):
@@ -410,7 +409,7 @@ def _serial(
             without_spelling(entry.before) == without_spelling(entry.after) for entry in diff
         )
         if published is not None and not is_later(own, published.serial) and not is_respelled:
-            draft.refuse(_stale_signed(zone.apex, own, published.serial))
+            draft.refuse(Reason.STALE_SIGNED.line(name_text(zone.apex), own, published.serial))
         return own
     if zone.file_serial is not None:
         return _serial_for_file(draft, zone, zone.file_serial)
@@ -427,14 +426,6 @@ def _serial(
     return serial_from(own, *floors)
 
 
-def _stale_signed(apex: WireName, serial: int, published: int) -> str:
-    return (
-        f"{name_text(apex)} is signed, so that its serial can't be raised here, and the changed "
-        f"contents have serial {serial}, which is not higher than {published}, the published one. "
-        "Sign the zone again with a higher serial."
-    )
-
-
 def _serial_for_file(draft: Draft, zone: DraftZone, serial: int) -> int:
     """Return the zone file's *serial*.  If that would not advance the last published serial, return
     the successor of the published serial instead, and add a warning."""
@@ -443,10 +434,7 @@ def _serial_for_file(draft: Draft, zone: DraftZone, serial: int) -> int:
     if last is None or is_later(serial, last) or (published is None and serial == last):
         return serial
     raised = serial_after(last)
-    draft.notes.append(
-        f"warning: zone {name_text(zone.apex)} has serial {raised} now: serial {serial} of the "
-        f"file is not higher than {last}, which was published before."
-    )
+    draft.notes.append(StoredWarning.SERIAL_RAISED.line(name_text(zone.apex), raised, serial, last))
     return raised
 
 
@@ -465,10 +453,7 @@ def _drop_stale_digest(
     if is_right and not _differs_from_file(draft, zone):
         return False
     del apex_node[ZONEMD]
-    draft.notes.append(
-        f"warning: the ZONEMD record of {name_text(zone.apex)} was removed: the zone is no longer "
-        "the one that it was made for."
-    )
+    draft.notes.append(StoredWarning.DIGEST_REMOVED.line(name_text(zone.apex)))
     return True
 
 

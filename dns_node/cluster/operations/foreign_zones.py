@@ -8,6 +8,7 @@ from typing import Final
 
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.needs import secret_name
+from dns_node.diagnostics.stored_messages import Reason, StoredWarning
 from dns_node.dns.zone.owner import describe_owner, is_secondary, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.wire.names import ROOT, ancestors, name_text, parent
@@ -24,10 +25,7 @@ def may_replace_zone(draft: Draft, zone: DraftZone) -> bool:
     if not zone.is_there or not is_secondary(zone):
         return True
     name = name_text(zone.apex)
-    draft.refuse(
-        f"zone {name} belongs to {describe_owner(owner_of(zone))}, and is changed there. To make "
-        "it a zone of this cluster, take it out of that list first."
-    )
+    draft.refuse(Reason.SECONDARY_ZONE.line(name, describe_owner(owner_of(zone))))
     return False
 
 
@@ -43,16 +41,10 @@ def may_change(draft: Draft, zone: DraftZone) -> bool:
         return True
     name = name_text(zone.apex)
     if not draft.is_forced:
-        draft.refuse(
-            f"{name} was signed elsewhere, and a change made here would not be signed. Change it "
-            "where it is signed, then load the new file; or add force to remove the signatures."
-        )
+        draft.refuse(Reason.SIGNED_ELSEWHERE.line(name))
         return False
     _strip(draft, zone)
-    draft.note(
-        f"warning: {name} is no longer signed: force removed its signatures and keys. Remove its "
-        "DS records from the parent zone, or validating resolvers can't resolve it."
-    )
+    draft.note(StoredWarning.SIGNATURES_REMOVED.line(name))
     return True
 
 
@@ -71,26 +63,17 @@ def check_new_zone(draft: Draft, zone: DraftZone) -> None:
             is_secure = name == zone.apex and DS in node
             if is_secure and not is_signed(draft.node(zone, zone.apex)):
                 draft.note(
-                    f"warning: {name_text(zone.apex)} is not signed, but {name_text(above.apex)} "
-                    "has DS records for it: validating resolvers can't resolve it. Load the signed "
-                    "zone, or remove the DS records."
+                    StoredWarning.UNSIGNED_WITH_DS.line(name_text(zone.apex), name_text(above.apex))
                 )
             return
     child, signed = name_text(zone.apex), name_text(above.apex)
     if draft.meta.schema > 1 and draft.snapshot.secret(secret_name(above.apex)) is not None:
-        draft.refuse(
-            f"{child} is a name in {signed}, which is signed and does not delegate it. First name "
-            f"its name servers there: ADD: {child} NS SERVER"
-        )
+        draft.refuse(Reason.NOT_DELEGATED.line(child, signed))
         return
     if draft.is_forced:
         may_change(draft, above)
         return
-    draft.refuse(
-        f"{child} is a name in {signed}, which is signed and does not delegate it. Add "
-        f"NS records for {child} where {signed} is signed, and load that first; or add force to "
-        f"remove the signatures of {signed}."
-    )
+    draft.refuse(Reason.NOT_DELEGATED_ELSEWHERE.line(child, signed))
 
 
 def _strip(draft: Draft, zone: DraftZone) -> None:

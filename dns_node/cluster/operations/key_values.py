@@ -7,6 +7,7 @@ from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.needs import SIGNING, AuthorizationContext, Need
 from dns_node.cluster.operations.note_keys import PREFIX, need_of, parse_key, split_variant
 from dns_node.cluster.operations.operation import LogOperation
+from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX
 
 
@@ -60,12 +61,12 @@ def _write(draft: Draft, key: str, value: str | None) -> None:
 def set_key(draft: Draft, key: str, value: str | None) -> None:
     """Set *key* to *value* (None: delete it).  Reject the command if either is too long."""
     if not 0 < len(key.encode()) <= KEY_OCTETS_MAX:
-        draft.refuse(f"a key has 1 to {KEY_OCTETS_MAX} octets, not {len(key.encode())}")
+        draft.refuse(Reason.KEY_TOO_LONG.line(KEY_OCTETS_MAX, len(key.encode())))
         return
     if value is not None and len(value.encode()) > VALUE_OCTETS_MAX:
-        draft.refuse(f"the value is longer than {VALUE_OCTETS_MAX} octets")
+        draft.refuse(Reason.VALUE_TOO_LONG.line(VALUE_OCTETS_MAX))
         return
     before, now = draft.keys[key] if key in draft.keys else (draft.snapshot.value(key),) * 2
     draft.keys[key] = before, value
     if now == value:
-        draft.note(f"not there: key {key}" if value is None else f"exists already: key {key}")
+        draft.note((Note.NOT_THERE if value is None else Note.EXISTS).line(f"key {key}"))

@@ -8,6 +8,7 @@ limited.  The limit counts octets, never time, so that all nodes reject the same
 from collections.abc import Callable, Iterator
 from typing import Any, cast
 
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.check import node_octets
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.rrset import Node, WireName
@@ -79,7 +80,4 @@ class _MeteredSnapshot:
             self._has_extra = True
             self._octets_left += READ_PER_OCTET * self._measure()
         if self._octets_left < 0:
-            raise TooMuchWorkError(
-                "the change reads too many records: all other changes would have to wait for it. "
-                "Make it in several smaller ones."
-            )
+            raise TooMuchWorkError(Reason.TOO_MUCH_WORK.line())

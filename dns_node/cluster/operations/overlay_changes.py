@@ -11,7 +11,7 @@ from typing import Final
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import OverlayChange
 from dns_node.cluster.operations.settings import zone_limits
-from dns_node.cluster.operations.wording import rrset_name
+from dns_node.diagnostics.stored_messages import Note, Prefix, Reason, StoredWarning
 from dns_node.dns.zone.check import check_node
 from dns_node.dns.zone.differences import merge, own_records
 from dns_node.dns.zone.nsec_chain import without_signing
@@ -22,6 +22,7 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import Overlay, ZoneSnapshot
 from dns_node.store.history import OverlayDiff, rrset_diffs
 from dns_node.wire.names import is_subdomain, name_text
+from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, SOA, A
 
@@ -53,12 +54,9 @@ def find_overlay_edits(draft: Draft, zone: DraftZone) -> dict[str, Nodes]:
             found[name] = changed
     apex = name_text(zone.apex)
     if growth > 0 and names + growth > NAMES_MAX:
-        draft.refuse(
-            f"the views and pools of {apex} may differ from it in {NAMES_MAX:,} names together. "
-            "Put the names into a zone that only their view may ask."
-        )
+        draft.refuse(Reason.VIEWS_TOO_LARGE.line(apex, f"{NAMES_MAX:,}"))
     if len({*found, *(overlay.name for overlay in zone.overlays)}) > OVERLAYS_MAX:
-        draft.refuse(f"{apex} may have records for {OVERLAYS_MAX - 1} views at most.")
+        draft.refuse(Reason.TOO_MANY_VIEWS.line(apex, OVERLAYS_MAX - 1))
     return found
 
 
@@ -66,12 +64,13 @@ def _check(draft: Draft, zone: DraftZone, name: str, owner: WireName, own: Node)
     node = merge(without_signing(draft.node(zone, owner)), own)
     for finding in check_node(owner, node, owner == zone.apex, zone_limits(draft)):
         if not finding.is_warning and (finding.rrtype in own or SOA in node):
-            draft.refuse(f"in the view {name}, {finding.text}")
+            draft.refuse(Prefix.VIEW.line(name, finding.text))
     below = draft.snapshot.successor(zone.zone_id, owner) if DNAME in own else None
     if below is not None and is_subdomain(below, owner):
         draft.refuse(
-            f"in the view {name}, {name_text(below)} would lie below the DNAME at "
-            f"{name_text(owner)}, where nothing may be (RFC 6672 section 2.4)."
+            Prefix.VIEW.line(
+                name, Reason.BELOW_DNAME_OF_VIEW.line(name_text(below), name_text(owner))
+            )
         )
 
 
@@ -80,18 +79,15 @@ def check_may_have_overlays(draft: Draft, zone: DraftZone) -> None:
     per-view records or pools."""
     name = name_text(zone.apex)
     if is_secondary(zone):
-        why = "is copied from another server"
+        why = "copied from another server"
     elif zone.signed_rows is None and is_signed(draft.node(zone, zone.apex)):
-        why = "is signed elsewhere"
+        why = "signed elsewhere"
     else:
         return
     if zone.overlays:
-        draft.refuse(
-            f"{name} has pools, or records for views, which a zone that {why} can't have. Remove "
-            "them first."
-        )
+        draft.refuse(Reason.HAS_OVERLAYS.line(name, why))
     else:
-        draft.refuse(f"{name} {why}, so it can have neither pools nor records for views.")
+        draft.refuse(Reason.NO_OVERLAYS.line(name, why))
 
 
 def change_overlays(
@@ -159,8 +155,9 @@ def _note_missed(
     if missed:
         more = f" and {len(missed) - 1} more" if len(missed) > 1 else ""
         draft.note(
-            f"the view {overlay.name} does not get the change of {rrset_name(*missed[0])}{more}: "
-            "it has records of its own there, or hides these"
+            Note.VIEW_MISSES.line(
+                overlay.name, name_text(missed[0][0]), type_text(missed[0][1]) + more
+            )
         )
 
 
@@ -183,7 +180,7 @@ def _note_overruled(draft: Draft, store: ZoneSnapshot, zone: DraftZone, changed:
             what = "which puts its own addresses back unless it is paused"
         else:
             continue
-        draft.note(f"warning: {name_text(owner)} has a pool, {what}. Change or remove the pool.")
+        draft.note(StoredWarning.POOL_OVERRULES.line(name_text(owner), what))
 
 
 def _addresses(node: Node) -> list[tuple[int, tuple[bytes, ...]]]:

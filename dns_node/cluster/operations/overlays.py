@@ -15,6 +15,7 @@ from dns_node.cluster.operations.well_formed import find_bad_row, is_name, is_re
 from dns_node.cluster.operations.wording import rrset_name
 from dns_node.cluster.operations.zones import SIGNED_ITEMS
 from dns_node.config.views_section import VIEW_NAME
+from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.dns.zone.differences import HIDDEN, differ, hidden_types, merge, with_hidden
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
 from dns_node.dns.zone.pool_choices import POOL, POOLS, has_check, parse_members
@@ -94,20 +95,21 @@ class InView(_OverlayOperation, frozen=True, tag="in view"):
     def _tell(self, draft: Draft, base: Node, before: Node, after: Node) -> None:
         """Tell the user if this edit of a view changed nothing, or left records of the base zone
         visible in the view."""
-        owner, rrtype, view = self.edit.owner, self.edit.rrtype, f"the view {self.view_name}"
+        owner, rrtype, view = self.edit.owner, self.edit.rrtype, self.view_name
         what = name_text(owner) if rrtype == ANY else rrset_name(owner, rrtype)
         is_in_base = bool(base) if rrtype == ANY else rrtype in base
         if before == after and self.edit.rdatas and not isinstance(self.edit, Remove):
-            draft.note(f"exists already: {what} in {view}")
+            draft.note(Note.EXISTS.line(f"{what} in the view {view}"))
+        elif before == after and is_in_base:
+            draft.note(Note.ONLY_IN_BASE.line(what, view))
         elif before == after:
-            hint = "; HIDE hides what the base zone has" if is_in_base else ""
-            draft.note(f"not there: {what} among the own records of {view}{hint}")
+            draft.note(Note.NOT_THERE.line(f"{what} among the own records of the view {view}"))
         elif is_in_base and rrtype not in after and ANY not in hidden_types(after):
-            draft.note(f"{view} has the base zone's {what} again")
+            draft.note(Note.VIEW_HAS_BASE.line(view, what))
         elif rrtype in (A, AAAA) and rrtype not in before:
             other = A if rrtype == AAAA else AAAA
             if other in merge(base, after) and other not in after:
-                draft.note(f"{view} still has the base zone's {rrset_name(owner, other)}")
+                draft.note(Note.VIEW_KEEPS_BASE.line(view, name_text(owner), type_text(other)))
 
     def count_removed(self) -> int:
         return self.edit.count_removed()
@@ -162,7 +164,7 @@ class Hide(_OverlayOperation, frozen=True, tag="hide"):
         there = {*(draft.node(zone, self.owner) or ()), *own}
         if not there or self.rrtype not in (ANY, *there):
             what = rrset_name(self.owner, self.rrtype) if there else name_text(self.owner)
-            draft.note(f"not there: {what}; it will be hidden if the zone gets it")
+            draft.note(Note.NOT_THERE.line(f"{what}; it will be hidden if the zone gets it"))
         hidden = hidden_types(own) | {self.rrtype}
         edit_node(own, self._removal)
         own.update(with_hidden(own, hidden))
@@ -333,7 +335,7 @@ def _is_pool(rdata: bytes) -> bool:
 
 
 def _needs_servers(zone: DraftZone) -> str:
-    return f"{name_text(zone.apex)} needs NS records in each view (RFC 1035 section 5.2)."
+    return Reason.NO_NS_IN_VIEW.line(name_text(zone.apex))
 
 
 def _named(draft: Draft, apex: WireName, owners: Iterable[WireName]) -> DraftZone | None:
@@ -342,9 +344,9 @@ def _named(draft: Draft, apex: WireName, owners: Iterable[WireName]) -> DraftZon
     zone = draft.zone_at(apex)
     outside = next((owner for owner in owners if not is_subdomain(owner, apex)), None)
     if not zone.is_there:
-        draft.refuse(f"there is no zone {name_text(apex)}")
+        draft.refuse(Reason.NO_ZONE.line(name_text(apex)))
     elif outside is not None:
-        draft.refuse(f"{name_text(outside)} is not in {name_text(apex)}")
+        draft.refuse(Reason.NOT_IN_ZONE.line(name_text(outside), name_text(apex)))
     else:
         return zone
     return None
@@ -361,10 +363,7 @@ def _zone_for(draft: Draft, edit: Add | Remove | Replace) -> DraftZone | None:
         return None
     zone = zone_of(draft, edit)
     if zone is None and edit.zone is None:
-        draft.refuse(
-            f"{name_text(owner)} lies in no zone of this cluster, and a view only differs from "
-            "one. Create the zone first."
-        )
+        draft.refuse(Reason.NO_ZONE_FOR_VIEW.line(name_text(owner)))
     if zone is None or not may_replace_zone(draft, zone):
         return None
     zone.flags &= ~AUTO

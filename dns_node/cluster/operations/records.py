@@ -28,6 +28,7 @@ from dns_node.cluster.operations.well_formed import (
 )
 from dns_node.cluster.operations.wording import LINES_MAX, record_text, rrset_name
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.check import RRSET_RECORDS_MAX
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
@@ -193,11 +194,11 @@ class Add(_RecordOperation, frozen=True, tag="add"):
         if old is None or (is_default and draft.meta.schema > 3 and old.ttl_s == fresh.ttl_s):
             return
         if old.ttl_s != fresh.ttl_s:
-            what = rrset_name(owner, rrtype)
-            draft.note(f"the TTL of {what} is now {fresh.ttl_s}, was {old.ttl_s}")
+            name, kind = name_text(owner), type_text(rrtype)
+            draft.note(Note.TTL_CHANGED.line(name, kind, fresh.ttl_s, old.ttl_s))
         elif old is fresh or old.rdatas != fresh.rdatas:
             known = (rdata for rdata in self.rdatas if holds(old.rdatas, rdata))
-            _note_records(draft, "exists already", owner, rrtype, known)
+            _note_records(draft, Note.EXISTS, owner, rrtype, known)
 
 
 class Remove(_RecordOperation, frozen=True, tag="remove"):
@@ -220,10 +221,10 @@ class Remove(_RecordOperation, frozen=True, tag="remove"):
         zone = zone_of(draft, self)
         here = draft.node(zone, owner) if zone is not None else None
         if zone is None or not here:
-            draft.note(f"not there: {name_text(owner)}")
+            draft.note(Note.NOT_THERE.line(name_text(owner)))
             return
         if rrtype != ANY and rrtype not in here:
-            draft.note(f"not there: {rrset_name(owner, rrtype)}")
+            draft.note(Note.NOT_THERE.line(rrset_name(owner, rrtype)))
             return
         if not may_change(draft, zone):
             return
@@ -236,13 +237,10 @@ class Remove(_RecordOperation, frozen=True, tag="remove"):
         rrset = here[rrtype]
         gone = rrset.rdatas if self.rdatas is None else self.rdatas
         if rrtype == SOA and owner == zone.apex and set(gone) & set(rrset.rdatas):
-            draft.refuse(
-                f"the SOA of {name_text(owner)} can't be removed from the zone; "
-                f"DROP {name_text(owner)} removes the zone, REPLACE changes its SOA."
-            )
+            draft.refuse(Reason.SOA_REMOVAL.line(name_text(owner)))
             return
         absent = (rdata for rdata in gone if not holds(rrset.rdatas, rdata))
-        _note_records(draft, "not there", owner, rrtype, absent)
+        _note_records(draft, Note.NOT_THERE, owner, rrtype, absent)
         remove_from(draft.edit(zone, owner), rrtype, gone)
 
 
@@ -327,7 +325,7 @@ class Replace(_RecordOperation, frozen=True, tag="replace"):
                 _note_serial(draft, soa_serial(fresh.rdatas[0]), soa_serial(old.rdatas[0]))
             return
         if old is not None and old.with_signatures(()) == fresh:
-            _note_records(draft, "exists already", self.owner, self.rrtype, fresh.rdatas)
+            _note_records(draft, Note.EXISTS, self.owner, self.rrtype, fresh.rdatas)
             return
         draft.edit(zone, self.owner)[self.rrtype] = fresh
 
@@ -365,12 +363,12 @@ def _records(change: Add | Replace) -> RRset:
 
 
 def _note_records(
-    draft: Draft, what: str, owner: WireName, rrtype: int, rdatas: Iterable[bytes]
+    draft: Draft, note: Note, owner: WireName, rrtype: int, rdatas: Iterable[bytes]
 ) -> None:
     for rdata in rdatas:
         if len(draft.notes) > LINES_MAX:
             return  # Formatting a record costs more than changing it.
-        draft.note(f"{what}: {record_text(owner, rrtype, rdata)}")
+        draft.note(note.line(record_text(owner, rrtype, rdata)))
 
 
 def add_to(node: dict[int, RRset], added: RRset, ttl_s: int | None) -> RRset:
@@ -391,10 +389,7 @@ def add_to(node: dict[int, RRset], added: RRset, ttl_s: int | None) -> RRset:
     merged = _merged(old.rdatas, rdatas)
     if len(merged) > RRSET_RECORDS_MAX:
         # Fail early: each further addition would take longer than the last.
-        raise TooMuchWorkError(
-            f"more than {RRSET_RECORDS_MAX} {type_text(rrtype)} records would be at one name; no "
-            "message holds them."
-        )
+        raise TooMuchWorkError(Reason.TOO_MANY_RECORDS.line(RRSET_RECORDS_MAX, type_text(rrtype)))
     is_same = ttl_s == old.ttl_s and merged == old.rdatas
     fresh = node[rrtype] = spell_like(old if is_same else RRset(rrtype, ttl_s, merged), old, added)
     return fresh
@@ -454,9 +449,7 @@ def _without(old: tuple[bytes, ...], rdatas: tuple[bytes, ...]) -> tuple[bytes, 
 
 def _note_serial(draft: Draft, wish: int, published: int) -> None:
     if wish != published and not is_later(wish, published):
-        draft.note(
-            f"serial {wish} is ignored: the zone has {published} already, and serials only rise"
-        )
+        draft.note(Note.SERIAL_IGNORED.line(wish, published))
 
 
 def put_soa(draft: Draft, zone: DraftZone, owner: WireName, rrset: RRset) -> None:
@@ -500,7 +493,7 @@ def _named_zone(draft: Draft, owner: WireName, apex: WireName) -> DraftZone | No
     zone = draft.zone_at(apex)
     if zone.is_there and is_subdomain(owner, apex):
         return zone
-    draft.refuse(f"{name_text(owner)} is in no zone {name_text(apex)}")
+    draft.refuse(Reason.NOT_IN_NAMED_ZONE.line(name_text(owner), name_text(apex)))
     return None
 
 

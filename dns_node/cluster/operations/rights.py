@@ -10,6 +10,7 @@ from typing import Final
 from dns_node.cluster.operations.command import Command
 from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.needs import secret_name
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.signed import is_signed
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text
@@ -30,10 +31,8 @@ def find_missing_right(snapshot: StoreSnapshot, command: Command) -> str:
         return ""
     if all(each.may_come_from(command.node) for each in command.operations):
         return ""
-    return (
-        f"node {command.node} is {'an edge' if member.role == 'edge' else 'leaving'}, and members, "
-        "join tokens, keys, accounts, settings and pools with checks are changed on a voter. "
-        f"Do it on one of these nodes: {_voters(snapshot)}."
+    return Reason.NOT_A_VOTER.line(
+        command.node, "an edge" if member.role == "edge" else "leaving", _voters(snapshot)
     )
 
 
@@ -51,7 +50,7 @@ def find_signed_change(snapshot: StoreSnapshot, command: Command, effects: Effec
     name = next((name_text(o.apex) for o in effects.zones if _is_for_signer(snapshot, o)), None)
     if name is None:
         return ""
-    return f"{name} is signed by the voters. Change it on one of these nodes: {_voters(snapshot)}."
+    return Reason.SIGNED_BY_VOTERS.line(name, _voters(snapshot))
 
 
 def _is_for_signer(snapshot: StoreSnapshot, change: ZoneChange) -> bool:

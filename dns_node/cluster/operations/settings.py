@@ -22,6 +22,7 @@ from dns_node.config.cluster_settings import (
     read_setting,
 )
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.store.setting_entries import (
@@ -113,7 +114,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         before = draft.settings[name][0] if name in draft.settings else now
         draft.settings[name] = before, value
         if now == value:
-            draft.note(f"exists already: setting {name}")
+            draft.note(Note.SETTING_EXISTS.line(name))
 
     def preparation_octets(
         self, snapshot: StoreSnapshot, *, is_evaluated: bool, is_forced: bool

@@ -22,6 +22,7 @@ from dns_node.cluster.operations.staged_rows import (
 )
 from dns_node.cluster.operations.well_formed import find_bad_row, is_name, is_source, is_stage
 from dns_node.cluster.operations.zone_files import CREATING
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.check import check_node
 from dns_node.dns.zone.node_row import owner_key
@@ -243,7 +244,7 @@ class PublishRows(LogOperation, frozen=True, tag="publish"):
             return
         soa = (draft.snapshot.node(stage.zone_id, self.apex) or {}).get(SOA)
         if soa is None or len(soa.rdatas) != 1 or len(soa.rdatas[0]) < SOA_OCTETS_MIN:
-            draft.refuse(f"{name} has no SOA record; a zone needs one (RFC 1035 section 5.2).")
+            draft.refuse(Reason.NO_SOA.line(name))
             return
         # In canonical order, all names below an apex directly follow it.
         apex_key = owner_key(self.apex)

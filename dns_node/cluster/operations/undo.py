@@ -28,6 +28,7 @@ from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.shared_settings import read_shared
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
 from dns_node.store.history import (
@@ -150,7 +151,10 @@ def _reverse(
         hint = "UNDO covers zone data, keys and settings." if row.others else "Serials only rise."
         if _changes_signing_keys(row):
             hint += " Use the DNSSEC command to change how a zone is signed."
-        raise _refusal(f"revision {row.revision} can't be undone ({what}).", hint)
+        text = "revision {revision:number} can't be undone ({what})."
+        raise _refusal(
+            Message.error("not_undoable", text, revision=row.revision, what=what), Hint(hint)
+        )
     return tuple(operations), tuple(preconditions)
 
 
@@ -166,7 +170,11 @@ def _check_released(snapshot: StoreSnapshot, row: HistoryRow) -> None:
         )
         for apex in sorted(before - after):
             if (header := snapshot.zone(apex)) and not is_secondary(header):
-                what = f"UNDO can't make {name_text(apex)} a secondary zone again."
+                what = Message.error(
+                    "was_secondary",
+                    "UNDO can't make {zone:zone} a secondary zone again.",
+                    zone=name_text(apex),
+                )
                 raise _refusal(what, "Change its kind through the PowerDNS API.")
 
 
@@ -215,7 +223,9 @@ def rollback_command_parts(
     name, now = name_text(apex), snapshot.zone(apex)
     if not past.zone_id:
         what = f"there was no zone {name} at revision {revision}."
-        raise _refusal(what, f"DROP {name} deletes it." if now else "")
+        raise _refusal(
+            what, Hint(f"DROP {name} deletes it.", page="Delete the zone instead.") if now else ""
+        )
     if not past.is_kept:
         what = f"the contents of {name} at revision {revision} are not kept any more."
         raise _refusal(what, "Load them from a backup.")
@@ -232,7 +242,10 @@ def rollback_command_parts(
         is_edited = found.diff or in_overlays
         if is_edited and dead is not None and is_signed(snapshot.node(past.zone_id, apex)):
             what = f"{name} is signed, and was deleted or replaced since."
-            hint = f"First run UNDO {name} {dead.revision - 1}, then repeat this command."
+            hint = Hint(
+                f"First run UNDO {name} {dead.revision - 1}, then repeat this command.",
+                page=f"First go back to revision {dead.revision - 1}, then try again.",
+            )
             raise _refusal(what, hint)
         operations.append(RestoreZone(apex, past.zone_id))
         operations += [_put_back(apex, entry) for entry in _edited(snapshot, found)]
@@ -302,7 +315,11 @@ def _undo_zone(
     # UNDO may have published this id again; its rows are then no longer those of this revision.
     dead = snapshot.dead_zone(before)
     if dead is None or dead.revision != row.revision:
-        what = f"the earlier contents of {name_text(zone.apex)} were brought back or deleted since."
+        what = Message.error(
+            "contents_gone",
+            "the earlier contents of {zone:zone} were brought back or deleted since.",
+            zone=name_text(zone.apex),
+        )
         raise _refusal(what, "Undo the later revisions of this zone first.")
     operations.append(RestoreZone(zone.apex, before))
 
@@ -326,8 +343,18 @@ def _check_signing(snapshot: StoreSnapshot, zone: ZoneDiff) -> None:
     if header is None or is_signed(snapshot.node(header.zone_id, zone.apex)):
         return
     if any(entry.rrtype == SOA and entry.before and entry.before.signatures for entry in zone.diff):
-        hint = f"DNSSEC {name} on signs it here. If it was signed elsewhere, load that file again."
-        raise _refusal(f"{name} was signed then, and UNDO does not bring signatures back.", hint)
+        hint = Hint(
+            f"DNSSEC {name} on signs it here. If it was signed elsewhere, load that file again.",
+            page="Turn on its signing, or load the signed file again.",
+        )
+        raise _refusal(
+            Message.error(
+                "was_signed",
+                "{zone:zone} was signed then, and UNDO does not bring signatures back.",
+                zone=name,
+            ),
+            hint,
+        )
 
 
 def _undo_in_sources(
@@ -399,5 +426,5 @@ def _why_missing(snapshot: StoreSnapshot, revision: int) -> str:
     return f"that change is not kept any more; history begins at revision {meta.history_horizon}."
 
 
-def _refusal(what: str, hint: str = "") -> InputError:
+def _refusal(what: str | Message, hint: str | Hint = "") -> InputError:
     return InputError([Problem("", what, hint)])

@@ -1,5 +1,6 @@
 """Format records, notes and problems for the outcome of a command."""
 
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrset import RRset, WireName
@@ -18,7 +19,7 @@ def add_line(lines: list[str], line: str) -> bool:
     if len(lines) < LINES_MAX:
         lines.append(shortened(line, LINE_CHARACTERS_MAX))
     elif len(lines) == LINES_MAX:
-        lines.append(f"and more than these {LINES_MAX}")
+        lines.append(Note.MORE_LINES.line(LINES_MAX))
     return len(lines) <= LINES_MAX
 
 

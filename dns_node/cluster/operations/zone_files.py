@@ -16,6 +16,7 @@ from dns_node.cluster.operations.operation import SLOW, LogOperation, NewZone
 from dns_node.cluster.operations.records import add_to, put_soa, remove_from
 from dns_node.cluster.operations.well_formed import find_bad_row, is_name, is_source
 from dns_node.cluster.operations.wording import LINES_MAX
+from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
@@ -248,9 +249,7 @@ class ForgetSource(LogOperation, frozen=True, tag="forget"):
             # Otherwise the file has only moved.
             where = ", ".join(f"node {other.node} has {other.path}" for other in sorted(others))
             name = name_text(key.origin)
-            draft.notes.append(
-                f"zone {name} is still served: {where}. Take that out too, or say DROP {name}"
-            )
+            draft.notes.append(Note.STILL_SERVED.line(name, where))
 
     def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:
         if not self.is_kept:
@@ -434,10 +433,7 @@ def _copy_zone(draft: Draft, change: Import) -> None:
         return
     if has_own_serials(parse_owner(change.source.path)) and _is_unsigned_part(draft, zone, change):
         name = name_text(zone.apex)
-        draft.refuse(
-            f"the keys that signed {name} here are lost. To have it copied as it is there: take it "
-            f"out of transfers.secondaries, run DROP {name}, and list it again."
-        )
+        draft.refuse(Reason.KEYS_LOST.line(name))
         return
     zone.origin, zone.is_copy = change.source.path, True
     for owner, rrset in change.removes:

@@ -7,6 +7,7 @@ from dns_node.cluster.operations.foreign_zones import may_replace_zone
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFound, plain
 from dns_node.cluster.operations.operation import ITEM_OCTETS, RECORDS_MIN, SLOW, LogOperation
 from dns_node.cluster.operations.well_formed import U32_MAX, find_bad_row, is_name
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import RRset, WireName
@@ -121,11 +122,11 @@ class PutSigned(LogOperation, frozen=True, tag="signed"):
     def execute(self, draft: Draft) -> None:
         zone = draft.zone_at(self.apex)
         if not zone.is_there:
-            draft.refuse(f"there is no zone {name_text(self.apex)}")
+            draft.refuse(Reason.NO_ZONE.line(name_text(self.apex)))
             return
         for owner, rrsets in self.nodes:
             if not is_subdomain(owner, self.apex):
-                draft.refuse(f"{name_text(owner)} is not in {name_text(self.apex)}")
+                draft.refuse(Reason.NOT_IN_ZONE.line(name_text(owner), name_text(self.apex)))
                 return
             node = draft.edit(zone, owner)
             node.clear()

@@ -29,11 +29,12 @@ from dns_node.cluster.operations.command import (
     needed_schema,
     parse_command,
 )
-from dns_node.cluster.operations.evaluate import TOO_OLD, too_new
+from dns_node.cluster.operations.evaluate import TOO_OLD
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.replication.fair_queue import ACTORS_PART, FairQueue
 from dns_node.cluster.replication.reachability import Reachability
 from dns_node.cluster.replication.staging import propose_staged
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.store.layout import OLDEST_SCHEMA
 
 DEADLINE_S = 5.0
@@ -201,7 +202,7 @@ class Proposer:
         needed = needed_schema(command)
         if needed <= OLDEST_SCHEMA or needed <= (schema := self._store.schema()):
             return ""
-        return too_new(needed, schema)
+        return Reason.TOO_NEW.line(needed, schema)
 
     def find_obstacle(self) -> str:
         """Return a sentence explaining why even a small change would be refused now, or ''."""

@@ -7,7 +7,9 @@ adds the rules that concern the whole zone.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from dns_node.config.cluster_settings import RECORDS_PER_TYPE, TYPES_PER_NAME, ClusterSetting
+from dns_node.config.cluster_settings import RECORDS_PER_TYPE, TYPES_PER_NAME
+from dns_node.diagnostics.messages import Message
+from dns_node.diagnostics.stored_messages import Reason, parse_stored
 from dns_node.wire.names import ROOT, ancestors, is_subdomain, labels, name_text, parent
 from dns_node.wire.rdata import is_meta_type, type_text
 from dns_node.wire.rrset import Node, RRset, WireName
@@ -93,6 +95,11 @@ class ZoneFinding:
     is_root_server: bool = False
     is_servable: bool = False
 
+    @property
+    def message(self) -> Message:
+        """The finding as a value. Its *text* is the line that an outcome stores."""
+        return parse_stored(self.text)
+
 
 def node_octets(node: Node) -> int:
     """Return how many octets the records of *node* have, each with its fixed fields."""
@@ -115,8 +122,9 @@ def check_node(
     found = [f for rrset in node.values() for f in _rrset_findings(owner, rrset, is_apex, limits)]
     shown = name_text(owner)
     if len(node) > limits.types_per_name:
-        text = f"{shown} has {len(node)} types; at most {limits.types_per_name} are allowed"
-        text += _limit_hint(TYPES_PER_NAME)
+        text = Reason.TOO_MANY_TYPES.line(
+            shown, len(node), limits.types_per_name, TYPES_PER_NAME.name
+        )
         found.append(ZoneFinding(owner, max(node), text, is_over_limit=True))
     if len(node) * RRSET_OCTETS_MAX > NODE_OCTETS_MAX < (octets := node_octets(node)):
         text = f"{shown}: the records of all types take {octets} octets; at most {NODE_OCTETS_MAX}"
@@ -124,14 +132,10 @@ def check_node(
         found.append(ZoneFinding(owner, max(node), text, is_oversized=True))
     if CNAME in node and not ALLOWED_WITH_CNAME.issuperset(node):
         other = min(rrtype for rrtype in node if rrtype not in ALLOWED_WITH_CNAME)
-        text = (
-            f"{shown} has a CNAME and {_with_article(other)} record; a CNAME must stand alone"
-            " (RFC 1034 section 3.6.2). Remove one of them."
-        )
+        text = Reason.CNAME_CONFLICT.line(shown, _article(other), type_text(other))
         found.append(ZoneFinding(owner, CNAME, text, is_cname_clash=True))
     if DNAME in node and NS in node and not is_apex:
-        text = f"{shown} has DNAME and NS records; they may meet at a zone's apex only"
-        text += " (RFC 6672 section 2.3). Remove one of them."
+        text = Reason.DNAME_WITH_NS.line(shown)
         found.append(ZoneFinding(owner, DNAME, text, is_servable=True))
     return found
 
@@ -168,7 +172,7 @@ def _rrset_findings(
         yield ZoneFinding(owner, rrtype, text)
     elif count > limits.records_per_type:
         text = f"{where}: {count} records; at most {limits.records_per_type} are allowed"
-        text += _limit_hint(RECORDS_PER_TYPE)
+        text += f". To allow more, raise the cluster setting {RECORDS_PER_TYPE.name}."
         yield ZoneFinding(owner, rrtype, text, is_over_limit=True)
     octets = _rrset_octets(rrset)
     if octets > RRSET_OCTETS_MAX:
@@ -183,10 +187,6 @@ def _rrset_findings(
         elif target == ROOT and rrtype == NS:
             text = f"{where}: the root is not a server; name a host"
             yield ZoneFinding(owner, rrtype, text, is_root_server=True, is_servable=True)
-
-
-def _limit_hint(setting: ClusterSetting) -> str:
-    return f". To allow more, raise the cluster setting {setting.name}."
 
 
 def _iteration_findings(owner: WireName, rrset: RRset) -> Iterator[ZoneFinding]:
@@ -214,11 +214,11 @@ def _is_address(name: WireName) -> bool:
     return len(parts) == 4 and all(part.isdigit() and int(part) < 256 for part in parts)
 
 
-def _with_article(rrtype: int) -> str:
+def _article(rrtype: int) -> str:
     text = type_text(rrtype)
     # "an" before types that are spelled out (an MX, an NS), "a" before those read as words (a SRV,
     # a LOC).
-    return f"an {text}" if text[0] in "AEHMNRSX" and text not in ("SRV", "SOA") else f"a {text}"
+    return "an" if text[0] in "AEHMNRSX" and text not in ("SRV", "SOA") else "a"
 
 
 def check_zone(
@@ -239,7 +239,7 @@ def check_zone(
     """
     apex = nodes.get(origin, {})
     if SOA not in apex:
-        text = f"{name_text(origin)} has no SOA record; a zone needs one (RFC 1035 section 5.2)."
+        text = Reason.NO_SOA.line(name_text(origin))
         yield ZoneFinding(origin, SOA, text)
     if NS not in apex:
         text = f"{name_text(origin)} has no NS record at its apex; nothing can be delegated to it"
@@ -321,10 +321,7 @@ def _hidden_findings(
     for above in ancestors(parent(owner)):
         there = nodes.get(above, {})
         if DNAME in there:
-            text = (
-                f"{name_text(owner)} lies below the DNAME at {name_text(above)}, where nothing"
-                " may be (RFC 6672 section 2.4). Remove one of them."
-            )
+            text = Reason.BELOW_DNAME.line(name_text(owner), name_text(above))
             yield ZoneFinding(owner, min(node), text, is_servable=True)
         if above == origin:
             return

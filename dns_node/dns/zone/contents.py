@@ -50,8 +50,7 @@ class DisabledRRset:
 
 @dataclass(slots=True)
 class ZoneContents:
-    """The records of one zone in a file: apex, RRsets by owner and type, and warnings (``file:line:
-    text``).
+    """The records of one zone in a file: apex, RRsets by owner and type, and warnings.
 
     *has_serial* says whether the file states the SOA's serial. *lua_records* holds the file's
     PowerDNS LUA records, but only if the reader was asked to keep them.
@@ -59,7 +58,7 @@ class ZoneContents:
 
     origin: WireName
     nodes: ZoneNodes
-    warnings: list[str] = field(default_factory=list)
+    warnings: list[Problem] = field(default_factory=list)
     has_serial: bool = False
     comments: Comments = field(default_factory=dict)
     """The record comments, filled in only for a file that a user asked to load."""
@@ -68,6 +67,8 @@ class ZoneContents:
     """The disabled records, filled in only by the importer."""
     notes: dict[str, str] = field(default_factory=dict)
     """The comments with their authors and records, by note key; filled in only by the importer."""
+    warned: set[tuple[WireName, int]] = field(default_factory=set, compare=False)
+    """The owner and type of each RRset for which the zone check has added a warning."""
 
 
 @dataclass(slots=True)
@@ -128,12 +129,14 @@ def find_invalid_utf8(text: str) -> tuple[int, int] | None:
     return text.count("\n", 0, found.start()) + 1, ord(found[0]) - 0xDC00
 
 
-def warn(warnings: list[str], text: str) -> None:
-    """Append *text* to *warnings*, up to `WARNINGS_MAX`."""
+def warn(warnings: list[Problem], where: str, text: str) -> None:
+    """Append *text* about the place *where* to *warnings*, up to `WARNINGS_MAX`."""
     if len(warnings) < WARNINGS_MAX:
-        warnings.append(text)
+        warnings.append(Problem(where, text))
     elif len(warnings) == WARNINGS_MAX:
-        warnings.append(f"there may be more: the first {WARNINGS_MAX} warnings are shown")
+        warnings.append(
+            Problem("", f"there may be more: the first {WARNINGS_MAX} warnings are shown")
+        )
 
 
 class Problems:
@@ -173,7 +176,7 @@ class ZoneBuilder:
         # file.
         self.nodes: dict[WireName, dict[int, list[int | bytes]]] = {}
         self.signatures: dict[tuple[WireName, int], tuple[int, list[bytes]]] = {}
-        self.warnings: list[str] = []
+        self.warnings: list[Problem] = []
         self.minimum_s: int | None = None
         """The MINIMUM of the first SOA."""
 
@@ -237,7 +240,7 @@ class ZoneBuilder:
 
     def warn(self, place: int, text: str) -> None:
         """Add a warning about the record at *place*."""
-        warn(self.warnings, f"{self.where(place)}: {text}")
+        warn(self.warnings, self.where(place), text)
 
     def finish(self) -> ZoneNodes:
         """Return all RRsets, with the signatures that cover them; nothing can be added any more."""
@@ -277,13 +280,15 @@ class ZoneBuilder:
             if finding.is_outside:
                 outside.append(finding.owner)
                 text = f"{finding.text}; it is left out."
-                warn(contents.warnings, f"{self._place_of(finding)}: {text}")
+                warn(contents.warnings, self._place_of(finding), text)
             elif (
                 finding.is_warning
                 or (is_legacy and finding.is_cname_clash)
                 or (is_secondary and finding.is_servable)
             ):
-                warn(contents.warnings, f"{self._place_of(finding)}: {finding.text}")
+                warn(contents.warnings, self._place_of(finding), finding.text)
+                if len(contents.warnings) <= WARNINGS_MAX:
+                    contents.warned.add((finding.owner, finding.rrtype))
             elif finding.is_cname_clash and finding.owner == contents.origin:
                 hint = "At the apex, write ALIAS in place of CNAME."
                 problems.add(self._place_of(finding), f"{finding.text} {hint}")

@@ -167,7 +167,7 @@ def _complete(
     try:
         model = make_template(zone.origin)
     except InputError as error:
-        zone.warnings.append(f"{path}: {error}")
+        zone.warnings.append(Problem(path, str(error)))
         return node
     missing: list[tuple[str, RRset]] = []
     if SOA not in node:
@@ -177,7 +177,7 @@ def _complete(
     for what, rrset in missing:
         node[rrset.rrtype] = rrset
         zone.warnings.append(
-            f"{path}: {name_text(zone.origin)} has no {what}; a default one is used."
+            Problem(path, f"{name_text(zone.origin)} has no {what}; a default one is used.")
         )
     assert all(is_subdomain(owner, zone.origin) for owner in zone.nodes)
     return node

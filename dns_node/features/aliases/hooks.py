@@ -19,6 +19,7 @@ from dns_node.cluster.operations.zone_files import COPYING, Import
 from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.stored_views import listed_zones
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.answer.visibility import effective_visibility
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
@@ -144,10 +145,7 @@ class _AddressPlan:
 
     def _remark(self, name: ZoneName) -> None:
         if self._change.actor.may(Need("read", plain(name.apex)), self._change.now_ms):
-            self._remarks.append(
-                f"the ALIAS record at {name_text(name.owner)} determines its addresses; "
-                "remove that record to set them yourself"
-            )
+            self._remarks.append(Note.ALIAS_DECIDES.line(name_text(name.owner)))
 
     def _marks(self, name: ZoneName, wanted: Node, source: WireName | None) -> Iterator[Operation]:
         for rrtype in ADDRESS_TYPES if self._snapshot.meta().schema >= FIELD_SINCE else ():

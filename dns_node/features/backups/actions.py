@@ -9,7 +9,7 @@ from dns_node.features.backups.kept_backups import BackupDirectory, KeptBackup
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Stream
-from dns_node.service.actions.errors import ActionError, items_of
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.shell_commands import Restoring, export_command, restore_commands
 
 CONTENT_TYPE = "application/octet-stream"
@@ -64,7 +64,7 @@ class BackupActions:
         try:
             return self._shown(call, await self._backups.make(call.progress))
         except InputError as error:
-            raise ActionError(Code.CONFLICT, *items_of(error.problems)) from None
+            raise ActionError(Code.CONFLICT, *error.problems) from None
 
     @action("GET /v1/backups", BackupList, right=Need("read"))
     async def list_backups(self, call: Call) -> BackupList:

@@ -16,6 +16,7 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import parse_setting, shown_value
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, in_force, is_in_file
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import BlockList, belonging, is_upload, owner_of
@@ -117,20 +118,33 @@ class BlockLists:
             made = await self._load(call, apex, zone_file, conditions, device)
         if left_out.count:
             note = f"{counted(left_out.count, 'name')} left out, such as {left_out.example}"
-            made.notes.append(f"warning: {note}")
+            made.add(Message.warning("names_left_out", "{text:public}", text=note))
             _log.warning("the block list %s: %s", name_text(apex), note)
         if device is not None:
             return made
         is_first = any(one.name == view_name and one.block_lists is None for one in settings.views)
         if is_first and settings.recursion.policy.block_lists:
-            made.notes.append(
-                f"The view {view_name} has block lists of its own now: a copy of {SETTING}, and "
-                "this one. Later changes to that setting don't affect the view."
+            made.add(
+                Message.note(
+                    "view_has_lists",
+                    "The view {view:word} has block lists of its own now: a copy of",
+                    Hint(
+                        f"{SETTING}, and this one. Later changes to that setting don't affect the "
+                        "view.",
+                        page="the common lists, and this one. It won't follow later changes of "
+                        "those.",
+                    ),
+                    view=view_name or "",
+                )
             )
         if view_name is None and is_in_file(settings, SETTING):
             why = f"the configuration file of this node has {SETTING}"
-            made.notes.append(
-                f"warning: {why}, so this node uses the list only if that file names it"
+            made.add(
+                Message.warning(
+                    "overridden_by_file",
+                    "{why:public}, so this node uses the list only if that file names it",
+                    why=why,
+                )
             )
         return made
 
@@ -163,7 +177,7 @@ class BlockLists:
                 if is_same or not tries_left:
                     raise
             else:
-                made.notes.extend(beside.notes)
+                made.add(*beside.notes)
                 return made
         raise AssertionError("the last try returns or raises")
 
@@ -265,7 +279,10 @@ def _condition(zone: ZoneHeader | None, apex: WireName, *, is_listed: bool) -> P
         Code.CONFLICT,
         f"{belonging(apex, owner_of(zone))} It has {records}, and was not uploaded as a block "
         "list.",
-        f"Choose another name, such as {name}rpz, or run ZONE remove {name} first.",
+        Hint(
+            f"Choose another name, such as {name}rpz, or run ZONE remove {name} first.",
+            page=f"Choose another name, such as {name}rpz.",
+        ),
     )
 
 

@@ -5,6 +5,7 @@ from typing import Final
 from msgspec import Struct
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.resolver.feeds.services import DEFAULT_URL
 
 
@@ -112,5 +113,5 @@ def list_entry(text: str) -> str:
         hint = "LIST catalog lists the ids."
         if text.isdigit():
             hint = f"Lists have no numbers. LIST list shows those in use, and {hint}"
-        raise InputError([Problem("", what, hint)])
+        raise InputError([Problem("", what, Hint(hint))])
     return next((known.url for known in CATALOG if known.id == text.lower()), text)

@@ -7,6 +7,7 @@ from msgspec import Struct
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS, PutSetting
 from dns_node.config.list_passwords import hide_password
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import edits, requests
 from dns_node.features.blocking.catalog import CATALOG, KnownList, list_entry, list_label
@@ -157,7 +158,7 @@ async def update_some_lists(call: Call[ChangeOptions, requests.ListUpdate]) -> A
         if unknown := urls - used:
             what = f"{list_label(min(unknown))[:200]} is not among the lists that are downloaded."
             raise ActionError.of(
-                Code.NOT_FOUND, what, "POLICY shows the lists that are switched on."
+                Code.NOT_FOUND, what, Hint("POLICY shows the lists that are switched on.")
             )
         rows = dict(store.shared_snapshot().settings()).keys() - set(map(update_row, used))
         unused = [

@@ -15,6 +15,7 @@ from dns_node.config.devices_section import Devices, parse_address, parse_mac
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import ViewSection
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.dns.answer.views import Views
@@ -47,7 +48,10 @@ def locate_device(settings: Settings, text: str, *, may_read: bool) -> PlacedDev
     name = known.name if known else parse_address(text) or parse_mac(text)
     if not name and (name := text.lower()) not in views.by_identifier:
         near = did_you_mean(text, [each.name for each in devices.sections if may_read])
-        hint = near or "Give its address, or name it first with DEVICE add NAME ADDRESS."
+        hint = near or Hint(
+            "Give its address, or name it first with DEVICE add NAME ADDRESS.",
+            page="Give its address, or name it first.",
+        )
         raise ActionError.of(Code.NOT_FOUND, f"There is no device {text[:64]}.", hint)
     identifiers = devices.identifiers_of(name)
     if listing := next(filter(None, map(views.by_identifier.get, identifiers)), None):
@@ -91,14 +95,28 @@ def give_view(
     if name not in views:
         records = _make_view(draft, device, name)
     elif name != listing:
-        draft.notes.append(f"{device.name} is now in the view {name}, and follows its rules")
+        draft.notes.append(
+            Message.note(
+                "device_moved",
+                "{device:public} is now in the view {view:word}, and follows its rules",
+                device=device.name,
+                view=name,
+            )
+        )
     if name != listing:
         _move(draft, device, name)
     clients = (item for key in _CLIENT_KEYS if name in views for item in getattr(views[name], key))
     if others := _without(draft, device, list(clients)):
         shown = ", ".join(others[:CLIENTS_NOTED]) + " and others" * (len(others) > CLIENTS_NOTED)
         whom = shown if may_read else "other clients"
-        draft.notes.append(f"warning: the view {name} is shared, so this also applies to {whom}")
+        draft.notes.append(
+            Message.warning(
+                "view_shared",
+                "the view {view:word} is shared, so this also applies to {clients}",
+                view=name,
+                clients=whom,
+            )
+        )
     return name, records
 
 
@@ -129,15 +147,34 @@ def _make_view(draft: SettingsDraft, device: PlacedDevice, name: str) -> list[Pu
     stored: dict[str, Any] = next((each for each in draft[VIEWS] if each["name"] == source), {})
     kept = {key: deepcopy(value) for key, value in stored.items() if key not in _CLIENT_KEYS}
     draft[VIEWS] = [*draft[VIEWS], kept | {"name": name}]
-    draft.notes.append(f"made the view {name} for {device.name}")
+    draft.notes.append(
+        Message.note(
+            "view_created",
+            "made the view {view:word} for {device:public}",
+            view=name,
+            device=device.name,
+        )
+    )
     if not device.is_certain:
         draft.notes.append(
-            f"warning: this node can't tell which view {device.name} was in by its address. "
-            f"From now on, only the view {name} applies to it; check it with VIEW show {name}"
+            Message.warning(
+                "view_unknown",
+                "this node can't tell which view {device:public} was in by its address. From now "
+                "on, only the view {view:word} applies to it",
+                Hint(f"; check it with VIEW show {name}", page="."),
+                device=device.name,
+                view=name,
+            )
         )
     if source is None:
         return []
-    draft.notes.append(f"it is a copy of the view {source}, and won't follow later changes there")
+    draft.notes.append(
+        Message.note(
+            "view_copied",
+            "it is a copy of the view {view}, and won't follow later changes there",
+            view=source,
+        )
+    )
     if any(each.view == source for each in draft.settings.local_names):
         draft.require_stored(LOCAL_NAMES)
         own = [each for each in draft[LOCAL_NAMES] if each.get("view") == source]

@@ -25,6 +25,7 @@ from dns_node.config.schedules import Period, compose_instant, period
 from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.blocking import requests
@@ -40,7 +41,6 @@ from dns_node.resolver.feeds.policy_settings import services_source
 from dns_node.resolver.feeds.policy_tables import read_state
 from dns_node.resolver.feeds.services import stored_services
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.actions.replies import Detail
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -78,9 +78,15 @@ def pause(draft: Draft, view_name: str | None, wanted: requests.BlockingPause) -
     """Pause blocking, in place of any earlier pause."""
     until = compose_instant(ceil(draft.now_s) + wanted.duration_s)
     draft.set(view_name, "paused_until", until)
-    draft.notes.append(f"blocking resumes by itself at {until}")
+    draft.notes.append(
+        Message.note("paused", "blocking resumes by itself at {until:word}", until=until)
+    )
     if view_name is None and (names := _names_of(view for view in draft.views if view.schedule)):
-        draft.notes.append(f"the schedules of these views stay in force: {names}")
+        draft.notes.append(
+            Message.note(
+                "schedules_stay", "the schedules of these views stay in force: {views}", views=names
+            )
+        )
 
 
 def give_more_time(draft: Draft, view_name: str | None, wanted: requests.MoreTime) -> None:
@@ -89,11 +95,20 @@ def give_more_time(draft: Draft, view_name: str | None, wanted: requests.MoreTim
         raise ActionError.of(Code.INVALID, _NEEDS_VIEW)
     start_s = next_bedtime_s(draft.policy, draft.view(view_name), draft.now_s)
     if start_s is None:
-        hint = "BLOCKING pause lifts lists, names and services."
+        hint = Hint(
+            "BLOCKING pause lifts lists, names and services.",
+            page="A pause lifts lists, names and services.",
+        )
         raise ActionError.of(Code.CONFLICT, "There is no bedtime to put off.", hint)
     until = compose_instant(ceil(start_s) + wanted.duration_s)
     draft.set(view_name, "bedtime_lifted_until", until)
-    draft.notes.append(f"no bedtime until {until}; all other blocking stays in force")
+    draft.notes.append(
+        Message.note(
+            "bedtime_lifted",
+            "no bedtime until {until:word}; all other blocking stays in force",
+            until=until,
+        )
+    )
 
 
 def resume(draft: Draft, view_name: str | None, _body: None) -> None:
@@ -101,13 +116,21 @@ def resume(draft: Draft, view_name: str | None, _body: None) -> None:
     if view_name is not None and bedtime_lifted_until_s(draft.view(view_name), draft.now_s):
         draft.set(view_name, "bedtime_lifted_until", None)
     elif draft.get(view_name, "paused_until") is None:
-        draft.notes.append(Detail(f"note: there is no pause for {_clients(view_name)}"))
+        draft.notes.append(
+            Message.note(
+                "no_pause",
+                "note: there is no pause for {clients:public}",
+                clients=_clients(view_name),
+            ).replace(is_detail=True)
+        )
     draft.set(view_name, "paused_until", None)
     if view_name is not None:
         if pause_end_s(draft.policy, draft.now_s):
-            draft.notes.append("warning: the pause for all clients goes on")
+            draft.notes.append(Message.warning("common_pause", "the pause for all clients goes on"))
     elif names := _names_of(view for view in draft.views if pause_end_s(view, draft.now_s)):
-        draft.notes.append(f"warning: the pauses of these views go on: {names}")
+        draft.notes.append(
+            Message.warning("views_paused", "the pauses of these views go on: {views}", views=names)
+        )
 
 
 def block(draft: Draft, view_name: str | None, wanted: requests.NameRule) -> None:
@@ -120,17 +143,30 @@ def block(draft: Draft, view_name: str | None, wanted: requests.NameRule) -> Non
         for view in draft.views:
             allowed = _current_names(view.allowed_names, draft.now_s)
             if is_removing and _drop_names(draft, view.name, ALLOWED, names):
-                draft.notes.append(f"the view {view.name} no longer has an exception for this")
+                draft.notes.append(
+                    Message.note(
+                        "exception_removed",
+                        "the view {view:word} no longer has an exception for this",
+                        view=view.name,
+                    )
+                )
                 allowed -= names.keys()
             _warn_of_view(draft, view, "allows", allowed, names)
     sections = (draft.policy, *(() if view_name is None else (draft.view(view_name),)))
     if any(pause_end_s(section, draft.now_s) for section in sections):
-        draft.notes.append("warning: blocking is paused, so this takes effect after the pause")
+        draft.notes.append(
+            Message.warning(
+                "blocking_paused", "blocking is paused, so this takes effect after the pause"
+            )
+        )
     own = [text for name, text in names.items() if draft.snapshot.enclosing_zone(name)]
     if own:
         draft.notes.append(
-            "warning: the cluster's own zones are not subject to blocking, and they have "
-            + ", ".join(own[:NAMES_NOTED])
+            Message.warning(
+                "own_zone",
+                "the cluster's own zones are not subject to blocking, and they have {names:public}",
+                names=tuple(own[:NAMES_NOTED]),
+            )
         )
 
 
@@ -173,8 +209,16 @@ def _add_names(
         _read(blocked_name(), text)
         if text.lower().endswith(_FILE_SUFFIXES):
             draft.notes.append(
-                f"warning: {text} is taken as a domain name. For the names in a file, write: "
-                f"LIST add file:///PATH/{text}{' allow' if key == ALLOWED else ''}"
+                Message.warning(
+                    "taken_as_name",
+                    "{text:public} is taken as a domain name.",
+                    Hint(
+                        "For the names in a file, write: LIST add "
+                        f"file:///PATH/{text}{' allow' if key == ALLOWED else ''}",
+                        page="For the names in a file, add it as a list.",
+                    ),
+                    text=text,
+                )
             )
         names[parse_allowed_name(text)[0]] = text.lower().removesuffix(".") or "."
     until_s = inf if wanted.duration_s is None else ceil(draft.now_s) + wanted.duration_s
@@ -231,8 +275,14 @@ def _warn_of_view(
     ]
     if covered:
         draft.notes.append(
-            f"warning: the view {view.name} still {effect} {', '.join(covered[:NAMES_NOTED])}, "
-            "because its own names take precedence. Repeat this for that view."
+            Message.warning(
+                "view_overrides",
+                "the view {view} still {effect:public} {names:public}, because its own names take "
+                "precedence. Repeat this for that view.",
+                view=view.name,
+                effect=effect,
+                names=", ".join(covered[:NAMES_NOTED]),
+            )
         )
 
 
@@ -261,8 +311,12 @@ def change_lists(draft: Draft, view_name: str | None, wanted: requests.ListChang
     names = _names_of(view for view in draft.views if view.block_lists is not None)
     if names and wanted.add and view_name is None and not wanted.is_allow_list:
         draft.notes.append(
-            f"warning: these views have lists of their own, and don't use it: {names}. "
-            "Repeat this for each view that should."
+            Message.warning(
+                "views_have_lists",
+                "these views have lists of their own, and don't use it: {views}. Repeat this for "
+                "each view that should.",
+                views=names,
+            )
         )
 
 
@@ -308,7 +362,14 @@ def _warn_if_disabled(draft: Draft, view_name: str | None, entry: str) -> None:
     own = () if view_name is None else draft.view(view_name).disabled_lists
     if _has_list((*draft.policy.disabled_lists, *own), entry):
         label = list_label(hide_password(entry))
-        draft.notes.append(f"warning: {label} is switched off; LIST enable switches it on")
+        draft.notes.append(
+            Message.warning(
+                "list_disabled",
+                "{label:public} is switched off",
+                Hint("; LIST enable switches it on"),
+                label=label,
+            )
+        )
 
 
 def _check_new_list(draft: Draft, view_name: str | None, keys: list[str], entry: str) -> None:
@@ -321,7 +382,10 @@ def _check_new_list(draft: Draft, view_name: str | None, keys: list[str], entry:
         apex, external = parse_name(entry), {parse_name(zone.name) for zone in draft.policy.zones}
         if apex not in external and draft.snapshot.zone(apex) is None:
             what = f"{entry} is neither a URL nor a zone of this cluster."
-            hint = f"To block this domain, write BLOCK add {entry}"
+            hint: str | Hint = Hint(
+                f"To block this domain, write BLOCK add {entry}",
+                page="To block this domain, add it to the blocked names.",
+            )
             if entry.lower().endswith(_FILE_SUFFIXES):
                 hint = f"For a file on every node, write file:///PATH/{entry}"
             raise ActionError.of(Code.NOT_FOUND, what, hint)
@@ -370,9 +434,15 @@ def change_services(draft: Draft, view_name: str | None, wanted: requests.Servic
     for each in removed:
         if each not in ids:
             what = f"{each} is not among the blocked services of {_clients(view_name)}."
-            raise ActionError.of(Code.NOT_FOUND, what, "SERVICE list shows them by view.")
+            raise ActionError.of(Code.NOT_FOUND, what, Hint("SERVICE list shows them by view."))
         if view_name is not None and each in draft.policy.blocked_services:
-            draft.notes.append(f"warning: {each} is still blocked for all clients")
+            draft.notes.append(
+                Message.warning(
+                    "service_still_blocked",
+                    "{service:word} is still blocked for all clients",
+                    service=each,
+                )
+            )
     ids = [each for each in ids if each not in removed] + _read_services(draft, wanted.add)
     draft.set(view_name, SERVICES, list(dict.fromkeys(ids)) or None)
 
@@ -386,12 +456,17 @@ def _read_services(draft: Draft, texts: list[str]) -> list[str]:
         has_failed = read_state(draft.directory, source)[1] is not None
         state = "could not be loaded" if has_failed else "are not loaded yet"
         draft.notes.append(
-            f"warning: the definitions of services {state}, so these ids are not checked: "
-            f"{', '.join(ids)}. Blocking begins when the definitions arrive; a failed download or "
-            "an unknown service raises an alarm."
+            Message.warning(
+                "services_unchecked",
+                "the definitions of services {state:public}, so these ids are not checked: "
+                "{ids:public}. Blocking begins when the definitions arrive; a failed download or "
+                "an unknown service raises an alarm.",
+                state=state,
+                ids=", ".join(ids),
+            )
         )
     elif unknown := [each for each in ids if each not in known]:
-        hint = did_you_mean(unknown[0], known) or "SERVICE catalog lists the ids."
+        hint = did_you_mean(unknown[0], known) or Hint("SERVICE catalog lists the ids.")
         raise ActionError.of(Code.NOT_FOUND, f"There is no service {unknown[0]}.", hint)
     return ids
 
@@ -426,8 +501,14 @@ def change_schedule(draft: Draft, view_name: str | None, wanted: requests.Schedu
         draft.set(None, "time_zone", wanted.time_zone)
     elif wanted.add and draft.policy.time_zone is None:
         draft.notes.append(
-            f"warning: the times are in UTC. For local time, set {POLICY}.time_zone, for example "
-            "to Europe/Oslo."
+            Message.warning(
+                "times_in_utc",
+                "the times are in UTC.",
+                Hint(
+                    f"For local time, set {POLICY}.time_zone, for example to Europe/Oslo.",
+                    page="For local time, choose a time zone.",
+                ),
+            )
         )
 
 
@@ -436,12 +517,26 @@ def _warn_of_period(draft: Draft, view_name: str | None, new: Period) -> None:
     for entry in new.block_lists:
         _warn_if_disabled(draft, view_name, entry)
         if is_zone(entry) and draft.snapshot.zone(_parse_entry(entry)[0]) is None:
-            draft.notes.append(f"{entry} is taken for a list. For a domain, write name={entry}")
+            draft.notes.append(
+                Message.note(
+                    "taken_as_list",
+                    "{entry:public} is taken for a list.",
+                    Hint(f"For a domain, write name={entry}"),
+                    entry=entry,
+                )
+            )
     entries = (*draft.policy.allowed_names, *(draft.get(view_name, ALLOWED) or ()))
     allowed = _current_names(entries, draft.now_s)
     for entry in new.blocked_names:
         if not allowed.isdisjoint(ancestors(_parse_entry(entry)[0])):
-            draft.notes.append(f"warning: an exception keeps {entry} allowed; see ALLOW list")
+            draft.notes.append(
+                Message.warning(
+                    "exception_overrides",
+                    "an exception keeps {entry:public} allowed",
+                    Hint("; see ALLOW list"),
+                    entry=entry,
+                )
+            )
 
 
 def _blocked_kinds(one: Period | requests.SchedulePeriod) -> list[bool]:
@@ -469,7 +564,11 @@ def set_safe_search(draft: Draft, view_name: str | None, wanted: requests.SafeSe
         draft.set(view_name, "safe_search_youtube", wanted.youtube)
     others = (view for view in draft.views if view.safe_search == (not wanted.enabled))
     if view_name is None and (names := _names_of(others)):
-        draft.notes.append(f"these views keep their own choice: {names}")
+        draft.notes.append(
+            Message.note(
+                "views_keep_choice", "these views keep their own choice: {views}", views=names
+            )
+        )
 
 
 def _read(shape: Shape, value: Any) -> Any:
@@ -487,21 +586,24 @@ def _require(given: object, what: str) -> None:
 
 
 def _missing(draft: Draft, view_name: str | None, key: str, item: str) -> ActionError:
-    noun, hint = _MISSING[key.removeprefix("extra_")]
+    noun, listing = _MISSING[key.removeprefix("extra_")]
+    hint: str | Hint = Hint(listing)
     what = f"{list_label(item)} is not among the {noun} of {_clients(view_name)}."
     if key != "schedule" and draft.may_read:
         hint = _locate(draft, view_name, key.removeprefix("extra_"), item) or hint
     return ActionError.of(Code.NOT_FOUND, what, hint)
 
 
-def _locate(draft: Draft, view_name: str | None, key: str, item: str) -> str:
+def _locate(draft: Draft, view_name: str | None, key: str, item: str) -> str | Hint:
     """Return a hint that says where *item* is, or which entry of *key* resembles it; or ''."""
     for kind in (key, _OPPOSITE[key]):
         for place in (view_name, None, *(view.name for view in draft.views)):
             if any(is_same_list(item, each) for each in _entries(draft, place, kind)):
                 line = _REMOVAL[kind].format(hide_password(item)) + f" view={place}" * bool(place)
                 where = f"the {_MISSING[kind][0]} of {_clients(place)}"
-                return f"It is among {where}; {line} removes it there."
+                return Hint(
+                    f"It is among {where}; {line} removes it there.", page=f"It is among {where}."
+                )
     entries = _entries(draft, view_name, key)
     urls = [each for each in entries if "://" in each and item.rstrip(".") in each]
     return f"Did you mean {urls[0]}?" if len(urls) == 1 else did_you_mean(item, entries)

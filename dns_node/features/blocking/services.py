@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec import Struct
 
+from dns_node.diagnostics.messages import warning_line
 from dns_node.features.blocking import arguments, controls, edits, requests
 from dns_node.features.blocking.draft import change_blocking, current_settings
 from dns_node.features.blocking.overview import BlockingOverview
@@ -187,4 +188,4 @@ def _render_catalog(found: KnownServices, call: Call) -> Iterator[str]:
     elif not found.problem:
         yield "the definitions are being loaded; try again in a moment"
     if found.problem:
-        yield f"warning: the definitions can't be loaded: {found.problem}"
+        yield warning_line(f"the definitions can't be loaded: {found.problem}")

@@ -13,7 +13,7 @@ from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.service.changes.consequences import IneffectiveSetting
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.service.changes.validation import (
     AcceptedChange,
     Occasion,
@@ -26,7 +26,7 @@ from dns_node.wire.names import name_text, parse_name
 
 
 @warning(Occasion.SETTINGS_CHANGED, order=30)
-def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[Message]:
     """Yield a warning for each block list that *change* adds although its zone does not exist, and
     for each exception that it adds although it has already expired."""
     snapshot, row, settings = change.snapshot, change.history, change.settings
@@ -42,14 +42,22 @@ def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[IneffectiveSe
         if entry in known or not is_zone(entry):
             continue
         if (apex := parse_name(entry)) not in external and snapshot.zone(apex) is None:
-            yield IneffectiveSetting(
-                f"the list {entry} blocks nothing, because the cluster has no such zone. To block "
-                f"the domain itself, write BLOCK add {entry} and LIST remove {entry}"
+            yield Message.warning(
+                "list_without_zone",
+                "the list {entry:public} blocks nothing, because the cluster has no such zone.",
+                Hint(
+                    f"To block the domain itself, write BLOCK add {entry} and LIST remove {entry}",
+                    page="To block the domain itself, add it to the blocked names instead.",
+                ),
+                entry=entry,
             )
     for entry in sorted(_allowed_names(after) - _allowed_names(before)):
         if parse_allowed_name(entry)[1] * 1000 <= row.at_ms:
-            yield IneffectiveSetting(
-                f'the exception "{entry}" has already ended. A time without an offset is UTC.'
+            yield Message.warning(
+                "exception_ended",
+                'the exception "{entry:public}" has already ended. A time without an offset is '
+                "UTC.",
+                entry=entry,
             )
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from twisted.internet import reactor as _reactor
 
 from dns_node.config.acme_section import AcmeSection
+from dns_node.diagnostics.messages import Message
 from dns_node.features.certificates.state import (
     KeyMissingError,
     OrderError,
@@ -66,7 +67,10 @@ async def replace_key(section: AcmeSection, store: ReplicatedStore) -> Edits:
     If the stored key does not work, register a new account. Raises OrderError or StoreError."""
     authority = await connect(section)
     if registered := await log_in(authority, section, store):
-        note = "warning: the authority knew no account with the old key; a new one is registered."
+        note = Message.warning(
+            "new_acme_account",
+            "the authority knew no account with the old key; a new one is registered.",
+        )
         return replace(registered, notes=(note,))
     return write_key(await in_thread(authority.change_key), section, store)
 

@@ -14,6 +14,7 @@ from dns_node.config.acme_section import AcmeSection
 from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, is_in_file
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.certificates import schedule
 from dns_node.features.certificates.accounts import connect, log_in, replace_key, write_key
@@ -144,8 +145,21 @@ async def put_certificate(call: Call[ChangeOptions, CertificateSettings]) -> Ans
         answer = await submit(call, edits) if account is None else await _set(call, edits, account)
     if not isinstance(answer, Done):
         return answer
-    notes = [f"warning: {each}" for each in _find_warnings(api, section)]
-    notes += [f"the authority's terms of service: {authority.terms}"] if authority.terms else []
+    notes = [
+        Message.warning("certificate", "{text:public}", text=each)
+        for each in _find_warnings(api, section)
+    ]
+    notes += (
+        [
+            Message.note(
+                "terms_of_service",
+                "the authority's terms of service: {url:public}",
+                url=authority.terms,
+            )
+        ]
+        if authority.terms
+        else []
+    )
     return structs.replace(answer, notes=tuple(notes))
 
 
@@ -191,7 +205,7 @@ async def renew_certificate(call: Call[ChangeOptions]) -> Answer:
         attempts = structs.replace(attempts, order=None, problem="", retry_s=0.0, held_until_s=0.0)
         state = structs.replace(state, attempts=attempts, is_renewal_requested=True)
         edits = write_state(snapshot, state, store.keys())
-        notes = (f"warning: {_QUIET}",) if call.api.quiet_reason() else ()
+        notes = (Message.warning("quiet", _QUIET),) if call.api.quiet_reason() else ()
         return replace(edits, reason="certificate renewal requested", notes=notes)
 
     return await store.change_as_planned(_unrestricted(call), (), plan, options)

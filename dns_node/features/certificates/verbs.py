@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Annotated, Final
 
+from dns_node.diagnostics.messages import warning_line
 from dns_node.features.certificates import actions
 from dns_node.features.certificates.schedule import time_text
 from dns_node.service.actions.arguments import owner_names
@@ -131,4 +132,4 @@ def _render(status: actions.CertificateStatus, call: Call) -> Iterator[str]:
         "renewal" if status.state == "valid" else "next attempt": next_order,
     }
     yield from (f"{name}: {value}" for name, value in lines.items() if value)
-    yield from (f"warning: {each}" for each in status.warnings)
+    yield from (warning_line(each) for each in status.warnings)

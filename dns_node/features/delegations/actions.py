@@ -80,7 +80,7 @@ async def show_delegation(call: Call) -> Delegation:
             cut.is_managed,
             count_hidden(snapshot, cut),
             f"{obstacle.what} {obstacle.hint}" if obstacle else None,
-            fault.what if fault else None,
+            str(fault.what) if fault else None,
         )
 
 

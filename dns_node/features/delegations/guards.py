@@ -12,6 +12,7 @@ from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.features.delegations.plans import search_managed
@@ -22,7 +23,6 @@ from dns_node.features.dnssec.hosted_parent import (
     find_managed_cut,
 )
 from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.consequences import IneffectiveSetting
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.rights import authorize
@@ -116,15 +116,17 @@ def _is_edited(change: PendingChange, owner: WireName, rrtype: int) -> bool:
 
 
 @warning(Occasion.ZONES_CHANGED)
-def warn_of_lame_delegation(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+def warn_of_lame_delegation(change: AcceptedChange) -> Iterator[Message]:
     """Yield a warning for each deleted zone whose managed delegation had to stay."""
     for each in change.command.operations:
         if isinstance(each, DropZone) and change.snapshot.zone(each.apex) is None:
             cut = find_cut(change.snapshot, each.apex)
             if cut is not None and cut.is_managed and cut.servers:
-                yield IneffectiveSetting(
-                    f"the zone above still delegates {name_text(each.apex)} Ask somebody who may "
-                    "change that zone to remove the delegation."
+                yield Message.warning(
+                    "lame_delegation",
+                    "the zone above still delegates {zone:name} Ask somebody who may change that "
+                    "zone to remove the delegation.",
+                    zone=name_text(each.apex),
                 )
 
 
@@ -147,7 +149,10 @@ def check_managed_ds(change: PendingChange) -> None:
         if lost and not _is_edited(change, cut.apex, NS):
             name = name_text(cut.apex)
             what = f"this DS record follows the keys of {name}, so it would come back."
-            hint = f"DNSSEC {name} off removes it safely; DELEGATE {name} manual leaves it to you."
+            hint = Hint(
+                f"DNSSEC {name} off removes it safely; DELEGATE {name} manual leaves it to you.",
+                page=f"Turn off the signing of {name} to remove it safely.",
+            )
             raise InputError([Problem("", what, hint)])
 
 

@@ -12,7 +12,6 @@ from dns_node.cluster.operations.conditions import (
     SettingIs,
     ZoneIs,
 )
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import Need
 from dns_node.cluster.operations.note_keys import delegation_key, parse_delegation_key
@@ -22,8 +21,10 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.owner import File, is_foreign, is_upload, owner_of
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_template import fill_template
@@ -128,9 +129,14 @@ def plan_delegation(
     servers = _require_servers(snapshot, cut, child)
     others = [each for each in cut.servers if each not in (*servers.rdatas, *cut.note.servers)]
     if others and not is_forced:
-        what = (
-            f"{name_text(cut.above)} delegates {name_text(apex)} to other name servers "
-            f"({', '.join(map(name_text, others))}), which would no longer be asked."
+        what = Message.error(
+            "delegated_elsewhere",
+            "{zone:zone} delegates {owner:name} to other name servers ({servers:data}), which "
+            "would no longer be asked.",
+            zone=name_text(cut.above),
+            owner=name_text(apex),
+            servers=tuple(map(name_text, others)),
+            type="NS",
         )
         return Refused(Code.NEEDS_FORCE, (Problem("", what, HINT),))
     # The parent's own name servers need glue too if they are in the child zone.
@@ -166,7 +172,7 @@ def _check_delegable(
     snapshot: LmdbSnapshot, cut: Cut, settings: Settings, keys: Mapping[str, bytes]
 ) -> None:
     if (schema := snapshot.meta().schema) < DELEGATIONS_SINCE:
-        raise InputError([Problem("", too_new(DELEGATIONS_SINCE, schema))])
+        raise InputError([Problem("", Reason.TOO_NEW.message(DELEGATIONS_SINCE, schema))])
     if obstacle := find_obstacle(snapshot, cut, settings, keys):
         raise InputError([obstacle])
     if CNAME in cut.node:
@@ -279,37 +285,65 @@ def _unchanged(snapshot: LmdbSnapshot, cut: Cut) -> tuple[Precondition, ...]:
 
 def _describe(
     snapshot: LmdbSnapshot, cut: Cut, child: Child, move: Move, *, has_stray_ds: bool
-) -> Iterator[str]:
+) -> Iterator[Message]:
     """Yield the notes and warnings for the reply."""
     name, above = name_text(cut.apex), name_text(cut.above)
     if move.moved:
-        yield f"{counted(len(move.moved), 'record set')} moved from {above} to {name}"
+        yield Message.note(
+            "records_moved",
+            "{records:public} moved from {zone:name} to {child:name}",
+            records=counted(len(move.moved), "record set"),
+            zone=above,
+            child=name,
+        )
     servers = child.node(cut.apex)[NS].rdatas
     if left := [at for at in move.left if not is_address_of(at, servers)]:
         overlay, owner, rrtype = left[0]
         example = f"the pool {name_text(owner)}" if overlay == POOLS else rrset_name(owner, rrtype)
         why = "has other records there" if child.is_editable else "is changed elsewhere"
-        yield (
-            f"warning: {counted(len(left), 'record set')} of {above} could not move, such as "
-            f"{example}, because {name} {why}. Clients get only what {name} has."
+        yield Message.warning(
+            "records_not_moved",
+            "{records:public} of {zone:name} could not move, such as {example:public}, because "
+            "{child:name} {why:public}. Clients get only what {child:name} has.",
+            records=counted(len(left), "record set"),
+            zone=above,
+            example=example,
+            child=name,
+            why=why,
         )
     is_above_signed = is_signed(snapshot.node(cut.header.zone_id, cut.above))
     if is_above_signed and not cut.servers and not is_signed(child.node(cut.apex)):
-        yield (
-            f"warning: {above} is signed, but {name} is not; DNSSEC {name} on signs it. Resolvers "
-            "that have cached the absence of this delegation may reject the zone's answers for "
-            f"{cut.header.negative_ttl_s} seconds."
+        risk = (
+            "Resolvers that have cached the absence of this delegation may reject the zone's "
+            f"answers for {cut.header.negative_ttl_s} seconds."
+        )
+        yield Message.warning(
+            "child_unsigned",
+            "{zone:name} is signed, but {child:name} is not",
+            Hint(f"; DNSSEC {name} on signs it. {risk}", page=f". {risk}"),
+            zone=above,
+            child=name,
         )
     if has_stray_ds:
-        yield (
-            f"warning: {above} has DS records for keys that {name} does not have. Unless another "
-            f"server signs with these keys, remove the records: SHOW {name} zone={above}"
+        yield Message.warning(
+            "stray_ds",
+            "{zone:name} has DS records for keys that {child:name} does not have. Unless another "
+            "server signs with these keys, remove the records",
+            Hint(f": SHOW {name} zone={above}", page="."),
+            zone=above,
+            child=name,
         )
     owner_above = owner_of(cut.header)
     if isinstance(owner_above, File) and not is_upload(owner_above, cut.above) and not cut.servers:
-        yield (
-            f"warning: {above} comes from a zone file. RELOAD keeps this change, but LOAD replace "
-            "does not: add the delegation to the file, and remove the moved records from it."
+        yield Message.warning(
+            "parent_from_file",
+            "{zone:name} comes from a zone file.",
+            Hint(
+                "RELOAD keeps this change, but LOAD replace does not: add the delegation to the "
+                "file, and remove the moved records from it.",
+                page="Add the delegation to that file too, and remove the moved records from it.",
+            ),
+            zone=above,
         )
 
 

@@ -10,6 +10,7 @@ from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.note_keys import delegation_prefix
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.zones import RestoreZone
+from dns_node.diagnostics.stored_messages import Note, StoredWarning
 from dns_node.features.delegations.guards import may_apply, written_keys
 from dns_node.features.delegations.moving import put_rrset
 from dns_node.features.dnssec.hosted_parent import (
@@ -62,7 +63,7 @@ def restore_with_zone(change: PendingChange) -> Edits:
             )
         else:
             name = name_text(apex)
-            text = f"warning: the delegation was not restored. DELEGATE {name} sets it up again."
+            text = StoredWarning.NOT_RESTORED.line(name)
             added.append(Derived((text,)))
     operations = (*edits.operations, *added)
     return replace(edits, operations=operations, preconditions=(*edits.preconditions, *conditions))
@@ -121,6 +122,6 @@ def _with_current_keys(change: PendingChange, undo: Replace) -> list[Operation]:
     if own | others == earlier.ds:
         return [undo]
     ttl_s = cut.node[DS].ttl_s if cut.ds else KEY_TTL_S
-    remark = f"the DS records of {name_text(cut.apex)} follow its keys, and were not rolled back"
+    remark = Note.DS_KEPT.line(name_text(cut.apex))
     rdatas = tuple(sorted(own | others))
     return [Replace(cut.apex, DS, ttl_s, rdatas, apex=cut.above), Derived((remark,))]

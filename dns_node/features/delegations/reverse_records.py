@@ -8,6 +8,7 @@ from dns_node.config.reverse_records import (
     REVERSE_RECORDS,
     read_followed_zones,
 )
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.features.dnssec.hosted_parent import Cut
 from dns_node.features.reverse.switches import put_switch, switches_are
 from dns_node.service.changes.request import Edits
@@ -29,14 +30,26 @@ def inherit_reverse_records(
     put = put_switch(snapshot, cut.apex, networks)
     if not all(map(may, put.needs(AuthorizationContext(snapshot, is_forced=False)))):
         command = " ".join(("REVERSE", name, "on", *map(str, networks)))
-        warning = (
-            f"warning: addresses in {name} get no PTR records, unlike those in {above} "
-            f"An administrator can turn them on: {command}"
+        warning = Message.warning(
+            "no_reverse_records",
+            "addresses in {child:name} get no PTR records, unlike those in {zone:name} An "
+            "administrator can turn them on",
+            Hint(f": {command}", page="."),
+            child=name,
+            zone=above,
         )
         return replace(edits, notes=(*edits.notes, warning))
     return replace(
         edits,
         operations=(*edits.operations, put),
         preconditions=(*edits.preconditions, *switches_are(snapshot, (cut.above, cut.apex))),
-        notes=(*edits.notes, f"reverse records are now on for {name}, as for {above}"),
+        notes=(
+            *edits.notes,
+            Message.note(
+                "reverse_records_on",
+                "reverse records are now on for {child:name}, as for {zone:name}",
+                child=name,
+                zone=above,
+            ),
+        ),
     )

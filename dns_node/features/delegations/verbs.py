@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import counted
 from dns_node.features.delegations import actions
 from dns_node.service.actions.arguments import Zone
@@ -80,4 +81,4 @@ def _render(found: actions.Delegation, call: Call) -> Iterator[str]:
     if found.hidden:
         yield f"{found.parent} has {counted(found.hidden, 'record set')} that a zone {name} hides"
     if problem := found.fault or found.obstacle:
-        yield f"warning: {problem}"
+        yield warning_line(problem)

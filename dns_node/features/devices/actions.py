@@ -10,6 +10,7 @@ from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.devices_section import DEVICES, Devices, DeviceSection
 from dns_node.config.shared_settings import find_setting, in_force, read_shared
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.service.access.rules import Need
@@ -114,7 +115,7 @@ async def _change(call: Call, edit: Callable[["_Draft"], None]) -> Answer:
 def _missing(name: str, known: list[str]) -> ActionError:
     what = f"There is no device {name[:64]}."
     return ActionError.of(
-        Code.NOT_FOUND, what, did_you_mean(name, known) or "DEVICE list shows them."
+        Code.NOT_FOUND, what, did_you_mean(name, known) or Hint("DEVICE list shows them.")
     )
 
 

@@ -10,6 +10,7 @@ from msgspec import Struct
 from dns_node.config.devices_section import Devices, Sender
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.shared_settings import in_force
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.devices.names import DeviceNames
 from dns_node.service.access.rules import Need
@@ -19,7 +20,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.consequences import Consequence, IneffectiveSetting
+from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.system.lan import Neighbour, read_connected_networks, read_neighbours
 
@@ -126,13 +127,18 @@ def _lines(lan: Lan) -> Iterator[str]:
 
 
 @warning(Occasion.SETTINGS_CHANGED, order=30)
-def warn_of_public_networks(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+def warn_of_public_networks(change: AcceptedChange) -> Iterator[Message]:
     """Yield a warning if an access list that *change* writes admits public IPv4 addresses as
     `connected`."""
     for diff in change.history.settings if change.history else ():
         is_access_list = diff.key in ("access.query", "access.recursion")
         if is_access_list and CONNECTED in json.loads(diff.after or "[]") and (risk := _risk()):
-            yield IneffectiveSetting(f"{diff.key}: {risk} List your own networks instead.")
+            yield Message.warning(
+                "public_networks",
+                "{setting:word}: {risk:public} List your own networks instead.",
+                setting=diff.key,
+                risk=risk,
+            )
 
 
 @warning(Occasion.DRY_RUN)

@@ -7,10 +7,10 @@ from functools import partial
 from itertools import islice, takewhile
 from typing import Final
 
-from msgspec import structs
 from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.dnssec.hosted_parent import (
     compute_due_ds,
@@ -37,7 +37,6 @@ from dns_node.features.dnssec.signing_plans import (
     plan_signing,
     plan_unsigning,
 )
-from dns_node.service.access.redaction import Redactor
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
@@ -121,12 +120,11 @@ async def change_signing(
     if foreign and isinstance(answer, Done):
         with store.snapshot() as snapshot:
             removed = warn_of_removed(snapshot, apex, foreign)
-        answer = structs.replace(answer, notes=(*answer.notes, *removed))
+        answer = answer.with_notes(*map(store.message_filter(actor).filter, removed))
     if order == "on" and isinstance(answer, Done):
         with suppress(StoreError):
             warnings = await store.plan(actor.name, partial(_warn_of_children, apex=apex))
-            redact = Redactor(actor.read_filter(store.now_ms()), store.shared_snapshot()).redact
-            answer = structs.replace(answer, notes=(*answer.notes, *map(redact, warnings)))
+            answer = answer.with_notes(*map(store.message_filter(actor).filter, warnings))
     return answer
 
 
@@ -146,7 +144,7 @@ def with_due_ds(snapshot: LmdbReader, api: NodeApi, apex: WireName, found: Paren
     return found
 
 
-def _warn_of_children(snapshot: LmdbReader, apex: WireName) -> list[str]:
+def _warn_of_children(snapshot: LmdbReader, apex: WireName) -> list[Message]:
     """Return a warning for each hosted child zone that the zone at *apex* does not delegate. Once
     signed, the parent would prove that the child does not exist."""
     header = snapshot.zone(apex)
@@ -162,10 +160,18 @@ def _warn_of_children(snapshot: LmdbReader, apex: WireName) -> list[str]:
 
     found = filter(lacks_delegation, takewhile(lambda child: is_subdomain(child, apex), zones))
     return [
-        f"warning: {name_text(apex)} does not delegate the zone {name_text(child)}, so validating "
-        f"resolvers will reject its answers. Add the delegation, which everybody can see: "
-        f"ADD: zone={name_text(apex)} {name_text(child)} NS SERVER, or for a public zone: "
-        f"DELEGATE {name_text(child)}"
+        Message.warning(
+            "child_not_delegated",
+            "{zone:name} does not delegate the zone {child:found}, so validating resolvers will "
+            "reject its answers. Add the delegation, which everybody can see",
+            Hint(
+                f": ADD: zone={name_text(apex)} {name_text(child)} NS SERVER, or for a public "
+                f"zone: DELEGATE {name_text(child)}",
+                page=".",
+            ),
+            zone=name_text(apex),
+            child=name_text(child),
+        )
         for child in islice(found, WARNINGS_MAX)
     ]
 

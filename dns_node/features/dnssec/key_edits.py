@@ -8,10 +8,11 @@ from typing import Final
 from msgspec import structs
 
 from dns_node.cluster.operations.conditions import SecretIs
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import KSK, SigningKey
 from dns_node.dns.zone.signed import is_signed
@@ -106,7 +107,7 @@ async def edit_key(
         return Refused(Code.CONFLICT, error.problems)
 
 
-def _refusal(apex: WireName, what: str, hint: str = "") -> InputError:
+def _refusal(apex: WireName, what: str, hint: str | Hint = "") -> InputError:
     return InputError([Problem(name_text(apex), what, hint)])
 
 
@@ -130,7 +131,7 @@ def _plan_edit(
     if (after := _edited(apex, before, edit, now_s)) is None:
         return None
     if (schema := snapshot.meta().schema) < CUSTOM_KEYS_SINCE and after.is_custom and after.keys:
-        raise InputError([Problem("", too_new(CUSTOM_KEYS_SINCE, schema))])
+        raise InputError([Problem("", Reason.TOO_NEW.message(CUSTOM_KEYS_SINCE, schema))])
     _check_valid(apex, after)
     _check_parent(apex, before, after, parent)
     reason = f"{name_text(apex)}: {edit}"
@@ -173,7 +174,7 @@ def _edited(apex: WireName, before: ZoneKeys, edit: KeyEdit, now_s: int) -> Zone
         if before.delegation == ENDING and edit.is_active:
             before = with_delegation(before, OFFERED)
     elif old is None:
-        hint = "For a key of another signer, see remove-key in HELP DNSSEC."
+        hint = Hint("For a key of another signer, see remove-key in HELP DNSSEC.")
         raise _refusal(apex, f"has no private key with the tag {edit.tag}.", hint)
     elif edit.is_deleted:
         keys.remove(old)

@@ -9,8 +9,9 @@ from typing import Final
 
 from msgspec import Struct, structs
 
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.signing import ZSK
 from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.dnssec.signing_plans import plan_keys, plan_rollover, require_zone_keys
@@ -88,7 +89,7 @@ def plan_lifetime(
 
 def _check_schedulable(snapshot: LmdbReader, name: str, zone_keys: ZoneKeys) -> None:
     if (schema := snapshot.meta().schema) < LIFETIMES_SINCE:
-        raise InputError([Problem("", too_new(LIFETIMES_SINCE, schema))])
+        raise InputError([Problem("", Reason.TOO_NEW.message(LIFETIMES_SINCE, schema))])
     if zone_keys.is_custom:
         what = "its keys are managed through the PowerDNS API."
         raise InputError([Problem(name, what, "First delete the keys that it no longer needs.")])
@@ -100,7 +101,7 @@ def _check_schedulable(snapshot: LmdbReader, name: str, zone_keys: ZoneKeys) -> 
         what, order = "has another signer, which must publish each new key.", "manual"
     else:
         return
-    raise InputError([Problem(name, what, f"Run DNSSEC {name} {order} first.")])
+    raise InputError([Problem(name, what, Hint(f"Run DNSSEC {name} {order} first."))])
 
 
 def plan_scheduled(

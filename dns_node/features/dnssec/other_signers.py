@@ -5,10 +5,11 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.keys import ZoneKey
 from dns_node.dns.dnssec.signing import FLAGS, name_of
 from dns_node.features.dnssec.delegation_steps import plan_off
@@ -71,7 +72,9 @@ def plan_adding_key(
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
     if (schema := snapshot.meta().schema) < OTHER_KEYS_SINCE:
         what = "can't have another signer while a member runs an old release."
-        raise InputError([Problem(name, what), Problem("", too_new(OTHER_KEYS_SINCE, schema))])
+        raise InputError(
+            [Problem(name, what), Problem("", Reason.TOO_NEW.message(OTHER_KEYS_SINCE, schema))]
+        )
     if dnskey in zone_keys.other_keys:
         return None
     if problem := _find_problem(name, zone_keys, dnskey):
@@ -83,9 +86,13 @@ def plan_adding_key(
 
 def _find_problem(name: str, zone_keys: ZoneKeys, dnskey: bytes) -> Problem | None:
     if zone_keys.delegation == ENDING:
-        return Problem(name, "is about to be unsigned.", f"DNSSEC {name} on cancels that.")
+        return Problem(
+            name,
+            "is about to be unsigned.",
+            Hint(f"DNSSEC {name} on cancels that.", page="Turn its signing on again first."),
+        )
     if zone_keys.is_rolling and not zone_keys.is_manual:
-        return Problem(name, "its key is being replaced.", f"Run DNSSEC {name} manual first.")
+        return Problem(name, "its key is being replaced.", Hint(f"Run DNSSEC {name} manual first."))
     if {key.algorithm for key in zone_keys.signing} != {dnskey[3]}:
         what = "all its signers need the same algorithm (RFC 8901 section 4)."
         return Problem(name, what, "First roll one signer over to the algorithm of the other.")
@@ -105,7 +112,7 @@ def plan_removing_key(
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
     if dnskey not in zone_keys.other_keys:
         what = "has no such key of another signer."
-        raise InputError([Problem(name, what, f"DNSSEC {name} lists them.")])
+        raise InputError([Problem(name, what, Hint(f"DNSSEC {name} lists them."))])
     changed = replace(zone_keys, other_keys=tuple(k for k in zone_keys.other_keys if k != dnskey))
     reason = f"{name} withdraws a key of another signer"
     return plan_keys(snapshot, apex, changed, keys, now_s, reason, is_whole=False)
@@ -119,7 +126,10 @@ def plan_off_if_alone(
     zone_keys = find_keys(snapshot, apex, keys)
     if zone_keys is not None and zone_keys.other_keys:
         what = "has another signer, whose DS record the parent zone would remove too."
-        hint = "Remove its keys first, or add force if resolvers no longer ask this cluster."
+        hint = Hint(
+            "Remove its keys first, or add force if resolvers no longer ask this cluster.",
+            page="Remove its keys first.",
+        )
         raise InputError([Problem(name_text(apex), what, hint)])
     return plan_off(snapshot, apex=apex, keys=keys, now_s=now_s, parent=parent)
 
@@ -143,7 +153,7 @@ def find_foreign_keys(
 
 def warn_of_removed(
     snapshot: LmdbSnapshot, apex: WireName, before: Iterable[KeyRecord]
-) -> list[str]:
+) -> list[Message]:
     """Return warnings about the records in *before* that the zone at *apex* no longer has."""
     if (header := snapshot.zone(apex)) is None:
         return []
@@ -154,13 +164,24 @@ def warn_of_removed(
             removed.append((owner, rrtype, rdata))
     warnings = [_describe_removed(apex, *each) for each in removed[:WARNINGS_MAX]]
     if more := removed[WARNINGS_MAX:]:
-        warnings.append(f"warning: further key records removed: {len(more)}")
+        warnings.append(
+            Message.warning(
+                "more_keys_removed", "further key records removed: {count:number}", count=len(more)
+            )
+        )
     return warnings
 
 
-def _describe_removed(apex: WireName, owner: WireName, rrtype: int, rdata: bytes) -> str:
+def _describe_removed(apex: WireName, owner: WireName, rrtype: int, rdata: bytes) -> Message:
     name, kind, data = name_text(owner), type_text(rrtype), rdata_text(rrtype, rdata)
     if (owner, rrtype) == (apex, DNSKEY):
         hint = f"To publish it in the signed zone: DNSSEC {name} add-key {data}"
-        return f"warning: a DNSKEY record was removed. {hint}"
-    return f"warning: the signer manages all {kind} records, and removed {name} {kind} {data}"
+        return Message.warning("dnskey_removed", "a DNSKEY record was removed.", Hint(hint))
+    return Message.warning(
+        "key_record_removed",
+        "the signer manages all {type:word} records, and removed {owner:found} {type:word} "
+        "{data:data}",
+        type=kind,
+        owner=name,
+        data=data,
+    )

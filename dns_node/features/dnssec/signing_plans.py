@@ -8,7 +8,6 @@ import msgspec
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
@@ -16,6 +15,8 @@ from dns_node.cluster.operations.overlays import PutPublished
 from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.signing import as_published
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.owner import Secondary, is_secondary, owner_of, primary_serial
@@ -82,7 +83,11 @@ def find_zone(snapshot: LmdbSnapshot, apex: WireName) -> ZoneHeader:
     header = snapshot.zone(apex)
     if header is None:
         raise InputError(
-            [Problem(name_text(apex), "is not a zone on this server.", "ZONE list shows them.")]
+            [
+                Problem(
+                    name_text(apex), "is not a zone on this server.", Hint("ZONE list shows them.")
+                )
+            ]
         )
     return header
 
@@ -145,7 +150,12 @@ def check_algorithms(snapshot: LmdbReader, apex: WireName, wish: KeyOptions) -> 
     for algorithm in (wish.algorithm, *(key.algorithm for key in wish.given)):
         if (schema := snapshot.meta().schema) < (needed := _ALGORITHM_SCHEMAS.get(algorithm, 0)):
             what = f"can't be signed with algorithm {algorithm} while a member runs an old release."
-            raise InputError([Problem(name_text(apex), what), Problem("", too_new(needed, schema))])
+            raise InputError(
+                [
+                    Problem(name_text(apex), what),
+                    Problem("", Reason.TOO_NEW.message(needed, schema)),
+                ]
+            )
 
 
 def _reusable_keys(
@@ -282,7 +292,15 @@ def require_zone_keys(
     """Return the keys of the zone at *apex*. Raises InputError unless this cluster signs it."""
     header, name = find_zone(snapshot, apex), name_text(apex)
     if not is_ours(snapshot, apex, header, keys):
-        raise InputError([Problem(name, "is not signed here.", f"DNSSEC {name} on signs it.")])
+        raise InputError(
+            [
+                Problem(
+                    name,
+                    "is not signed here.",
+                    Hint(f"DNSSEC {name} on signs it.", page="Turn on its signing first."),
+                )
+            ]
+        )
     return open_keys(snapshot, apex, keys)
 
 
@@ -304,13 +322,13 @@ def plan_rollover(
         raise InputError([Problem(name, what, "Remove the other signer's keys first.")])
     if zone_keys.other_keys and not zone_keys.is_manual:
         what = "has another signer, which must publish the new key before the old one goes."
-        raise InputError([Problem(name, what, f"Run DNSSEC {name} manual first.")])
+        raise InputError([Problem(name, what, Hint(f"Run DNSSEC {name} manual first."))])
     if wish.only and not zone_keys.is_separate:
         what = "one key signs everything."
-        raise InputError([Problem(name, what, f"DNSSEC {name} roll replaces it.")])
+        raise InputError([Problem(name, what, Hint(f"DNSSEC {name} roll replaces it."))])
     if wish.only and algorithm != before:
         what = "the KSK and the ZSK need the same algorithm."
-        raise InputError([Problem(name, what, f"DNSSEC {name} roll replaces both.")])
+        raise InputError([Problem(name, what, Hint(f"DNSSEC {name} roll replaces both."))])
     header = find_zone(snapshot, apex)
     others = (*_published(snapshot, apex, header), *(key.dnskey for key in zone_keys.signing))
     fresh = make_keys(algorithm, wish.roles(is_separate=zone_keys.is_separate), others)
@@ -324,7 +342,18 @@ def check_not_ending(apex: WireName, zone_keys: ZoneKeys, now_s: int) -> None:
         what = (
             f"its signatures are about to be removed: {describe_ending(zone_keys, now_s * 1000)}."
         )
-        raise InputError([Problem(name, what, f"DNSSEC {name} on keeps them.")])
+        raise InputError(
+            [
+                Problem(
+                    name,
+                    what,
+                    Hint(
+                        f"DNSSEC {name} on keeps them.",
+                        page="Turn its signing on again to keep them.",
+                    ),
+                )
+            ]
+        )
 
 
 def _with_denial(zone_keys: ZoneKeys, how: str) -> ZoneKeys:
@@ -439,7 +468,7 @@ def _check_signable(
 ) -> None:
     name, problems = name_text(apex), []
     if is_ours(snapshot, apex, header, keys):
-        hint = f"DNSSEC {name} roll replaces its keys or their algorithm."
+        hint: str | Hint = Hint(f"DNSSEC {name} roll replaces its keys or their algorithm.")
         problems.append(Problem(name, "is signed already.", hint))
     elif is_signed(snapshot.node(header.zone_id, apex)) and not is_known:
         what = "was signed elsewhere, with another key."

@@ -7,6 +7,7 @@ from typing import Annotated, Final, Literal
 import msgspec
 from msgspec import structs
 
+from dns_node.diagnostics.messages import warning_line
 from dns_node.dns.dnssec.signing import ALGORITHMS, KSK, ZSK
 from dns_node.features.dnssec import actions
 from dns_node.features.dnssec.signing_state import SigningState
@@ -251,7 +252,9 @@ def _render_order(answer: Answer, call: Call[object, actions.SigningOrder]) -> V
         # The records of the trial have keys that will never be used, and must not be copied.
         effect = [f"would {_EFFECTS[call.body.order]} {name}"] if answer.has_changed else []
         if effect and call.api.store.shared_snapshot().zone(call.name("zone")) is None:
-            effect.append(f"warning: there is no zone {name} yet; this applies once it arrives")
+            effect.append(
+                warning_line(f"there is no zone {name} yet; this applies once it arrives")
+            )
         preview = structs.replace(answer, extent=None, notes=(*effect, *answer.notes))
         return reply_to(preview, f"DNSSEC {name}", options)
     reply = reply_to(answer, f"DNSSEC {name}", options)
@@ -277,7 +280,7 @@ def _warn_of_missing_zone(report: actions.SigningReport, call: Call) -> list[str
     if above and not call.read_filter().may_read_zone(above[0]):
         above = None
     what = f"is a name in the zone {name_text(above[0])}" if above else "is not a zone here."
-    return [f"warning: {name} {what} If you expect no such zone, write: DNSSEC {name} off"]
+    return [warning_line(f"{name} {what} If you expect no such zone, write: DNSSEC {name} off")]
 
 
 def _describe(report: actions.SigningReport, call: Call) -> VerbReply:

@@ -5,6 +5,7 @@ from typing import Annotated, Final
 
 from msgspec import Meta, Struct
 
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.kerberos.grants import principal_accounts
 from dns_node.features.kerberos.keytab import ServiceKey
@@ -60,7 +61,7 @@ def _render(found: Kerberos, call: Call[KerberosQuery]) -> Iterator[str]:
     yield from (f"{each.account}  {each.rule}" for each in found.rules)
     if not found.rules:
         yield f"no rules for {call.query.principal or 'principals'}"
-    yield from (f"warning: {each}" for each in filter(None, (found.problem, *found.warnings)))
+    yield from (warning_line(each) for each in filter(None, (found.problem, *found.warnings)))
 
 
 KERBEROS: Final = Verb(

@@ -14,6 +14,7 @@ from dns_node.cluster.operations.join_tokens import read_limits
 from dns_node.config.address import parse_address
 from dns_node.config.consistency import advise_voters
 from dns_node.config.load import is_node_id
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import parse_ttl
@@ -24,7 +25,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Completing, Kind, form
 from dns_node.service.actions.messages import JoinToken
 from dns_node.service.actions.options import DRY_RUN, NAMES, bad_line
-from dns_node.service.actions.replies import Detail, VerbReply, refused, reply_to
+from dns_node.service.actions.replies import VerbReply, refused, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
@@ -239,8 +240,9 @@ def _render_revoked(revoked: actions.TokensRevoked, call: Call) -> VerbReply:
     answer, options = revoked.answer, options_of(call)
     if isinstance(answer, Done) and revoked.count:
         what = "would revoke" if options.is_dry_run else "revoked"
-        note = Detail(f"{what} {counted(revoked.count, 'join token')}")
-        answer = structs.replace(answer, notes=(note, *answer.notes))
+        tokens = counted(revoked.count, "join token")
+        note = Message.note("tokens_revoked", what + " {tokens}", tokens=tokens)
+        answer = answer.with_notes(note.replace(is_detail=True))
     return reply_to(answer, "join tokens", options)
 
 

@@ -6,6 +6,7 @@ from typing import Any
 
 from dns_node.config.consistency import advise_sites
 from dns_node.config.schema import Settings
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.metrics import latency_quantile_us, status_row
 from dns_node.service.status import MemberStatus, NodeStatus, StoreStatus, WorkerStatus
 from dns_node.store.layout import STORE_SCHEMA
@@ -39,7 +40,7 @@ def status_lines(state: NodeStatus, settings: Settings, *, is_full: bool) -> Ite
     yield first
     yield from (f"alarm: {text}" for text in others)
     if state.refused_clients:
-        yield f"warning: {state.refused_clients}"
+        yield warning_line(state.refused_clients)
     for key, value in _describe(state, settings).items():
         if not is_full and key not in BRIEF:
             continue

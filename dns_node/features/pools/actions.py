@@ -15,7 +15,7 @@ from dns_node.features.pools.state import PoolState
 from dns_node.features.pools.stored import StoredPool, all_pools, find_pool, pools_of_zone
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.errors import ActionError, items_of
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import changed, options_of
@@ -155,4 +155,4 @@ class PoolActions:
         try:
             return changed(await self._apply(call, edit))
         except NoPoolError as error:
-            raise ActionError(Code.NOT_FOUND, *items_of(error.problems)) from None
+            raise ActionError(Code.NOT_FOUND, *error.problems) from None

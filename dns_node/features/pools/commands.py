@@ -11,7 +11,9 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import OverlayHas
 from dns_node.cluster.operations.needs import CHECKS, Need, plain
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.pool import (
     Pool,
@@ -36,7 +38,6 @@ from dns_node.features.pools.own_ports import describe_owned
 from dns_node.features.pools.state import PoolStates
 from dns_node.features.pools.stored import StoredPool, find_obstacle, find_pool, read_view_nodes
 from dns_node.features.pools.votes import Verdict, health_of, target_of, verdicts_on
-from dns_node.service.actions.replies import Detail
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.overlay_wording import describe_check, describe_member
 from dns_node.service.changes.request import Actor, Edits, Options
@@ -57,7 +58,9 @@ PoolEdit = Callable[[Pool | None], Pool | None]
 """A function from the current pool to the new one (None: no pool).  May raise InputError."""
 
 _UNNAMED_RISK = Problem(
-    "", "no member that is known to be up would be left to serve.", "Add force if that is intended."
+    "",
+    "no member that is known to be up would be left to serve.",
+    Hint("Add force if that is intended."),
 )
 
 
@@ -65,7 +68,7 @@ class NoPoolError(InputError):
     """The request names a pool or member that does not exist."""
 
 
-def _error(what: str, hint: str = "") -> InputError:
+def _error(what: str, hint: str | Hint = "") -> InputError:
     return InputError([Problem("", what, hint)])
 
 
@@ -168,7 +171,7 @@ async def _plan(
     return Edits(operations, (condition,), notes=tuple(notes) if may_read else ())
 
 
-def _forbidden(what: str, hint: str = "") -> Refused:
+def _forbidden(what: str, hint: str | Hint = "") -> Refused:
     return Refused(Code.FORBIDDEN, (Problem("", what, hint),))
 
 
@@ -181,9 +184,12 @@ def _risk(stored: StoredPool, pool: Pool, verdicts: Mapping[str, Verdict]) -> Pr
         return None
     if all(address in new for address in left):
         what = f"only members that are down would be left to serve: {', '.join(left)}."
-        return Problem("", what, "Add force if that is intended.")
+        return Problem("", what, Hint("Add force if that is intended."))
     what = f"only members that have not passed the check yet would be served: {', '.join(left)}."
-    hint = f"Keep a working member until another is up in POOL show {stored.name}, or add force."
+    hint = Hint(
+        f"Keep a working member until another is up in POOL show {stored.name}, or add force.",
+        page="Keep a working member until another is up.",
+    )
     return Problem("", what, hint)
 
 
@@ -193,7 +199,7 @@ def _complete(api: "NodeApi", before: Pool | None, pool: Pool) -> Pool:
     known = {each.name for each in api.settings.views}
     known |= {each.view for each in before.members} if before else set()
     if lost := sorted({each.view for each in pool.members if each.view} - known):
-        raise _error(f"there is no view {', '.join(lost)}.", "VIEW list shows them.")
+        raise _error(f"there is no view {', '.join(lost)}.", Hint("VIEW list shows them."))
     if not any(each.locate and each.location is None for each in pool.members):
         return pool
     geo = GeoCopy(Path(api.launch.node.data_dir))
@@ -212,43 +218,72 @@ async def _check_targets(find_owners: FindOwners, pool: Pool) -> None:
         raise InputError([Problem(at, f"{describe_owned(node)}.") for at, node in owners.items()])
 
 
-def _creation_notes(pool: Pool, node: Node) -> Iterator[str]:
+def _creation_notes(pool: Pool, node: Node) -> Iterator[Message]:
     if gone := [each for each in addresses_at(node) if pool.member(each) is None]:
-        yield f"the pool replaces the addresses at this name; removed: {', '.join(gone)}"
+        yield Message.note(
+            "addresses_replaced",
+            "the pool replaces the addresses at this name; removed: {addresses:public}",
+            addresses=", ".join(gone),
+        )
 
 
-def _change_notes(before: Pool, pool: Pool) -> Iterator[str]:
+def _change_notes(before: Pool, pool: Pool) -> Iterator[Message]:
     if gone := [each.address for each in before.members if pool.member(each.address) is None]:
-        yield f"these are no longer members: {', '.join(gone)}"
+        yield Message.note(
+            "members_removed",
+            "these are no longer members: {addresses:public}",
+            addresses=", ".join(gone),
+        )
     for old in before.members:
         if (new := pool.member(old.address)) and replace(new, paused=old.paused) != old:
-            yield Detail(f"the member was: {describe_member(old)}")
+            yield Message.note(
+                "member_was", "the member was: {member:public}", member=describe_member(old)
+            ).replace(is_detail=True)
     if (pool.check, pool.ttl) != (before.check, before.ttl):
-        yield Detail(f"the pool had: {describe_check(before.check)} ttl={before.ttl}")
+        yield Message.note(
+            "pool_had",
+            "the pool had: {check:public} ttl={ttl:number}",
+            check=describe_check(before.check),
+            ttl=before.ttl,
+        ).replace(is_detail=True)
     if pool == before and (paused := [each.address for each in pool.members if each.paused]):
-        yield f"these members stay paused until they are resumed by address: {', '.join(paused)}"
+        yield Message.note(
+            "members_paused",
+            "these members stay paused until they are resumed by address: {addresses:public}",
+            addresses=", ".join(paused),
+        )
 
 
-def _view_warnings(pool: Pool, before: Pool | None, view_nodes: ViewNodes) -> Iterator[str]:
+def _view_warnings(pool: Pool, before: Pool | None, view_nodes: ViewNodes) -> Iterator[Message]:
     """Yield warnings about view-restricted members that may not have the expected effect."""
     pools = (pool,) if before is None else (pool, before)
     for family, rrtype in (("IPv4", A), ("IPv6", AAAA)):
         views = {each.view for each in pool.members if each.rrtype == rrtype and not each.paused}
         if views and PUBLIC not in views:
-            yield (
-                f"warning: all {family} members are for views, so other clients get no {family} "
-                "address. To give them one, add a member without a place."
+            yield Message.warning(
+                "only_for_views",
+                "all {family:word} members are for views, so other clients get no {family:word} "
+                "address. To give them one, add a member without a place.",
+                family=family,
             )
         for name in sorted(views - {PUBLIC}):
             if is_overridden(view_nodes.get(name, {}), rrtype, name, pools):
-                yield (
-                    f"warning: the view {name} has records of its own here, or hides them, so it "
-                    f"does not get its {family} members. Remove them with REMOVE: and view={name}"
+                yield Message.warning(
+                    "view_overrides_pool",
+                    "the view {view:word} has records of its own here, or hides them, so it does "
+                    "not get its {family:word} members. Remove them",
+                    Hint(f"with REMOVE: and view={name}", page="."),
+                    view=name,
+                    family=family,
                 )
 
 
-def _removal_notes(stored: StoredPool | None) -> Iterator[str]:
+def _removal_notes(stored: StoredPool | None) -> Iterator[Message]:
     if stored is None:
-        yield "not there: a pool at this name"
+        yield Note.NOT_THERE.message("a pool at this name")
     elif stored.answered:
-        yield f"these stay as ordinary records, unchecked: {', '.join(stored.answered)}"
+        yield Message.note(
+            "addresses_stay",
+            "these stay as ordinary records, unchecked: {addresses:public}",
+            addresses=", ".join(stored.answered),
+        )

@@ -12,6 +12,7 @@ from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.needs import Need, is_denial, plain
 from dns_node.cluster.operations.secrets import PutAccount
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX
 from dns_node.features.accounts.openid.people import rules_of
 from dns_node.features.references.changed_names import ChangedNames, NameKind, ZoneMove
@@ -56,7 +57,7 @@ def follow_in_rules(draft: ReferenceDraft, changed: ChangedNames) -> None:
             for move in changed.moves:
                 _report_move(draft, holder, rules, move)
             for zone in (zone for rule in rules for zone in rule.zones if zone in deleted):
-                draft.tell(holder.need, f"{holder.label} still has a rule for the zone {zone}")
+                draft.tell(holder.need, Note.RULE_LEFT.line(holder.label, zone))
     for move in changed.moves:
         for holder, rules in _in_access_lists(draft, move):
             _report_move(draft, holder, rules, move)
@@ -82,9 +83,9 @@ def _follow(lists: _RuleLists, move: ZoneMove, now_ms: int) -> _RuleLists:
 
 def _describe_following(holder: _RuleHolder, move: ZoneMove) -> str:
     if not move.is_split:
-        return f"the rules of {holder.label} for {plain(move.target)} no longer list {move.child}"
+        return Note.RULES_DROPPED.line(holder.label, plain(move.target), move.child)
     which = "rules" if move.is_inherited else "deny rules"
-    return f"the {which} of {holder.label} for {plain(move.source)} now also cover {move.child}"
+    return Note.RULES_EXTENDED.line(which, holder.label, plain(move.source), move.child)
 
 
 def _report_move(
@@ -93,14 +94,13 @@ def _report_move(
     source, target = plain(move.source), plain(move.target)
     if not move.is_split:
         if allows_more(rules, move.target, move.source, move.child):
-            text = f"the rules of {holder.label} for {target} now apply to the names of {source}"
+            text = Note.RULES_APPLY.line(holder.label, target, source)
             draft.tell(holder.need, text)
     elif allows_more(rules, move.source, move.target, move.child):
         report = draft.warn if move.is_inherited else draft.tell
         report(
             holder.need,
-            f"{holder.label} has rights in {source} that it lacks in the new zone {target}. If it "
-            "needs them there, add the zone to its rules.",
+            Note.RIGHTS_LEFT.line(holder.label, source, target),
         )
     elif move.is_inherited:
         grants = (each for each in rules if target in each.zones and not each.is_denial)

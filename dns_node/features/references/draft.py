@@ -11,16 +11,14 @@ from dns_node.cluster.operations.needs import Need
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.config.cluster_settings import shown_value
 from dns_node.config.shared_settings import LIVE, is_in_file, read_shared, value_at
+from dns_node.diagnostics.messages import Severity, warning_line
+from dns_node.diagnostics.stored_messages import StoredWarning
 from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.rights import authorize
 from dns_node.service.changes.validation import PendingChange
 
 READ_SETTINGS: Final = Need("read")
-_UNREADABLE: Final = (
-    "warning: this change affects rules or settings that you may not read. Ask an administrator to "
-    "review them."
-)
 
 
 class ReferenceDraft:
@@ -30,7 +28,7 @@ class ReferenceDraft:
         self.change = change
         self._operations: list[Operation] = []
         self._conditions: list[Precondition] = []
-        self._remarks: dict[str, None] = {}
+        self._remarks: dict[str, Severity] = {}
         self._settings = changed_settings(change.edits.operations)
 
     def may(self, need: Need) -> bool:
@@ -51,11 +49,12 @@ class ReferenceDraft:
     def tell(self, need: Need, text: str) -> None:
         """Add *text* to the reply if the actor has the right *need*."""
         if self.may(need):
-            self._remarks[text] = None
+            self._remarks[text] = Severity.NOTE
 
     def warn(self, need: Need, text: str) -> None:
         """Add a warning to the reply. Without the right *need*, the actor gets no details."""
-        self._remarks[f"warning: {text}" if self.may(need) else _UNREADABLE] = None
+        line = warning_line(text) if self.may(need) else StoredWarning.UNREADABLE_RULES.line()
+        self._remarks[line] = Severity.WARNING
 
     def stored(self, name: str) -> str | None:
         """Return the stored text of the setting *name* after the change."""
@@ -88,7 +87,7 @@ class ReferenceDraft:
         if not self._operations and not self._remarks:
             return edits
         # The reply may be cut off, so warnings come first.
-        remarks = sorted(self._remarks, key=lambda text: not text.startswith("warning"))
+        remarks = sorted(self._remarks, key=lambda text: self._remarks[text] is Severity.NOTE)
         has_marker = self.change.snapshot.meta().schema >= DERIVED_SINCE
         marker = [Derived(tuple(remarks))] if has_marker else []
         is_lossless = all(isinstance(each, PutSetting) for each in edits.operations)

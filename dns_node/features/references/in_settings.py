@@ -9,6 +9,7 @@ from dns_node.config.local_names import LOCAL_NAMES, with_renamed_views
 from dns_node.config.patterns import matches
 from dns_node.config.secondary_servers import SecondaryServer, parse_secondary
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.answer.visibility import PUBLIC, effective_visibility
 from dns_node.features.references.changed_names import ChangedNames, NameKind, Renames, ZoneMove
 from dns_node.features.references.draft import READ_SETTINGS, ReferenceDraft
@@ -58,7 +59,7 @@ def follow_in_settings(draft: ReferenceDraft, changed: ChangedNames) -> None:
             if changed.gone[kind].keys() & {name.lower(), name.lower().removesuffix(".")}:
                 # An entry for a deleted zone does no harm, and is needed if the zone is restored.
                 report = draft.tell if kind is NameKind.ZONE else draft.warn
-                report(READ_SETTINGS, f"the setting {setting} still names the {kind.value} {name}")
+                report(READ_SETTINGS, Note.STILL_NAMED.line(setting, kind.value, name))
 
 
 def _follow_in_notify(draft: ReferenceDraft, move: ZoneMove) -> None:

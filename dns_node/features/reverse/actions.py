@@ -9,6 +9,7 @@ from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.needs import plain
 from dns_node.config.reverse_records import read_followed_zones
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import owner_key
@@ -152,7 +153,13 @@ async def put_reverse_records(call: Call[ChangeOptions, ReverseChange]) -> Answe
         return Edits(
             (put, *write_marks(marks, snapshot.meta().schema)),
             (*switches_are(snapshot, [apex]), *zones_read),
-            notes=(f"adopted {counted(len(marks), 'PTR record')}",) if wanted.adopt else (),
+            notes=(
+                Message.note(
+                    "adopted", "adopted {records:public}", records=counted(len(marks), "PTR record")
+                ),
+            )
+            if wanted.adopt
+            else (),
         )
 
     resources = Resource.setting(SETTING), Resource.zone(apex)

@@ -11,7 +11,6 @@ from dns_node.cluster.operations.conditions import KeyIs, Precondition, SettingI
 from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.derived_marks import find_mark
 from dns_node.cluster.operations.effects import Effects
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import signing_key
@@ -22,6 +21,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.reverse.marks import NewMark, marked_name, write_marks
 from dns_node.features.reverse.names import TREES, is_reverse
@@ -65,7 +65,7 @@ def check_setting(change: PendingChange) -> None:
     if (value := changed_settings(change.edits.operations).get(SETTING)) is not None:
         parse_setting(REVERSE_RECORDS, value)
         if (schema := change.snapshot.meta().schema) < REVERSE_RECORDS.since:
-            raise InputError([Problem("", too_new(REVERSE_RECORDS.since, schema))])
+            raise InputError([Problem("", Reason.TOO_NEW.message(REVERSE_RECORDS.since, schema))])
 
 
 def find_inputs(snapshot: StoreSnapshot) -> Inputs:

@@ -6,6 +6,7 @@ from itertools import islice
 from typing import Final
 
 from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.features.reverse.marks import marked_name
 from dns_node.features.reverse.plan import Plan, Step
 from dns_node.wire.names import name_text
@@ -20,17 +21,18 @@ def compose_remarks(
 ) -> Iterator[str]:
     """Yield the remarks on a change that takes these *steps* of *plan*, and leaves the number
     *postponed* to the leader. They name only records in the zones that pass *may_read*."""
-    lines = filter(None, (_describe(plan, step, may_read) for step in steps))
-    yield from _shortened(lines, "more PTR records changed")
+    changes = ((ip_address(step.address), _describe(plan, step, may_read)) for step in steps)
+    lines = (Note.PTR_CHANGED.line(str(address), how) for address, how in changes if how)
+    yield from _shortened(lines, Note.MORE_PTR_CHANGED)
     if postponed:
-        yield f"{counted(postponed, 'PTR record')} will be changed in a moment, in another revision"
+        yield Note.PTR_POSTPONED.line(counted(postponed, "PTR record"))
     missing = (
-        f"no PTR record from {ip_address(address)} to {name_text(name)}: {obstacle.value}"
+        Note.NO_PTR.line(str(ip_address(address)), name_text(name), obstacle.value)
         for address, names in sorted(plan.gained.items())
         for name in sorted(names)
         if _is_readable(plan, name, may_read) and (obstacle := plan.explain(name, address))
     )
-    yield from _shortened(missing, "more addresses got no PTR record; REVERSE show ZONE lists them")
+    yield from _shortened(missing, Note.MORE_WITHOUT_PTR)
 
 
 def offer_adoption(plan: Plan, apexes: Iterable[WireName]) -> Iterator[str]:
@@ -44,14 +46,14 @@ def describe_adoptable(count: int, zone: str, networks: Iterable[str]) -> str:
     """Return the line that says how to adopt *count* PTR records."""
     command = " ".join(("REVERSE", zone, "on", *networks, "adopt"))
     records = counted(count, "matching PTR record")
-    return f"{records} set by hand will not follow address changes; to change that: {command}"
+    return Note.PTR_BY_HAND.line(records, command)
 
 
-def _shortened(lines: Iterable[str], rest: str) -> Iterator[str]:
+def _shortened(lines: Iterable[str], rest: Note) -> Iterator[str]:
     lines = iter(lines)
     yield from islice(lines, LINES_MAX)
     if count := sum(1 for _ in lines):
-        yield f"{count:,} {rest}"
+        yield rest.line(f"{count:,}")
 
 
 def _is_readable(plan: Plan, name: WireName | None, may_read: Callable[[WireName], bool]) -> bool:
@@ -59,8 +61,8 @@ def _is_readable(plan: Plan, name: WireName | None, may_read: Callable[[WireName
 
 
 def _describe(plan: Plan, step: Step, may_read: Callable[[WireName], bool]) -> str:
-    """Return the line about *step*, or '' if there is nothing to say to this account."""
-    record, old = f"the PTR record of {ip_address(step.address)}", step.now.followed
+    """Return what *step* does to its record, or '' if there is nothing to say to this account."""
+    old = step.now.followed
     before = marked_name(plan.store.snapshot.value(step.place.key))
 
     def may_name(name: WireName | None) -> bool:
@@ -68,12 +70,12 @@ def _describe(plan: Plan, step: Step, may_read: Callable[[WireName], bool]) -> s
 
     if step.name is None:
         if old is None:
-            return f"{record} is no longer kept automatically" if may_name(None) else ""
-        return f"{record} to {name_text(old)} was removed" if may_name(old) else ""
+            return "is no longer kept automatically" if may_name(None) else ""
+        return f"to {name_text(old)} was removed" if may_name(old) else ""
     if step.name == old:
         return ""
     if not may_name(step.name):
-        return f"{record} now points to another name" if may_name(old) else ""
+        return "now points to another name" if may_name(old) else ""
     if step.name == before:
-        return f"{record} stays: it follows the address of {name_text(step.name)}"
-    return f"{record} now points to {name_text(step.name)}"
+        return f"stays: it follows the address of {name_text(step.name)}"
+    return f"now points to {name_text(step.name)}"

@@ -17,6 +17,7 @@ from dns_node.cluster.operations.conditions import SecretIs
 from dns_node.cluster.operations.keyring import Rewrite
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, unseal
 from dns_node.cluster.operations.secrets import PutSecret
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.block_layout import SECRETS_MAX
 from dns_node.dns.answer.cookies import AGE_S_MAX, FUTURE_S_MAX, SECRET_SIZE_OCTETS
@@ -203,7 +204,16 @@ class CookieSecretManager:
         answer = await self._store.change(self._actor, edits, options)
         if isinstance(answer, Done) and options.is_dry_run:
             when = "at once" if is_at_once else f"in {STAGED_S // 60} minutes"
-            return structs.replace(answer, notes=(f"the cookie secret would be replaced {when}",))
+            return structs.replace(
+                answer,
+                notes=(
+                    Message.note(
+                        "cookie_secret",
+                        "the cookie secret would be replaced {when:public}",
+                        when=when,
+                    ),
+                ),
+            )
         if isinstance(answer, Done):
             self.secrets, self._sealed = following, fresh
             self._put(following)

@@ -8,11 +8,12 @@ from msgspec import structs
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.conditions import Precondition, SecretsAre
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.members import DropTokens
 from dns_node.cluster.operations.secrets import PutKeyring
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.features.members.key_renewal import KeyRenewal
 from dns_node.features.serving import cookie_secrets
 from dns_node.service.access.rules import Need
@@ -26,11 +27,19 @@ from dns_node.service.node import NodeApi
 from dns_node.service.shell_commands import export_command
 from dns_node.store.rows import Keyring
 
-_PREVIEW = "would replace the cluster key and the cookie secret, and revoke all join tokens"
-_NO_KEY = "this node does not have the cluster key; rotate it on a voter (see MEMBER list)"
-_NO_MAJORITY = (
-    "a majority of the voters must store the new key first, and too few did; see MEMBER list, and "
-    "try again"
+_PREVIEW = Message.note(
+    "rotation_preview",
+    "would replace the cluster key and the cookie secret, and revoke all join tokens",
+)
+_NO_KEY = Message.error(
+    "no_cluster_key",
+    "this node does not have the cluster key; rotate it on a voter",
+    Hint("(see MEMBER list)"),
+)
+_NO_MAJORITY = Message.error(
+    "key_not_stored",
+    "a majority of the voters must store the new key first, and too few did",
+    Hint("; see MEMBER list, and try again", page="; try again"),
 )
 
 
@@ -47,7 +56,7 @@ class KeyRotation:
         store = self._api.store
         # Keys of an earlier, failed request are not used: they may have leaked since.
         renewal = KeyRenewal(store, self._member.keys, cookie_secrets.rewrites(store.now_ms))
-        notes: tuple[str, ...] = ()
+        notes: tuple[Message, ...] = ()
 
         async def plan() -> Edits | Answer:
             nonlocal notes
@@ -71,7 +80,7 @@ class KeyRotation:
         with self._api.store.snapshot() as snapshot:
             keyring, schema = snapshot.keyring(), snapshot.meta().schema
         if schema < SecretsAre.since:
-            return Refused.because(Code.CONFLICT, too_new(SecretsAre.since, schema))
+            return Refused.because(Code.CONFLICT, Reason.TOO_NEW.message(SecretsAre.since, schema))
         if keyring is None or keyring.voters not in self._member.keys.keys:
             return Refused.because(Code.CONFLICT, _NO_KEY)
         return keyring
@@ -85,20 +94,31 @@ class KeyRotation:
             return Refused(Code.UNAVAILABLE, error.problems)
         return prepared or Refused.because(Code.UNAVAILABLE, _NO_MAJORITY)
 
-    def _describe(self, change: PutKeyring) -> Iterator[str]:
+    def _describe(self, change: PutKeyring) -> Iterator[Message]:
         """Yield what the rotation *change* does, and what it leaves to the operator."""
         with self._api.store.snapshot() as snapshot:
             has_tokens, members = any(snapshot.tokens()), snapshot.members()
         if has_tokens:
-            yield "all join tokens are revoked; MEMBER add makes new ones"
+            yield Message.note(
+                "tokens_revoked", "all join tokens are revoked", Hint("; MEMBER add makes new ones")
+            )
         for member in members:
             if member.token and not member.fingerprint:
-                yield (
-                    f"warning: node {member.node} can still join with the token that reserved its "
-                    f"place; MEMBER remove {member.node} prevents that"
+                yield Message.warning(
+                    "token_still_valid",
+                    "node {node:word} can still join with the token that reserved its place",
+                    Hint(
+                        f"; MEMBER remove {member.node} prevents that",
+                        page="; remove that member to prevent it",
+                    ),
+                    node=member.node,
                 )
         if lost := [name for name, sealed in change.secrets if sealed is None]:
-            yield f"warning: damaged secrets were deleted: {', '.join(lost)}"
+            yield Message.warning(
+                "secrets_lost",
+                "damaged secrets were deleted: {secrets:public}",
+                secrets=", ".join(lost),
+            )
         kinds = Counter(
             name.partition(" ")[0]
             for name, sealed in change.secrets
@@ -106,7 +126,16 @@ class KeyRotation:
         )
         if kinds:
             counts = ", ".join(f"{count} {kind}" for kind, count in kinds.items())
-            yield f"secrets encrypted again, but not replaced: {counts}"
+            yield Message.note(
+                "secrets_kept",
+                "secrets encrypted again, but not replaced: {counts:public}",
+                counts=counts,
+            )
         key = change.after.voters
-        yield f"the cluster key is now {key}; export it, because new backups need it:"
-        yield f"  {export_command(self._api.launch, f'cluster-key-{key}.json')}"
+        yield Message.note(
+            "new_cluster_key",
+            "the cluster key is now {key:word}; export it, because new backups need it:",
+            key=key,
+        )
+        command = export_command(self._api.launch, f"cluster-key-{key}.json")
+        yield Message.note("export_command", "  {command:public}", command=command)

@@ -6,12 +6,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from msgspec import Raw, Struct, structs
+from msgspec import Raw, Struct
 
 from dns_node.config.cluster_settings import PRIVATE, VIEWS, shown_value
 from dns_node.config.setting_origin import find_override
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.records.edits import EditReader
 from dns_node.features.settings.arguments import is_within
@@ -32,7 +33,6 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import Changed, ChangeOptions, SetSetting
-from dns_node.service.actions.replies import Detail
 from dns_node.service.actions.results import Change, Result, submit, submit_change
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings, stored_value
 from dns_node.service.changes.answer import Answer, Done, Refused
@@ -139,12 +139,16 @@ class BareItems:
     items: list[Any]
     adding_line: str
 
-    def warnings(self, before: object) -> list[str]:
+    def warnings(self, before: object) -> list[Message]:
         """Return a warning if the items replace all of the list *before*."""
         if not isinstance(before, list) or not is_replacement(before, self.items):
             return []
         hint = f"The line that adds to it instead is: {self.adding_line}"
-        return [Detail(f"warning: this replaces the whole list. {hint}")]
+        return [
+            Message.warning("list_replaced", "this replaces the whole list.", Hint(hint)).replace(
+                is_detail=True
+            )
+        ]
 
 
 @action(right=Access.BY_CHANGE)
@@ -155,9 +159,7 @@ async def change_setting(call: Call[BareItems | None, Change]) -> Answer:
         with suppress(StoreError), call.api.store.snapshot() as snapshot:
             warnings = call.query.warnings(stored_value(snapshot, call.path["name"]))
     answer = await submit_change(call)
-    if isinstance(answer, Done):
-        return structs.replace(answer, notes=(*answer.notes, *warnings))
-    return answer
+    return answer.with_notes(*warnings) if isinstance(answer, Done) else answer
 
 
 @action(right=Need("settings"))
@@ -207,5 +209,12 @@ def apply_edit(
     after = edit_list(items, edit)
     if edit.is_added and "any" in items:
         hint = f"To allow only the others, write: SETTINGS {name} remove any"
-        return after, [f'warning: {name} has "any", which includes every address. {hint}']
+        return after, [
+            Message.warning(
+                "list_has_any",
+                '{setting:word} has "any", which includes every address.',
+                Hint(hint),
+                setting=name,
+            )
+        ]
     return after, []

@@ -17,6 +17,7 @@ from dns_node.config.shared_settings import (
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError, Problem
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import printable
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.resolver.orders import ResolverOrders
@@ -73,7 +74,7 @@ class SettingsManager:
         self._note_unreadable(self._shared)
         lines = [f"changed: {change}" for change in changes.live]
         lines += [f"takes a restart: {change}" for change in changes.restart]
-        lines += [f"warning: {warning}" for warning in self._warnings]
+        lines += [warning_line(warning) for warning in self._warnings]
         return [*lines, left] if left else lines
 
     @on(NodeEvent.CAUGHT_UP)

@@ -14,9 +14,10 @@ from dns_node.config.spellings import ascii_pattern
 from dns_node.config.typed_values import shown_json
 from dns_node.config.view_checks import find_place
 from dns_node.config.views_section import ViewSection
+from dns_node.diagnostics.messages import Message
 from dns_node.service.actions.options import bad_line
 
-Edited = tuple[list[Any], list[str]]
+Edited = tuple[list[Any], list[Message]]
 """The new list, and notes for the user about side effects."""
 
 TRANSFER_RULES: Final = "transfers.rules"
@@ -98,9 +99,19 @@ def add_rules(rules: Sequence[Any], added: Sequence[Any]) -> Edited:
     at = next((n for n, rule in enumerate(kept) if not _denies(rule)), len(kept))
     notes = []
     if count and at < len(kept):
-        notes.append("the new deny rule goes before the allow rules, since the first match decides")
+        notes.append(
+            Message.note(
+                "deny_rule_first",
+                "the new deny rule goes before the allow rules, since the first match decides",
+            )
+        )
     if count < len(added) and any(map(_denies, kept)):
-        notes.append("the new allow rule does not apply where an earlier deny rule matches")
+        notes.append(
+            Message.note(
+                "allow_rule_limited",
+                "the new allow rule does not apply where an earlier deny rule matches",
+            )
+        )
     found = [*kept[:at], *added[:count], *kept[at:]]
     return edit_list(found, EditList(TRANSFER_RULES, tuple(added[count:]), is_added=True)), notes
 
@@ -117,7 +128,7 @@ def edit_views(views: Sequence[Any], edit: EditList) -> Edited:
             views[find_view(views, one)] if isinstance(one, str) else one for one in edit.items
         )
         return edit_list(views, dataclasses.replace(edit, items=tuple(items))), []
-    found, notes = list(views), list[str]()
+    found, notes = list(views), list[Message]()
     for new in edit_list(views, edit)[len(views) :]:
         found, more = _placed([*found, new], len(found))
         notes += more
@@ -137,14 +148,27 @@ def edit_view(views: Sequence[Any], edit: EditView, followed: Mapping[str, Any])
         if items is None and edit.key in followed:
             items = followed[edit.key]
             notes.append(
-                f"the view {edit.view_name} has {edit.key} of its own now, starting from those in "
-                f"{FOLLOWED[edit.key]}; it no longer follows that setting"
+                Message.note(
+                    "view_has_own",
+                    "the view {view:word} has {key:word} of its own now, starting from those in "
+                    "{setting:word}; it no longer follows that setting",
+                    view=edit.view_name,
+                    key=edit.key,
+                    setting=FOLLOWED[edit.key],
+                )
             )
         value = edit_list(items or (), value)
     if edit.key == "name" and value != edit.view_name:
         if value in map(item_name, views):
             raise bad_line(f"There is a view {value} already.", "Choose another name.")
-        notes.append(f"the view {edit.view_name} is now called {value}, and keeps its records")
+        notes.append(
+            Message.note(
+                "view_renamed",
+                "the view {old:word} is now called {new:word}, and keeps its records",
+                old=edit.view_name,
+                new=value,
+            )
+        )
     changed = {key: each for key, each in (view | {edit.key: value}).items() if each is not None}
     found, more = _placed([*views[:number], changed, *views[number + 1 :]], number)
     return found, notes + more
@@ -167,7 +191,12 @@ def _placed(views: list[Any], number: int) -> Edited:
     place = find_place(sections, number) if len(sections) == len(views) else number
     if place == number:
         return views, []
-    note = f"the view {sections[number].name} goes before {sections[place].name}, which is wider"
+    note = Message.note(
+        "view_placed",
+        "the view {view:word} goes before {other}, which is wider",
+        view=sections[number].name,
+        other=sections[place].name,
+    )
     return [*views[:place], views[number], *views[place:number], *views[number + 1 :]], [note]
 
 

@@ -9,6 +9,7 @@ from msgspec import Struct
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.recursion import RouteSection
 from dns_node.config.typed_values import ParseContext, Shape
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.settings.actions import change_list, value_in_force
@@ -95,7 +96,17 @@ def _edit_general(call: Call[RouteQuery, RouteEdit], draft: SettingsDraft) -> Ed
     draft.require_stored(ROUTES)
     views = value_in_force(call.api, draft.snapshot, VIEWS)
     names = ", ".join(each["name"] for each in views if each.get("routes") is not None)
-    notes = [f"this does not apply in views with their own routes: {names}"] if names else []
+    notes = (
+        [
+            Message.note(
+                "views_have_routes",
+                "this does not apply in views with their own routes: {views}",
+                views=names,
+            )
+        ]
+        if names
+        else []
+    )
     return _edited(draft[ROUTES], call.query, call.body), notes
 
 
@@ -106,8 +117,13 @@ def _edit_in_view(call: Call[RouteQuery, RouteEdit], draft: SettingsDraft) -> Ed
     if routes is None:
         routes = value_in_force(call.api, draft.snapshot, ROUTES)
         notes.append(
-            f"the view {name} has its own routes now, starting from a copy of the general ones; "
-            f"to follow those again, write VIEW set {name} routes default"
+            Message.note(
+                "view_has_routes",
+                "the view {view:word} has its own routes now, starting from a copy of the general "
+                "ones",
+                Hint(f"; to follow those again, write VIEW set {name} routes default"),
+                view=name,
+            )
         )
     edit = EditView(name, "routes", _edited(routes, call.query, call.body))
     return edit_view(views, edit, {})[0], notes
@@ -129,7 +145,9 @@ def _edited(routes: Sequence[dict[str, Any]], wanted: RouteQuery, edit: RouteEdi
 def _require_unused(routes: Sequence[dict[str, Any]], suffix: str) -> None:
     if any(_is_same(each["suffix"], suffix) for each in routes):
         what = f"There is a route for {suffix} already."
-        raise ActionError.of(Code.ALREADY_EXISTS, what, "ROUTE set changes its servers.")
+        raise ActionError.of(
+            Code.ALREADY_EXISTS, what, Hint("ROUTE set changes its servers.", page="Edit that one.")
+        )
 
 
 def _is_same(one: str, other: str) -> bool:
@@ -141,5 +159,5 @@ def _missing(wanted: RouteQuery, known: Sequence[str]) -> ActionError:
     what = f"There is no route for {wanted.suffix}"
     if wanted.view:
         return ActionError.of(Code.NOT_FOUND, f"{what} in the view {wanted.view}.", near)
-    hint = near or "ROUTE list shows them; the route of a view needs view=NAME."
+    hint = near or Hint("ROUTE list shows them; the route of a view needs view=NAME.")
     return ActionError.of(Code.NOT_FOUND, f"{what}.", hint)

@@ -7,17 +7,17 @@ context, and validates every change of a setting, from any interface, including 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import parse_setting, value_schema
 from dns_node.config.ineffective import find_caused_warnings, find_ineffective, find_new_warnings
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import LIVE, in_force
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Message
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.features.accounts.openid.people import find_bad_roles, rules_of
 from dns_node.service.access.rule_warnings import find_late_denials, find_rule_warnings
 from dns_node.service.access.rules import find_bad_rules
-from dns_node.service.changes.consequences import IneffectiveSetting
 from dns_node.service.changes.validation import (
     AcceptedChange,
     Occasion,
@@ -80,7 +80,7 @@ def check_settings(change: PendingChange) -> None:
         else:
             problems += find_new_warnings(name, snapshot.setting(name), value)
             if (needed := value_schema(LIVE[name], value)) > (schema := snapshot.meta().schema):
-                problems.append(Problem("", too_new(needed, schema)))
+                problems.append(Problem("", Reason.TOO_NEW.message(needed, schema)))
     if not problems:
         # Ignore the overrides in this node's file, because other nodes may not have them.
         shared = replace(settings, given=())
@@ -94,8 +94,8 @@ def check_settings(change: PendingChange) -> None:
 
 
 @warning(Occasion.SETTINGS_CHANGED, order=20)
-def warn_of_ineffective_settings(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+def warn_of_ineffective_settings(change: AcceptedChange) -> Iterator[Message]:
     """Yield the settings that have no effect because of *change*."""
     previous = {each.key: each.before for each in change.history.settings} if change.history else {}
     for each in find_caused_warnings(change.settings, dict(change.snapshot.settings()), previous):
-        yield IneffectiveSetting(str(each))
+        yield each.as_warning("ineffective_setting")

@@ -17,6 +17,7 @@ from dns_node.config.setting_origin import config_path, find_override
 from dns_node.config.shared_settings import ALL, is_in_file
 from dns_node.config.typed_values import read_loosely
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.messages import warning_line
 from dns_node.features.settings import actions
 from dns_node.features.settings.arguments import (
     FILE_KEYS,
@@ -268,7 +269,9 @@ def _render_change(answer: Answer, call: Call) -> VerbReply:
     reply = reply_to(answer, f"setting {name}", options_of(call))
     if reply.exit_status != DONE or not is_in_file(call.api.settings, name):
         return reply
-    what = f"warning: the configuration file of this node has {name} too, and takes precedence here"
+    what = warning_line(
+        f"the configuration file of this node has {name} too, and takes precedence here"
+    )
     return replace(reply, lines=(what, *reply.lines))
 
 

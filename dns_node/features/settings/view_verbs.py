@@ -9,6 +9,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.countries import country as country_shape
 from dns_node.config.stored_views import view_names
 from dns_node.config.typed_values import client_network
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
@@ -96,8 +97,14 @@ async def create_view(call: Call[object, dict[str, list[str]]]) -> Answer:
         if entry.keys().isdisjoint(_CLIENT_KEYS):
             entry["devices"] = []  # Only a view for devices may be empty.
             hints.append(
-                f"the view has no clients yet; write VIEW set {name} networks add NETWORK, "
-                f"or DEVICE add NAME ADDRESS view={name}"
+                Message.note(
+                    "view_empty",
+                    "the view has no clients yet",
+                    Hint(
+                        f"; write VIEW set {name} networks add NETWORK, or DEVICE add NAME ADDRESS "
+                        f"view={name}"
+                    ),
+                )
             )
         views, notes = edit_views(draft[VIEWS], EditList(VIEWS, (entry,), is_added=True))
         return views, notes + hints

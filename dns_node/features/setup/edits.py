@@ -11,6 +11,7 @@ from dns_node.config.list_passwords import hide_password
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.setting_origin import find_override
 from dns_node.config.shared_settings import find_setting
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.edits import is_same_list
@@ -89,9 +90,22 @@ class SetupEditor:
         servers = self._items(UPSTREAMS) if is_forwarding else ["the root servers"]
         labels = (list_label(hide_password(each)) for each in lists)
         self._draft.notes += [
-            f"may ask: {', '.join(networks)}",
-            *([f"answers come from: {', '.join(servers)}"] if is_choosing else []),
-            *(f"block list: {label}" for label in labels),
+            Message.note("clients", "may ask: {networks:public}", networks=", ".join(networks)),
+            *(
+                [
+                    Message.note(
+                        "upstreams",
+                        "answers come from: {servers:public}",
+                        servers=", ".join(servers),
+                    )
+                ]
+                if is_choosing
+                else []
+            ),
+            *(
+                Message.note("block_list", "block list: {label:public}", label=label)
+                for label in labels
+            ),
         ]
 
     def allow(self, networks: Sequence[str]) -> None:
@@ -101,8 +115,12 @@ class SetupEditor:
             self._add_networks(name, items)
         if public := [each for each in items if each != CONNECTED and not is_private(each)]:
             self._draft.notes.append(
-                f"warning: these networks are not private, so check that they are yours: "
-                f"{', '.join(public)}"
+                Message.warning(
+                    "public_networks",
+                    "these networks are not private, so check that they are yours: "
+                    "{networks:public}",
+                    networks=", ".join(public),
+                )
             )
 
     def ignore(self, networks: Sequence[str]) -> None:

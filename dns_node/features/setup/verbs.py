@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Annotated, Final
 
+from dns_node.diagnostics.messages import warning_line
 from dns_node.features.blocking.catalog import CATALOG
 from dns_node.features.setup.actions import ClientNetworks, Setup, SetupActions
 from dns_node.features.setup.edits import FIRST_LIST, NO_UPSTREAM, PROVIDERS, AdBlocking
@@ -108,7 +109,7 @@ def _render_change(answer: Answer, call: Call) -> VerbReply:
 
 
 def _render_setup(found: Setup, call: Call) -> Iterator[str]:
-    yield from (f"warning: {each.describe()}" for each in found.refused)
+    yield from (warning_line(each.describe()) for each in found.refused)
     if not found.is_blocking:
         yield "What is this node for?" if found.is_first_run else "You can set up:"
         ads = "SETUP ads" if found.networks else "SETUP ads NETWORK"

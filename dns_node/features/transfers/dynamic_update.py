@@ -1,5 +1,7 @@
 """Applies dynamic updates (RFC 2136) serializably, and each at most once."""
 
+from dataclasses import replace
+
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
@@ -42,14 +44,18 @@ def _outcome_of(answer: Answer, view_name: str) -> ExchangeOutcome:
     match answer:
         case Done():
             warnings = (
-                line
+                warning.facts
                 for each in answer.consequences
                 if isinstance(each, RecordsUnanswered | WildcardHidden | NewMistake)
                 and each.view_name in ("", view_name)  # Do not reveal other views.
-                for line in ([each.text] if isinstance(each, NewMistake) else describe_hiding(each))
+                for warning in (
+                    [replace(each, view_name="").message]
+                    if isinstance(each, NewMistake)
+                    else describe_hiding(each)
+                )
             )
-            # An Extended DNS Error has room for one sentence; the log has the rest.
-            return ExchangeOutcome(NOERROR, next(warnings, "").partition(". ")[0])
+            # An Extended DNS Error has no room for the hint; the log has it.
+            return ExchangeOutcome(NOERROR, next(warnings, "").removesuffix("."))
         case Refused():
             rcode, info = _RCODES.get(answer.code, (REFUSED, OTHER_ERROR))
             return ExchangeOutcome(answer.rcode or rcode, " ".join(answer.reasons), info)

@@ -104,7 +104,7 @@ def plan(
         loss = Loss(len(members), sum(each == catalog for each in present.values()))
         problem = None if is_quiet else check_mass_removal(loss, percent)
         if problem is not None:
-            found.problems[name_text(catalog)] = problem.what.rstrip(".")
+            found.problems[name_text(catalog)] = str(problem.what).rstrip(".")
         if is_quiet or problem is not None:
             found.listed |= {apex: owned[apex].with_primary_serial(None) for apex in members}
         else:

@@ -23,17 +23,12 @@ from dns_node.config.stored_views import (
     view_names,
 )
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Message, Severity
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.consequences import (
-    Consequence,
-    IneffectiveSetting,
-    KeyMoved,
-    UnknownKey,
-    ViewHasRecords,
-)
+from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import (
     AcceptedChange,
@@ -50,6 +45,8 @@ from dns_node.wire.names import ancestors, is_subdomain, name_text
 from dns_node.wire.rrset import WireName
 
 ZONES_NAMED = 10
+_UPDATE_KEY_MOVED = "update_key_moved"
+_VIEW_HAS_RECORDS = "view_has_records"
 _UPDATING = frozenset(("update", "apex", "all"))
 
 
@@ -96,14 +93,14 @@ def _find_exposure(
     if problem := _find_opened(snapshot, after, operations):
         yield problem
     for moved in _find_moved_keys(snapshot, snapshot.setting(VIEWS), after):
-        if moved.may_update:
+        if moved.code == _UPDATE_KEY_MOVED:
             hint = "Keep it there, revoke its right to update first, or force the change."
-            yield Problem(VIEWS, f"{moved.effect}.", hint)
+            yield Problem(VIEWS, moved.replace(severity=Severity.ERROR, hint="."), hint)
 
 
 def _find_moved_keys(
     snapshot: StoreSnapshot, before: str | None, after: str | None
-) -> Iterator[KeyMoved]:
+) -> Iterator[Message]:
     homes, renamed = key_views(after), renamed_views(before, after)
     for key, view_name in key_views(before).items():
         if homes.get(key) != renamed.get(view_name, view_name) and (
@@ -112,7 +109,18 @@ def _find_moved_keys(
             may_update = any(
                 rule.verbs & _UPDATING for rule in known_rules(account.rules) if not rule.is_denial
             )
-            yield KeyMoved(key, view_name, homes.get(key, ""), may_update)
+            text = "the key {key} leaves the view {view}: from then on it {effect}"
+            effect = _describe_key_use(homes.get(key, ""), may_update)
+            code = _UPDATE_KEY_MOVED if may_update else "key_moved"
+            yield Message.warning(code, text, key=key, view=view_name, effect=effect)
+
+
+def _describe_key_use(view_name: str, may_update: bool) -> str:
+    if may_update:
+        return "updates and queries the " + (
+            f"view {view_name}" if view_name else "public base zones"
+        )
+    return "queries the view " + (view_name or "that matches the client's address")
 
 
 def _find_opened(
@@ -126,7 +134,12 @@ def _find_opened(
     if not names:
         return None
     more = f" and {len(names) - ZONES_NAMED} more" if len(names) > ZONES_NAMED else ""
-    what = f"this would make private zones public: {', '.join(names[:ZONES_NAMED])}{more}."
+    what = Message.error(
+        "private_zones_opened",
+        "this would make private zones public: {zones}{more:public}.",
+        zones=", ".join(names[:ZONES_NAMED]),
+        more=more,
+    )
     return Problem(VIEWS, what, "List them in the zones of a view, or force the change.")
 
 
@@ -136,12 +149,16 @@ def preview_view_effects(change: AcceptedChange) -> Iterator[Consequence]:
     ignores the records of renamed views, which have not moved yet."""
     renamed = find_renamed(change.snapshot, change.command.operations)
     for each in warn_of_view_effects(change):
-        if not (isinstance(each, ViewHasRecords) and each.view_name in renamed):
+        if not (
+            isinstance(each, Message)
+            and each.code == _VIEW_HAS_RECORDS
+            and each.values["view"] in renamed
+        ):
             yield each
 
 
 @warning(Occasion.SETTINGS_CHANGED, order=10)
-def warn_of_view_effects(change: AcceptedChange) -> Iterator[Consequence]:
+def warn_of_view_effects(change: AcceptedChange) -> Iterator[Message]:
     """Yield warnings about a change of `views`: keys that leave their view, new keys without an
     account, removed views that still have records, and names under new private zones that remain
     public."""
@@ -156,17 +173,29 @@ def warn_of_view_effects(change: AcceptedChange) -> Iterator[Consequence]:
         known = key_views(diff.before)
         for key, view_name in key_views(diff.after).items():
             if key not in known and snapshot.account(key) is None:
-                yield UnknownKey(key, view_name)
+                yield Message.warning(
+                    "unknown_key",
+                    "the view {view:word} lists the key {key:word}, but there is no such account; "
+                    "updates with a key that no view lists change the public base zones",
+                    view=view_name,
+                    key=key,
+                )
         kept = view_names(diff.after)
         gone = [name for name in view_names(diff.before) if name not in kept]
         with_overlays = [zone for zone in snapshot.zones() if zone[1].overlays] if gone else []
         for name in gone:
             if apexes := tuple(apex for apex, header in with_overlays if header.overlay(name)):
-                yield ViewHasRecords(name, apexes)
+                yield Message.warning(
+                    _VIEW_HAS_RECORDS,
+                    "the view {view:word} is gone, but still has records in {zones:zone}; no "
+                    "client gets them until it is back",
+                    view=name,
+                    zones=tuple(map(name_text, apexes)),
+                )
 
 
 @warning(Occasion.ZONES_CHANGED)
-def warn_of_public_names(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+def warn_of_public_names(change: AcceptedChange) -> Iterator[Message]:
     """Yield warnings if the whole zones that *change* has loaded publish names that belong to a
     private zone."""
     snapshot, made = change.snapshot, change.command
@@ -183,7 +212,7 @@ def warn_of_public_names(change: AcceptedChange) -> Iterator[IneffectiveSetting]
 
 def _find_public_children(
     snapshot: LmdbSnapshot, private: frozenset[WireName], apex: WireName
-) -> Iterator[IneffectiveSetting]:
+) -> Iterator[Message]:
     for child, _ in filter(None, snapshot.search_zones(b"", apex)):
         if not is_subdomain(child, apex):
             return
@@ -191,16 +220,19 @@ def _find_public_children(
             yield _public_child(child, apex)
 
 
-def _public_child(child: WireName, apex: WireName) -> IneffectiveSetting:
-    return IneffectiveSetting(
-        f"the zone {name_text(child)} is public, although {name_text(apex)} is private. To make it "
-        "private too, add it to the zones of the view."
+def _public_child(child: WireName, apex: WireName) -> Message:
+    return Message.warning(
+        "public_child",
+        "the zone {child:name} is public, although {zone:name} is private. To make it private too, "
+        "add it to the zones of the view.",
+        child=name_text(child),
+        zone=name_text(apex),
     )
 
 
 def _find_public_records(
     snapshot: LmdbSnapshot, private: frozenset[WireName], apex: WireName
-) -> Iterator[IneffectiveSetting]:
+) -> Iterator[Message]:
     """Yield a warning if a public zone has records at or below the private zone at *apex*."""
     above = ZoneVisibility().hiding(private).zones_for(snapshot, PUBLIC).enclosing_zone(apex)
     if above is None:
@@ -208,9 +240,12 @@ def _find_public_records(
     zone_id = above[1].zone_id
     first = apex if snapshot.node(zone_id, apex) else snapshot.successor(zone_id, apex)
     if first is not None and is_subdomain(first, apex):
-        yield IneffectiveSetting(
-            f"the public zone {name_text(above[0])} has records at or below the private zone "
-            f"{name_text(apex)}, such as those of {name_text(first)} Everybody still gets them. "
-            f"If they are private, move them from {name_text(above[0])} into a zone "
-            f"{name_text(apex)}"
+        yield Message.warning(
+            "public_records",
+            "the public zone {zone:name} has records at or below the private zone {private:name}, "
+            "such as those of {owner:found} Everybody still gets them. If they are private, move "
+            "them from {zone:name} into a zone {private:name}",
+            zone=name_text(above[0]),
+            private=name_text(apex),
+            owner=name_text(first),
         )

@@ -13,6 +13,7 @@ from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.apex import candidate_apex
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import SourceKey
@@ -81,12 +82,14 @@ def check_private_names(change: PendingChange) -> None:
             f"{name_text(owner)} would be published in the zone above {name}, which the setting "
             "views lists as private but which does not exist yet."
         )
-        hint = f"Create the zone {name} first, or take it out of the setting."
+        hint: str | Hint = f"Create the zone {name} first, or take it out of the setting."
         if needs_delegation:
-            hint = (
+            hint = Hint(
                 "The zone above is signed, so it needs a delegation, which its clients can see. "
                 f"First write ADD: {name} NS SERVER. To keep the name secret too, take it out of "
-                "the setting, and add the records with view=NAME."
+                "the setting, and add the records with view=NAME.",
+                page=f"The zone above is signed, so first add NS records for {name} there. Its "
+                "clients can see them.",
             )
         raise InputError([Problem("", what, hint)])
 

@@ -19,6 +19,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.pool import compose_pool, parse_pool
 from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
@@ -104,9 +105,26 @@ def _find_conflicts(
     in_file = {each.name for each in settings.views} if is_in_file(settings, VIEWS) else set()
     for old, new in names.items():
         if old in in_file:
-            what = f"this node's configuration file has the view {old}, which would lose its data."
+            what = Message.error(
+                "view_in_file",
+                "this node's configuration file has the view {view:word}, which would lose its "
+                "data.",
+                view=old,
+            )
             yield Problem(VIEWS, what, "Remove views from the file first.")
         left = [apex for apex, header in zones.items() if header.overlay(new)]
         if left and any(header.overlay(old) for header in zones.values()):
-            what = f"the zone {name_text(left[0])} still has records for an earlier view {new}."
-            yield Problem(VIEWS, what, f"Choose another name, or run ZONE remove view={new}")
+            what = Message.error(
+                "view_has_records",
+                "the zone {zone:zone} still has records for an earlier view {view:word}.",
+                zone=name_text(left[0]),
+                view=new,
+            )
+            yield Problem(
+                VIEWS,
+                what,
+                Hint(
+                    f"Choose another name, or run ZONE remove view={new}",
+                    page="Choose another name.",
+                ),
+            )

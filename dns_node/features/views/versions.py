@@ -19,6 +19,7 @@ from dns_node.cluster.operations.settings import zone_limits
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.stored_messages import in_view
 from dns_node.dns.zone.check import ZoneFinding, ZoneLimits, check_node
 from dns_node.dns.zone.differences import merge
 from dns_node.dns.zone.nsec_chain import without_signing
@@ -43,7 +44,7 @@ def check_view_versions(change: PendingChange, command: Command) -> None:
     if not any(_may_break_rules(snapshot, each) for each in operations):
         return
     problems = [
-        Problem("", f"in the view {overlay.overlay.name}, {finding.text}")
+        Problem("", in_view(overlay.overlay.name, finding.message))
         for zone in evaluate(snapshot, command)[1].zones
         for overlay in zone.overlays
         if overlay.overlay.name != POOLS

@@ -11,6 +11,7 @@ from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.note_keys import ACKNOWLEDGED_SINCE, acknowledgement_key
 from dns_node.cluster.operations.note_values import parse_note
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.zone_checks.findings import Acknowledgement, Finding, host_text
@@ -36,7 +37,7 @@ def require_zone(snapshot: StoreSnapshot, apex: WireName) -> ZoneHeader:
     """Return the header of the zone at *apex*; raises ActionError if there is no such zone."""
     if (header := snapshot.zone(apex)) is None:
         what = f"There is no zone {host_text(apex)}."
-        raise ActionError.of(Code.NOT_FOUND, what, "ZONE list shows the zones.")
+        raise ActionError.of(Code.NOT_FOUND, what, Hint("ZONE list shows the zones."))
     return header
 
 

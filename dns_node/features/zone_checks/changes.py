@@ -55,15 +55,17 @@ def find_new_mistakes(change: RecordChange) -> Iterator[NewMistake]:
         views = (each for each in zone.overlays if each.edited and each.name != POOLS)
         seen: set[Finding] = set()
         for view in (None, *views):
-            for each in _find_in_zone(change, zone, view, has_wildcards):
+            for rrset, each in _find_in_zone(change, zone, view, has_wildcards):
                 if each not in seen:
                     seen.add(each)
-                    yield NewMistake(zone.apex, each.text, each.hint, view.name if view else "")
+                    view_name = view.name if view else ""
+                    pointing = rrset if each.part == "targets" else None
+                    yield NewMistake(zone.apex, each.text, each.hint, view_name, pointing)
 
 
 def _find_in_zone(
     change: RecordChange, zone: ZoneDiff, view: OverlayDiff | None, has_wildcards: bool
-) -> Iterator[Finding]:
+) -> Iterator[tuple[tuple[WireName, int], Finding]]:
     apex, diffs = zone.apex, view.edited[:RRSETS_MAX] if view else _differences(change, zone)
     owners = [each.owner for each in diffs if each.after and _is_examined(apex, each)]
     targets = [each.owner for each in diffs if _may_break_references(apex, each, has_wildcards)]
@@ -77,7 +79,7 @@ def _find_in_zone(
         for rrtype in after.node_at(apex, owner):
             if (owner, rrtype) != skipped and (found := _mistakes(after, owner, rrtype)):
                 known = set(_mistakes(before, owner, rrtype))
-                yield from (each for each in found if each not in known)
+                yield from (((owner, rrtype), each) for each in found if each not in known)
 
 
 def _differences(change: RecordChange, zone: ZoneDiff) -> list[RRsetDiff]:

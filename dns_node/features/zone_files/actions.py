@@ -1,12 +1,13 @@
 """Actions that create or replace a zone from an uploaded zone file or from a template."""
 
 from dataclasses import replace
-from typing import Any, BinaryIO
+from typing import Any, BinaryIO, Final
 
 from msgspec import structs
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import describe_owner, is_upload, owner_of
 from dns_node.features.delegations.actions import delegate
@@ -17,7 +18,7 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call, Upload
-from dns_node.service.actions.errors import ActionError, from_answer, items_of
+from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import (
     Changed,
     ChangeOptions,
@@ -25,7 +26,6 @@ from dns_node.service.actions.messages import (
     ProblemItem,
     ViewOptions,
 )
-from dns_node.service.actions.replies import describe_consequence
 from dns_node.service.actions.results import changed, options_of
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.compose import serial_floor, zone_template
@@ -51,6 +51,9 @@ def _to_create_zone(call: Call[object, NewZone]) -> list[Need]:
     return [Need("create", plain(_read_names(call.body)[0]))]
 
 
+_TEMPLATE: Final = "/template"
+
+
 class ZoneUploads:
     """API actions that load an uploaded zone file."""
 
@@ -71,7 +74,7 @@ class ZoneUploads:
         apex, servers = _read_names(body)
         if body.file is not None and body.template is not None:
             item = ProblemItem(
-                "A zone is made from a file or from a template, not both.", "/template"
+                "A zone is made from a file or from a template, not both.", _TEMPLATE
             )
             raise ActionError(Code.INVALID, item)
         with call.api.store.snapshot() as snapshot:
@@ -83,12 +86,12 @@ class ZoneUploads:
             if body.delegate and not servers:
                 servers = find_parent_servers(snapshot, apex, call.api.settings)
         text, notes = _fill_template(call, apex, servers) if body.file is None else (body.file, [])
-        pointer = "/template" if body.file is None else "/file"
+        pointer = _TEMPLATE if body.file is None else "/file"
         # Another client may create the zone concurrently.
         beside = Edits((), (ZoneIs(apex, None),))
         load = self._load_delegated if body.delegate else self.load_zone
         made = await load(call, apex, text, pointer, beside=beside)
-        made.notes += notes
+        made.add(*notes)
         return made
 
     async def _load_delegated(
@@ -151,20 +154,27 @@ class ZoneUploads:
         """Replace the contents of the zone *apex* with the zone file *text*. Problems are reported
         at the JSON *pointer*; *more* is passed to `ManagedFiles.load_text`."""
         options = structs.replace(options_of(call, call.query), is_measured=True)
+        if pointer == _TEMPLATE:
+            options = structs.replace(options, reason=options.reason or "new zone")
         report = await self._files.load_text(apex, text, options, call.actor, call.progress, **more)
         if report.problems:
-            raise ActionError(Code.CONFLICT, *items_of(report.problems, pointer))
+            raise ActionError(Code.CONFLICT, *report.problems, pointer=pointer)
         if not report.answers:
             with call.api.store.snapshot() as snapshot:
                 return Changed(snapshot.revision(), False)
         reply = changed(report.answers[0])
-        reply.notes += map(str, report.warnings)
+        for each in report.warnings:
+            # The user never sees the lines of a file that is made from a template.
+            shown = structs.replace(each, where="") if pointer == _TEMPLATE else each
+            reply.add(shown.as_warning("zone_file"))
+            if call.options is None or pointer != _TEMPLATE:
+                reply.notes[-1] = str(each)  # Over HTTP, these have a line number as their prefix.
         return reply
 
 
 def _fill_template(
     call: Call[object, NewZone], apex: WireName, servers: tuple[str, ...]
-) -> tuple[str, list[str]]:
+) -> tuple[str, list[Message]]:
     """Return the zone file generated from the request's template and the optional name *servers*,
     and notes for the reply."""
     settings, name = call.api.settings, call.body.template
@@ -174,7 +184,7 @@ def _fill_template(
     name = DEFAULT if name is None else name
     if name not in templates:
         what = f"There is no template {name[:80]}."
-        item = ProblemItem(what, "/template", f"Known templates: {', '.join(templates)}.")
+        item = ProblemItem(what, _TEMPLATE, f"Known templates: {', '.join(templates)}.")
         raise ActionError(Code.INVALID, item)
     store, may_ask = call.api.store, not is_local(apex, settings)
     own = find_own_servers(apex, templates[name], settings)
@@ -184,5 +194,4 @@ def _fill_template(
     text = compose_zone_file(apex, templates[name], settings, chosen, serial=serial)
     if own or not may_ask:
         return text, []
-    found = evaluate_servers((apex,), zone_template(apex, chosen).ns.rdatas, settings)
-    return text, [line for each in found for line in describe_consequence(each)]
+    return text, [*evaluate_servers((apex,), zone_template(apex, chosen).ns.rdatas, settings)]

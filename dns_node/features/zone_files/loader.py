@@ -280,7 +280,7 @@ class Loader:
                 part = structs.replace(part, zones=zones)
             load.findings.add_answer(read.key.path, part)
             if isinstance(answer, Done):
-                answer = structs.replace(answer, consequences=())  # Report them once per batch.
+                answer = structs.replace(answer, notes=(), consequences=())  # Once per batch.
         return True
 
     async def _import_one(self, read: ReadZone, load: LoadRun, propose: Propose) -> None:
@@ -292,7 +292,7 @@ class Loader:
             )
         try:
             for tries_left in reversed(range(TRIES_MAX)):
-                if read.plan.warning is not None:
+                if read.plan.warning and read.plan.warning not in report.warnings:
                     report.warnings.append(read.plan.warning)
                 if read.plan.problem is not None:
                     report.add_problems(path, read.plan.problem)

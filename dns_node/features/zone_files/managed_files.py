@@ -321,12 +321,13 @@ def _without_path(problem: Problem, path: str) -> Problem:
     """Return *problem* with its line number but without *path*, which the uploader never saw."""
     where = problem.where.replace(f"{path}:", "line ").replace(path, "")
     what = (
-        problem.what.removeprefix(f"{path}: ")
+        str(problem.what)
+        .removeprefix(f"{path}: ")
         .replace(f"{path}:", "line ")
         .replace(path, "the file")
         .replace(f"{os.path.dirname(path)}/", "")
     )
-    hint = HINT if isinstance(problem, NeedsForce) and path in problem.hint else problem.hint
+    hint = HINT if isinstance(problem, NeedsForce) and path in str(problem.hint) else problem.hint
     return Problem(where, what.replace(os.path.dirname(path), "here"), hint)
 
 

@@ -257,7 +257,8 @@ class ZoneFileReader:
             what = f"it can't be read ({type(error).__name__}: {error}); please report this."
             report.add_problems(path, Problem(path, what))
             return []
-        warnings = tuple(Problem("", line) for contents in zones for line in contents.warnings)
+        warnings = tuple(each for contents in zones for each in contents.warnings)
+        report.warned.update(*(contents.warned for contents in zones))
         report.warnings += warnings
         load.read[path] = tuple(contents.origin for contents in zones)
         found = [self._plan(path, contents, load) for contents in zones]

@@ -3,9 +3,13 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from msgspec import structs
+
 from dns_node.diagnostics.errors import Problem
 from dns_node.service.changes.answer import Answer, Done, Refused
+from dns_node.service.changes.consequences import Consequence, NewMistake, RecordsUnanswered
 from dns_node.service.changes.extent import Extent
+from dns_node.wire.rrset import WireName
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +49,13 @@ class Findings:
     refusal: Refused | None = None
     loaded: int = 0
     extent: Extent | None = None
+    warned: set[tuple[WireName, int]] = field(default_factory=set)
+    """The RRsets that *warnings* are about, so that no answer repeats them."""
+
+    def _is_news(self, found: Consequence) -> bool:
+        if isinstance(found, NewMistake):
+            return found.pointing not in self.warned
+        return not (isinstance(found, RecordsUnanswered) and found.example in self.warned)
 
     def add_problems(self, path: str, *problems: Problem) -> None:
         """Add *problems* that keep the file at *path* from being loaded."""
@@ -53,6 +64,9 @@ class Findings:
 
     def add_answer(self, path: str, answer: Answer) -> None:
         """Add the *answer* to a change proposed for the file at *path*."""
+        if isinstance(answer, Done):
+            news = tuple(filter(self._is_news, answer.consequences))
+            answer = structs.replace(answer, consequences=news)
         self.answers.append(answer)
         self.loaded += isinstance(answer, Done)
         if isinstance(answer, Done):

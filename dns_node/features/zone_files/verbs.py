@@ -13,6 +13,7 @@ from msgspec import structs
 
 from dns_node.config.reload import reread
 from dns_node.diagnostics.errors import InputError, NeedsForce, NeedsReplace, StoreError
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.delegations.state import offer_delegation
 from dns_node.features.zone_files.managed_files import ManagedFiles
@@ -261,7 +262,7 @@ async def reply_to_load(
     lines = [
         *(f"the configuration stays as it was: {each}" for each in report.configuration_problems),
         *report.settings,
-        *(f"warning: {warning}" for warning in report.warnings),
+        *(warning_line(warning) for warning in report.warnings),
         *map(str, report.problems),
         *describe_extent(report.extent),
         *(line for reply in replies for line in reply.lines),
@@ -292,4 +293,4 @@ def _reply_to_import(answer: Answer, subject: str, options: Options) -> VerbRepl
         return reply_to(answer, subject, options)
     more = " (dry run: nothing was changed)" if options.is_dry_run else ""
     what = f"revision {answer.revision} records the new contents of the file"
-    return VerbReply((*answer.notes, f"OK nothing to change in the zone; {what}{more}"))
+    return VerbReply((*map(str, answer.notes), f"OK nothing to change in the zone; {what}{more}"))

@@ -6,7 +6,7 @@ from functools import partial
 from dns_node.cluster.operations.settings import zone_limits
 from dns_node.config.nodes import ZoneFile
 from dns_node.config.schema import Settings
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.file_formats import read_zone_file
 from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget
@@ -32,7 +32,7 @@ async def load_view_file(
         zone = await store.plan(actor.name, partial(_read, settings, file, zone_dir))
     except InputError as error:
         return LoadReport(problems=tuple(error.problems))
-    findings = Findings([Problem("", line) for line in zone.warnings])
+    findings = Findings(list(zone.warnings), warned=zone.warned)
     answer = await load_view(
         store, settings, actor, options, zone.origin, view_name, zone.nodes, note_progress
     )

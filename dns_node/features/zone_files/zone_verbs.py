@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import Annotated, Final
 
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.diagnostics.messages import warning_line
 from dns_node.dns.zone.entered_names import read_zone_name
 from dns_node.dns.zone.owner import Owner, Secondary, compose_owner, is_upload
 from dns_node.features.records.change_verbs import change_records
@@ -158,7 +159,7 @@ def _explain_host(error: Exception, call: Call[object, messages.NewZone]) -> Ver
     if not node or NS in node:
         return None
     reasons = (f"{each.detail} {each.cure}".strip() for each in error.problems)
-    caution = f"warning: a zone would hide the records of {name} For a host, ADD: is enough."
+    caution = warning_line(f"a zone would hide the records of {name} For a host, ADD: is enough.")
     return VerbReply((caution, *refused(name, *reasons).lines), REFUSED)
 
 
@@ -190,8 +191,7 @@ def _grant_facts(grants: messages.ZoneGrants) -> dict[str, str]:
 
 def _render_created(made: messages.Changed, call: Call) -> Iterator[str]:
     yield from (f"  {line}" for line in (made.extent.first if made.extent else ()))
-    # Line numbers refer to the generated zone file, which the user never sees.
-    yield from (re.sub(r"^line \d+: ", "warning: ", note) for note in made.notes)
+    yield from made.notes
     serials = ", ".join(f"{zone.name} serial {zone.serial}" for zone in made.zones)
     late = ", ".join((*made.not_visible_on, *made.unreachable))
     more = f"; not yet visible on: {late}" if late else ""

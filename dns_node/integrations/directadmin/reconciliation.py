@@ -53,5 +53,5 @@ def compare(memory: Memory, owned: Owned, listed: frozenset[WireName], percent: 
     now = Memory(is_reviewed=True, missing=missing)
     # Guard even a single zone: the list may have come from the wrong server.
     if guarded := check_mass_removal(Loss(len(missing), len(owned)), percent, zones_min=1):
-        return Finding(now, missing=new, problem=guarded.what.rstrip("."))
+        return Finding(now, missing=new, problem=str(guarded.what).rstrip("."))
     return Finding(now, agreed, new)

@@ -18,7 +18,7 @@ from dns_node.integrations.importing.request import ImportReport, ImportRequest,
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.errors import ActionError, items_of
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
 from dns_node.system.memory_file import create_memory_file
@@ -57,7 +57,7 @@ class ImportActions:
         try:
             return await self._run(request, call.actor)
         except InputError as error:
-            raise ActionError(Code.INVALID, *items_of(error.problems)) from None
+            raise ActionError(Code.INVALID, *error.problems) from None
         except OSError as error:
             what = f"The import can't be started: {error.strerror}."
             raise ActionError.of(Code.UNAVAILABLE, what) from None

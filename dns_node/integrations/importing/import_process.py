@@ -60,7 +60,9 @@ def main() -> None:
         outcome = _import(request, start)
     except InputError as error:
         outcome = [
-            Problem(start.shown(each.where), start.shown(each.what), start.shown(each.hint))
+            Problem(
+                start.shown(each.where), start.shown(str(each.what)), start.shown(str(each.hint))
+            )
             for each in error.problems
         ]
     sys.stdout.buffer.write(msgspec.msgpack.encode(outcome))

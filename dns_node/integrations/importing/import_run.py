@@ -170,7 +170,9 @@ class ImportRun:
             if isinstance(result, InputError):
                 self.problems += result.problems
             else:
-                self.notes += (note for each, _ in result.files.values() for note in each.warnings)
+                self.notes += (
+                    str(note) for each, _ in result.files.values() for note in each.warnings
+                )
                 read, takeover, warnings = plan_takeover(
                     result, self.source.files, int(time.time())
                 )

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Message, warning_line
 from dns_node.integrations.importing.checklist import (
     Checklist,
     LostRight,
@@ -68,7 +69,7 @@ def import_all(
     zones = tuple(zone for zone in found.zones if zone.apex not in run.left_out)
     yield ImportSection("secondaries", list(_take_secondaries(run.node, zones, checklist)))
     _list_zone_tasks(run, zones, checklist)
-    yield ImportSection("warnings", [f"warning: {note}" for note in run.notes])
+    yield ImportSection("warnings", [warning_line(note) for note in run.notes])
     yield ImportSection("not_imported", [f"Not imported: {problem}" for problem in run.problems])
     yield ImportSection("zones", list(run.lines()))
     with acting_as(run.node.user):
@@ -77,7 +78,7 @@ def import_all(
     for line in import_rights(run.node, found, zones, imported, lacks_views=run.lacks_views):
         if isinstance(line, LostRight):
             checklist.add(SwitchTask.RIGHTS)
-        elif line.startswith("warning:"):
+        elif isinstance(line, Message):
             checklist.add(SwitchTask.REVIEW)
         yield ImportSection("rights", [str(line)])
     if (imported.lists or imported.general) and not run.node.is_dry_run:
@@ -150,7 +151,7 @@ def _confine_other_rules(run: ImportRun, zones: Sequence[ConfiguredZone]) -> lis
     with acting_as(run.node.user):
         remembered = read_remembered(run.node.data_dir)
     others = {name: rules for name, rules in remembered.rules.items() if name != run.name}
-    lines = list(confine_rules(run.node, others, zones))
+    lines = list(map(str, confine_rules(run.node, others, zones)))
     if lines and not run.node.is_dry_run:
         with acting_as(run.node.user):
             save_remembered(run.node.data_dir, remembered)

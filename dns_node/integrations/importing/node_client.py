@@ -322,7 +322,10 @@ def _read_reply(reply: dict[str, Any], names: dict[str, str]) -> Loaded:
     them in messages."""
     changes = reply.get("changes", [])
     problems = [parse_problem(item, names) for item in _items(reply)]
-    notes = [*reply.get("notes", []), *chain.from_iterable(each["notes"] for each in changes)]
+    notes = [
+        *reply.get("notes", []),
+        *(one["text"] for each in changes for one in each.get("messages", ())),
+    ]
     refused = {name for name in names.values() if any(_concerns(one, name) for one in problems)}
     if "title" in reply and not refused:
         refused = set(names.values())
@@ -330,13 +333,13 @@ def _read_reply(reply: dict[str, Any], names: dict[str, str]) -> Loaded:
         [zone["name"] for change in changes for zone in change["zones"]],
         refused,
         problems,
-        [_named(note, names).removeprefix("warning: ") for note in notes],
+        [_named(note, names) for note in notes],
         msgspec.convert(reply.get("extent") or {}, Extent),
     )
 
 
 def _concerns(problem: Problem, name: str) -> bool:
-    return problem.what.startswith(f"{name}:")
+    return str(problem.what).startswith(f"{name}:")
 
 
 def _items(reply: dict[str, Any]) -> list[dict[str, str]]:

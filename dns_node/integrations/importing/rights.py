@@ -14,6 +14,7 @@ from dns_node.config.cluster_settings import VALUE_CHARACTERS_MAX
 from dns_node.config.patterns import matches
 from dns_node.config.spellings import unmatched_network_hint
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.messages import Message
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX, check_account
 from dns_node.features.accounts.tsig_keys import parse_secret
 from dns_node.integrations.importing.checklist import LostRight
@@ -134,7 +135,7 @@ def import_rights(
     imported: ImportedRules,
     *,
     lacks_views: bool = False,
-) -> Iterator[str]:
+) -> Iterator[str | Message]:
     """Grant in *node* the rights to *zones* that TSIG keys and addresses have in the old
     configuration *found*, and yield the lines to print.
 
@@ -151,7 +152,11 @@ def import_rights(
             yield LostRight(f"{zone.where}: a right was not taken over: {why}.")
         if zone.grants and _is_restricted(zone):
             name = name_text(zone.apex)
-            yield f"warning: {name} is private, so its rights count only for clients of its views."
+            yield Message.warning(
+                "private_zone",
+                "{zone} is private, so its rights count only for clients of its views.",
+                zone=name,
+            )
         if any(map(_loses_tls, zone.grants)):
             yield LostRight(
                 f"{zone.where}: a right was not taken over: only transfers can require TLS."
@@ -229,7 +234,7 @@ def _without_long_lists(
 
 def confine_rules(
     node: RunningNode, others: Mapping[str, ImportedRules], zones: Sequence[ConfiguredZone]
-) -> Iterator[str]:
+) -> Iterator[str | Message]:
     """Limit the rules for all zones that came from the sources *others* to the zones that they
     cover now, if *zones* adds new ones that don't inherit the same rule. Update *others*, and yield
     the lines to print."""
@@ -261,7 +266,9 @@ def confine_rules(
             ]
             if not _fits(name, rules):
                 what = f"these rules of {_holder(name)}, from {source}, also cover the new zones"
-                yield f"warning: {what}: {'; '.join(wide)}"
+                yield Message.warning(
+                    "wide_rule", "{what}: {rules}", what=what, rules="; ".join(wide)
+                )
                 yield "  They cover too many zones to list them. Put a deny rule before them."
                 continue
             yield f"The rules from {source} no longer cover new zones."
@@ -303,7 +310,7 @@ def _add_rules(
     known: dict[str, list[str]],
     *,
     lacks_views: bool,
-) -> Iterator[str]:
+) -> Iterator[str | Message]:
     """Add those *rules* that the *known* lists lack, and yield the lines to print."""
     rules = dict(rules)
     of_views = [key for view in found.views for key in view.clients.keys if is_key_text(key)]
@@ -312,7 +319,7 @@ def _add_rules(
         present = known.get(name, ())
         for rule in _surplus_rules(present, rules.get(name, ()), zones):
             what = f"{_holder(name)} keeps a rule that may allow more than the old server"
-            yield f"warning: {what}: {rule}"
+            yield Message.warning("wide_rule", "{what}: {rules}", what=what, rules=rule)
     lines = list(_import_address_rules(node, rules.pop("", ()), known[""]))
     yield from lines
     if lines and keys:

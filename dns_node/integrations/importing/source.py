@@ -220,5 +220,5 @@ def _with_journal(contents: ZoneContents, zone: ConfiguredZone, folder: Folder) 
         return apply_journal(zone.journal, octets, contents)
     if folder.root and any(one.verb == "update" and not one.is_denial for one in zone.grants):
         what = "if the old server has this journal, copy it too, or recent updates are missing."
-        contents.warnings.append(f"{zone.journal}: {what}")
+        contents.warnings.append(Problem(str(zone.journal), what))
     return contents

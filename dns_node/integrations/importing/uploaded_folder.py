@@ -14,6 +14,7 @@ from operator import eq
 from pathlib import Path
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import warning_line
 from dns_node.integrations.importing.source import Folder
 
 Parts = tuple[str, ...]
@@ -70,7 +71,7 @@ class UploadedFiles:
     def lines(self) -> Iterator[str]:
         """Yield the report's lines about patterns without files, and about unused files."""
         for pattern in sorted(self._unmatched_patterns):
-            yield f"warning: no uploaded file matches {pattern}"
+            yield warning_line(f"no uploaded file matches {pattern}")
         if unused := sorted(self._contents.keys() - self._used_as.keys()):
             yield f"Uploaded, but not used: {', '.join(map('/'.join, unused))}"
 

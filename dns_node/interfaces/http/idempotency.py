@@ -4,14 +4,14 @@ once."""
 from hashlib import sha256
 from typing import BinaryIO, Final
 
-from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Outcome
+from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.http.openapi import ONCE
 from dns_node.service.actions.endpoint import Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, Credentials
 from dns_node.service.actions.results import changed
-from dns_node.service.changes.answer import TOKEN_ALREADY_SHOWN, answer_to
+from dns_node.service.changes.answer import TOKEN_ALREADY_SHOWN, Answer
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 
@@ -58,13 +58,13 @@ def find_operation(snapshot: LmdbReader, account: str, key: str, digest: bytes) 
     return operation
 
 
-def repeat_reply(endpoint: Endpoint, outcome: Outcome) -> Changed | None:
-    """Return the reply to a retry of a request that had this *outcome*, or None if *endpoint* does
+def repeat_reply(endpoint: Endpoint, answer: Answer) -> Changed | None:
+    """Return the reply to a retry of a request that had this *answer*, or None if *endpoint* does
     not support replaying. Raises ActionError if the request was refused or its reply contained a
     token."""
     if endpoint.reply not in ONCE:
         return None
-    again = changed(answer_to(outcome))
+    again = changed(answer)
     if endpoint.reply is Changed:
         return again
     raise ActionError.of(

@@ -44,7 +44,7 @@ from dns_node.service.actions.errors import (
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.retries import retrying
 from dns_node.service.alarms import REMOVAL
-from dns_node.service.changes.answer import Refused
+from dns_node.service.changes.answer import Refused, answer_to
 from dns_node.service.changes.operation_ids import resolve_id
 from dns_node.service.changes.request import Actor
 from dns_node.service.features import Features
@@ -221,8 +221,10 @@ class Router:
         with self._api.store.snapshot() as snapshot:
             operation = idempotency.find_operation(snapshot, actor.name, key, digest)
             outcome = resolve_id(snapshot, operation)
-        again = None if isinstance(outcome, bytes) else idempotency.repeat_reply(endpoint, outcome)
-        return operation, again
+        if isinstance(outcome, bytes):
+            return operation, None
+        answer = self._api.store.readable(actor, answer_to(outcome))
+        return operation, idempotency.repeat_reply(endpoint, answer)
 
     def _begin_job(
         self, endpoint: Endpoint, call: Call, request: HttpRequest, name: str

@@ -7,12 +7,12 @@ from collections.abc import Iterable
 import msgspec
 from twisted.internet.defer import CancelledError
 
-from dns_node.cluster.operations.reasons import (
-    parse_place,
-)
 from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem, StoreError
+from dns_node.diagnostics.messages import Hint, Message, Severity
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.service.actions.messages import ProblemItem
+from dns_node.diagnostics.stored_messages import UNLISTED
+from dns_node.service.access.message_filter import MessageFilter
+from dns_node.service.actions.messages import MessageItem, ProblemItem
 from dns_node.service.changes.answer import OverrideHint, Refused, Unknown
 from dns_node.service.changes.request import FORCE
 
@@ -21,12 +21,14 @@ _JSON_PATH = re.compile(r" - at `(?:key in )?\$(.*?)`$")
 
 
 class ActionError(Exception):
-    """A failed request, with its *code* and all its *problems*."""
+    """A failed request, with its *code* and all its *causes*. *pointer* locates those in the
+    request that don't say where they are."""
 
     def __init__(
         self,
         code: Code,
-        *problems: ProblemItem,
+        *causes: Problem | ProblemItem,
+        pointer: str = "",
         operation: str | None = None,
         retry_after_s: int | None = None,
         who: str = "",
@@ -43,13 +45,19 @@ class ActionError(Exception):
         """The result of the refused or unconfirmed change that caused this error, if any."""
         self.who = who
         """The account name of a failed login; '' for other errors."""
-        self.code, self.problems, self.operation = code, problems, operation
+        self.code, self.causes, self.operation = code, causes, operation
+        self._pointer = pointer
         self.retry_after_s = 1 if code is Code.UNAVAILABLE else retry_after_s
 
     @classmethod
-    def of(cls, code: Code, detail: str, hint: str = "") -> "ActionError":
+    def of(cls, code: Code, detail: str | Message, hint: str | Hint = "") -> "ActionError":
         """Return an error with *code* and a single problem, made of *detail* and *hint*."""
-        return cls(code, ProblemItem(detail, cure=hint))
+        return cls(code, Problem("", detail, hint))
+
+    @property
+    def problems(self) -> tuple[ProblemItem, ...]:
+        """The causes in their API form."""
+        return tuple(items_of(self.causes, self._pointer))
 
     @property
     def summary(self) -> str:
@@ -57,16 +65,32 @@ class ActionError(Exception):
         return " ".join(f"{item.detail} {item.cure}".strip() for item in self.problems[:3])
 
 
-def items_of(problems: Iterable[Problem], pointer: str = "") -> list[ProblemItem]:
+def items_of(problems: Iterable[Problem | ProblemItem], pointer: str = "") -> list[ProblemItem]:
     """Convert *problems* to their API form. A problem with one edit of a change gets a JSON pointer
     to that edit; all others get *pointer*."""
-    found = []
-    for problem in problems:
-        number = parse_place(problem.where)
-        where = f"/changes/{number - 1}" if number else pointer
-        text = problem.what if number or not problem.where else f"{problem.where}: {problem.what}"
-        found.append(ProblemItem(text, where, problem.hint))
-    return found
+    return [_item_of(each, pointer) if isinstance(each, Problem) else each for each in problems]
+
+
+def _item_of(problem: Problem, pointer: str) -> ProblemItem:
+    pointer = f"/changes/{problem.change - 1}" if problem.change else pointer
+    where = f"{problem.where}: " if problem.where else ""
+    item = ProblemItem(f"{where}{problem.what}", pointer, str(problem.hint))
+    if problem.code or isinstance(problem.hint, Hint):
+        item.message = MessageItem(
+            problem.code or UNLISTED, Severity.ERROR, where + problem.for_page(), problem.change
+        )
+    return item
+
+
+def filter_error(error: ActionError | InputError, messages: MessageFilter) -> None:
+    """Remove from *error* what does not pass *messages*."""
+    if isinstance(error, InputError):
+        error.problems = tuple(map(messages.filter_problem, error.problems))
+    elif error.answer is None:  # The write path has filtered its own answers.
+        error.causes = tuple(
+            messages.filter_problem(each) if isinstance(each, Problem) else each
+            for each in error.causes
+        )
 
 
 def from_exception(error: Exception) -> ActionError:
@@ -78,7 +102,7 @@ def from_exception(error: Exception) -> ActionError:
         case StoreError():
             return ActionError.of(Code.UNAVAILABLE, str(error))
         case InputError():
-            return ActionError(Code.INVALID, *items_of(error.problems))
+            return ActionError(Code.INVALID, *error.problems)
         case DnsNodeError():
             return ActionError.of(Code.CONFLICT, str(error))
         case CancelledError():

@@ -6,6 +6,7 @@ import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from dns_node.config.views_section import VIEW_NAME
+from dns_node.diagnostics.messages import Message, Severity, page_text
 
 Ttl = Annotated[int, Meta(ge=0, le=2**31 - 1, description="seconds")]
 Number = Annotated[int, Meta(ge=0, le=2**62)]
@@ -327,11 +328,27 @@ class Extent(Struct):
     pools: int | UnsetType = UNSET
 
 
+class MessageItem(Struct):
+    """A message. Programs can match on its *code*. *text* is for people, and names no console
+    commands. *change* is the position of the edit that it is about, from 1, or else 0."""
+
+    code: str
+    severity: Severity
+    text: str
+    change: int = 0
+
+    @classmethod
+    def of(cls, message: Message) -> "MessageItem":
+        """Return the API form of *message*."""
+        return cls(message.code, message.severity, page_text(message), message.change)
+
+
 class Changed(Struct):
     """The result of a successful change; *changed* is false if there was nothing to do. *revision*
     is the store's revision afterwards. *extent*, if known, is the size of a dry run or of a zone
     file import. *replaced*, if present, has lines for people that say what the change removed or
-    replaced, apart from the records in *extent*.
+    replaced, apart from the records in *extent*. *messages*, if present, are the notes and
+    warnings, and *notes* has each of them as the console prints it.
 
     If the request waited for other members, *visible_on*, *not_visible_on* and *unreachable* list
     them, and *answers_changed* says whether any served records changed.
@@ -347,6 +364,13 @@ class Changed(Struct):
     extent: Extent | None = None
     answers_changed: bool | UnsetType = UNSET
     replaced: list[str] | UnsetType = UNSET
+    messages: list[MessageItem] | UnsetType = UNSET
+
+    def add(self, *added: Message) -> None:
+        """Append notes and warnings."""
+        if added:
+            self.notes += map(str, added)
+            self.messages = [*(self.messages or ()), *map(MessageItem.of, added)]
 
 
 class Reach(Struct):
@@ -430,11 +454,13 @@ class Credentials(Struct):
 
 
 class ProblemItem(Struct):
-    """One problem. *pointer* (RFC 6901) locates it in the request, and *cure* suggests a fix."""
+    """One problem. *pointer* (RFC 6901) locates it in the request, and *cure* suggests a fix.
+    *message*, if present, has *detail* and *cure* without console commands."""
 
     detail: str
     pointer: str = ""
     cure: str = ""
+    message: MessageItem | UnsetType = UNSET
 
 
 class ProblemDocument(Struct):

@@ -1,34 +1,22 @@
 """Formats the results of changes as console text, with the exit statuses of ``dns-node ctl``."""
 
-import re
 from collections.abc import Iterable, Iterator
 from itertools import takewhile
+from typing import Self
 
 import msgspec
 
 from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.diagnostics.messages import Message, Severity
 from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.stored_messages import parse_stored
 from dns_node.service.changes.answer import Answer, Done, OverrideHint, Refused, Unknown, Visibility
 from dns_node.service.changes.consequences import (
-    Consequence,
     Hiding,
-    IneffectiveSetting,
-    ItemsGone,
-    KeyMoved,
-    LocalNameServer,
-    NameServersFound,
-    NamesInherited,
-    NamesReleased,
     NewMistake,
-    NoServerAddress,
-    NoUpstreams,
-    UnknownKey,
-    ViewHasRecords,
-    ZoneUnseen,
 )
 from dns_node.service.changes.extent import Extent
-from dns_node.service.changes.hiding_warnings import ZONES_NAMED, describe_hiding, list_zones
-from dns_node.service.changes.name_servers import SETTING, suggest_server
+from dns_node.service.changes.hiding_warnings import describe_hiding
 from dns_node.service.changes.request import NO_OPTIONS, Options
 from dns_node.wire.names import name_text
 
@@ -37,7 +25,6 @@ DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3
 
 PARSE_ERROR = "Some error prevented parsing line: "
 ZONES_SHOWN = 20
-ITEMS_NAMED = 10
 
 
 STALE = "MAY BE BEHIND: this node can't confirm that it has the latest changes; STATUS says why."
@@ -47,6 +34,21 @@ class Detail(str):
     """A line that says what a change replaced or broke; see `fold_details`."""
 
     __slots__ = ()
+
+
+class OkLine(str):
+    """The last line of a change that was made. *head* ends with the revision, and *tail* begins
+    with it."""
+
+    head: str
+    tail: str
+
+    def __new__(cls, what: str, revision: int, more: str = "") -> Self:
+        """Return the line that says *what* was changed in *revision*, followed by *more*."""
+        head = f"OK {what} revision {revision}" if what else f"OK revision {revision}"
+        line = super().__new__(cls, head + more)
+        line.head, line.tail = head, f"revision {revision}{more}"
+        return line
 
 
 class VerbReply(msgspec.Struct, frozen=True):
@@ -84,9 +86,13 @@ def reply_to(answer: Answer, subject: str, options: Options = NO_OPTIONS) -> Ver
     match answer:
         case Done():
             more = " (dry run: nothing was changed)" if options.is_dry_run else ""
-            ok = f"OK {_done_text(answer)}{_visibility(answer.visibility)}{more}"
+            ok = OkLine(_done_text(answer), answer.revision, _visibility(answer.visibility) + more)
             extent = describe_extent(answer.extent) if options.is_dry_run else ()
-            lines = (*extent, *map(Detail, describe_replaced(answer)), *remarks_on(answer))
+            details = (
+                *describe_replaced(answer),
+                *(answer.replaced.added if answer.replaced else ()),
+            )
+            lines = (*extent, *map(Detail, details), *map(line_of, remarks_on(answer)))
             return VerbReply((*sorted(lines, key=lambda line: isinstance(line, Detail)), ok), DONE)
         case Refused():
             more = " (dry run)" if options.is_dry_run else ""
@@ -114,8 +120,7 @@ def fold_details(reply: VerbReply) -> VerbReply:
     if not details:
         return reply
     first, *rest = reply.lines[len(details) :]
-    parts = re.fullmatch(r"(OK .*?)(revision \d+)(.*)", first)
-    head, tail = (parts[1] + parts[2], [parts[2] + parts[3]]) if parts else (first, [])
+    head, tail = (first.head, [first.tail]) if isinstance(first, OkLine) else (first, [])
     folded = " | ".join((head, *map(str.strip, details), *tail))
     return msgspec.structs.replace(reply, lines=(folded, *rest))
 
@@ -134,14 +139,19 @@ def _describe_override(way: OverrideHint) -> Iterator[str]:
         yield f"To {way.effect}, add {way.option}."
 
 
-def remarks_on(done: Done) -> list[str]:
-    """Return the notes and warnings about a completed change, as lines."""
-    lines = (line for each in done.consequences for line in describe_consequence(each))
-    notes = (
-        f"{note} with this value" if note.startswith("exists already: setting ") else note
-        for note in done.notes
-    )
-    return [*notes, *lines]
+def remarks_on(done: Done) -> Iterator[Message]:
+    """Yield the notes and warnings about a completed change."""
+    yield from (parse_stored(n, Severity.NOTE) if isinstance(n, str) else n for n in done.notes)
+    for each in done.consequences:
+        if isinstance(each, Hiding):
+            yield from describe_hiding(each)
+        else:
+            yield each.message if isinstance(each, NewMistake) else each
+
+
+def line_of(message: Message) -> str:
+    """Return the line of a reply that shows *message*."""
+    return Detail(message) if message.is_detail else str(message)
 
 
 def describe_extent(extent: Extent | None) -> Iterator[str]:
@@ -177,14 +187,14 @@ def describe_extent(extent: Extent | None) -> Iterator[str]:
 
 def _done_text(done: Done) -> str:
     if not done.has_changed:
-        return f"nothing to change, revision {done.revision}"
+        return "nothing to change,"
     zones = [
         f"{name_text(apex)} serial {serial}" if serial >= 0 else f"{name_text(apex)} withdrawn"
         for apex, serial in done.zones[:ZONES_SHOWN]
     ]
     if len(done.zones) > ZONES_SHOWN:
         zones.append(f"{len(done.zones) - ZONES_SHOWN} more zones")
-    return f"{', '.join(zones)} revision {done.revision}".lstrip()
+    return ", ".join(zones)
 
 
 def _visibility(found: Visibility | None) -> str:
@@ -195,64 +205,6 @@ def _visibility(found: Visibility | None) -> str:
     if found.not_on:
         return f" committed; not yet visible on: {', '.join(found.not_on)}{more}"
     return f" visible on {len(found.on)} of {len(found.on) + len(found.unreachable)}{more}"
-
-
-def describe_consequence(consequence: Consequence) -> Iterator[str]:
-    """Yield the lines that describe *consequence*, a side effect of a change, to the user."""
-    if isinstance(consequence, Hiding):
-        yield from (f"warning: {line}" for line in describe_hiding(consequence))
-    match consequence:
-        case NamesReleased(apexes, are_resolved):
-            how = "resolved" if are_resolved else "refused"
-            yield f"names in {list_zones(apexes)} are now {how} like any others"
-        case NamesInherited(zones):
-            for apex, heir in zones[:ZONES_NAMED]:
-                yield f"names in {name_text(apex)} now belong to zone {name_text(heir)}"
-        case LocalNameServer(apexes, server):
-            yield (
-                f"warning: the name server of {list_zones(apexes)} is {name_text(server)}, which "
-                f"no other machine can use. For new zones, change the setting {SETTING}; for this "
-                f"one, write REPLACE: {name_text(apexes[0])[:-1]} NS {suggest_server(apexes[0])}"
-            )
-        case NameServersFound(apexes, servers):
-            yield (
-                f"{list_zones(apexes)} got NS records for {', '.join(map(name_text, servers))} "
-                f"To choose others for new zones, change the setting {SETTING}."
-            )
-        case NoServerAddress(server):
-            yield (
-                f"warning: the name server {name_text(server)} has no address yet, so other "
-                f"servers refuse the zone. Write ADD: {name_text(server)[:-1]} A ADDRESS"
-            )
-        case ZoneUnseen(apex, view_name):
-            yield (
-                f"warning: clients of the view {view_name} don't get these records: the zone "
-                f"{name_text(apex)} is private to other views"
-            )
-        case NewMistake():
-            yield Detail(f"warning: {consequence}")
-        case IneffectiveSetting(text):
-            yield f"warning: {text}"
-        case ItemsGone(setting, items):
-            rest = f" and {len(items) - ITEMS_NAMED} more" if len(items) > ITEMS_NAMED else ""
-            yield f"{setting} no longer has {', '.join(items[:ITEMS_NAMED])}{rest}"
-        case ViewHasRecords(view_name, apexes):
-            yield (
-                f"warning: the view {view_name} is gone, but still has records in "
-                f"{list_zones(apexes)}; no client gets them until it is back"
-            )
-        case KeyMoved():
-            yield f"warning: {consequence.effect}"
-        case UnknownKey(key, view_name):
-            yield (
-                f"warning: the view {view_name} lists the key {key}, but there is no such account; "
-                "updates with a key that no view lists change the public base zones"
-            )
-        case NoUpstreams(mode):
-            yield (
-                f"warning: the mode {mode} needs upstreams, and there are none; until then names "
-                "are resolved from the root servers. Write SETTINGS recursion.upstreams 9.9.9.9"
-            )
 
 
 def worst(statuses: Iterable[int]) -> int:

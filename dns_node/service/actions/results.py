@@ -94,8 +94,8 @@ def changed(answer: Answer) -> Changed:
     zones = []
     for apex, serial in answer.zones:
         zones.append(ZoneSerial(_apex_text(apex), None if serial < 0 else serial))
-    remarks = [*map(str, remarks_on(answer))] if answer.notes or answer.consequences else []
-    found = Changed(answer.revision, answer.has_changed, zones, remarks)
+    found = Changed(answer.revision, answer.has_changed, zones)
+    found.add(*remarks_on(answer))
     found.extent = describe_extent(answer.extent)
     found.replaced = describe_replaced(answer) or UNSET
     if (seen := answer.visibility) is not None:

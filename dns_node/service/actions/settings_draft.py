@@ -10,6 +10,7 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import parse_setting, shown_value
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, is_in_file
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -32,7 +33,7 @@ class SettingsDraft:
 
     def __init__(self, snapshot: StoreSnapshot, settings: Settings):
         self.snapshot, self.settings = snapshot, settings
-        self.notes: list[str] = []
+        self.notes: list[Message] = []
         self._values: dict[str, Any] = {}
         self._written: set[str] = set()
 

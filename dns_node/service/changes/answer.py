@@ -8,17 +8,14 @@ import msgspec
 from dns_node.cluster.operations import command
 from dns_node.cluster.operations.command import Unknown
 from dns_node.cluster.operations.note_keys import split_variant
-from dns_node.cluster.operations.reasons import (
-    AboutChange,
-    NoteConflict,
-    compose_place,
-    parse_reason,
-)
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Message, Severity
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import UNLISTED, Note, Reason, parse_stored
 from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.extent import Extent
 from dns_node.service.changes.replaced import Replaced
+from dns_node.store.rows import NOTE_PREFIX
 from dns_node.wire.rrset import WireName
 
 __all__ = ["Answer", "Done", "JoinToken", "Refused", "Unknown", "Visibility", "answer_to"]
@@ -52,12 +49,16 @@ class Done(msgspec.Struct, frozen=True):
     revision: int
     has_changed: bool
     zones: tuple[tuple[WireName, int], ...] = ()
-    notes: tuple[str, ...] = ()
+    notes: tuple[Message, ...] = ()
     consequences: tuple[Consequence, ...] = ()
     visibility: Visibility | None = None
     extent: Extent | None = None
     has_changed_answers: bool | None = None
     replaced: Replaced | None = None
+
+    def with_notes(self, *notes: Message) -> "Done":
+        """Return this answer with further *notes*."""
+        return msgspec.structs.replace(self, notes=(*self.notes, *notes))
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +88,7 @@ class Refused:
     rcode: int = 0
 
     @classmethod
-    def because(cls, code: Code, *reasons: str) -> "Refused":
+    def because(cls, code: Code, *reasons: str | Message) -> "Refused":
         """Return the refusal for *reasons*, each a sentence."""
         return cls(code, tuple(Problem("", reason) for reason in reasons))
 
@@ -131,22 +132,47 @@ def answer_to(
     """Convert the *outcome* of a Raft log command to the result that the client gets."""
     match outcome:
         case command.Applied(revision, has_changed, zones, notes):
-            return Done(revision, has_changed, zones, notes, consequences, visibility)
+            return Done(
+                revision, has_changed, zones, tuple(map(_note, notes)), consequences, visibility
+            )
         case command.Rejected(reasons):
             code = Code.UNAVAILABLE if isinstance(outcome, command.NotTaken) else Code.CONFLICT
-            return Refused(code, tuple(map(_problem, reasons)))
+            return Refused(code, tuple(problem_of(each, code) for each in reasons))
         case Unknown():
             return outcome
 
 
-def _problem(reason: str) -> Problem:
-    match parse_reason(reason):
-        case AboutChange(number, text):
-            return Problem(compose_place(number), text)
-        case NoteConflict(zone, ""):
-            return Problem("", f"the PowerDNS API metadata of {zone} has changed since")
-        case NoteConflict(zone, records):
-            view_name = split_variant(zone)[1]
-            where = f"{records} in the view {view_name}" if view_name else records
-            return Problem("", f"the comment or the disabled records of {where} have changed since")
-    return Problem("", reason)
+def _note(line: str) -> Message:
+    note = parse_stored(line, Severity.NOTE)
+    return note.replace(hint="with this value") if note.code == Note.SETTING_EXISTS.code else note
+
+
+def problem_of(line: str, code: Code = Code.CONFLICT) -> Problem:
+    """Return the problem that an outcome or an older leader gives as *line*."""
+    reason = parse_stored(line)
+    what = reason.replace(change=0)
+    if reason.code == UNLISTED and code in (Code.FORBIDDEN, Code.UNAVAILABLE):
+        # These two refusals quote only the request and the state of the node.
+        return Problem("", what.text, change=reason.change)
+    if reason.code == Reason.KEY_CONFLICT.code and reason.values["key"].startswith(NOTE_PREFIX):
+        what = _note_conflict(reason.values["key"]) or what
+    return Problem("", what, change=reason.change)
+
+
+def _note_conflict(key: str) -> Message | None:
+    variant, *records = key.removeprefix(NOTE_PREFIX).split(" ")
+    if not records:
+        text = "the PowerDNS API metadata of {zone:word} has changed since"
+        return Message.error("metadata_conflict", text, zone=variant)
+    if len(records) != 2:
+        return None
+    view_name = split_variant(variant)[1]
+    where = " in the view {view:word}" if view_name else ""
+    text = (
+        "the comment or the disabled records of {owner:name} {type:word}"
+        + where
+        + " have changed since"
+    )
+    return Message.error(
+        "comment_conflict", text, owner=records[0], type=records[1], view=view_name
+    )

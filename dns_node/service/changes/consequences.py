@@ -8,6 +8,7 @@ import json
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
+from typing import Final
 
 from dns_node.cluster.operations import command
 from dns_node.cluster.operations.command import Command
@@ -16,61 +17,23 @@ from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.schema import Settings
+from dns_node.diagnostics.messages import ZONES_NAMED, Hint, Message
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.service.changes.name_servers import (
     LOCALHOST,
     NOBODY,
+    SETTING,
     has_configured_servers,
     read_name_servers,
+    suggest_server,
 )
 from dns_node.service.known_views import find_private
 from dns_node.store.history import KeyDiff
 from dns_node.store.rows import StoreSnapshot
-from dns_node.wire.names import is_subdomain, parent
+from dns_node.wire.names import is_subdomain, name_text, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, NS, A
-
-
-@dataclass(frozen=True, slots=True)
-class NamesReleased:
-    """The names in the dropped zones *apexes* no longer belong to any zone of the cluster. Queries
-    for them are now resolved recursively, or refused if *are_resolved* is false."""
-
-    apexes: tuple[WireName, ...]
-    are_resolved: bool
-
-
-@dataclass(frozen=True, slots=True)
-class NamesInherited:
-    """Notice that enclosing zones now answer for the names of deleted zones. *zones* holds pairs of
-    (deleted zone, enclosing zone)."""
-
-    zones: tuple[tuple[WireName, WireName], ...]
-
-
-@dataclass(frozen=True, slots=True)
-class LocalNameServer:
-    """Warning that the new zones *apexes* got a name server that no other machine can use."""
-
-    apexes: tuple[WireName, ...]
-    server: WireName = LOCALHOST
-
-
-@dataclass(frozen=True, slots=True)
-class NameServersFound:
-    """No name servers were specified for the new zones *apexes*, so *servers* were chosen."""
-
-    apexes: tuple[WireName, ...]
-    servers: tuple[WireName, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class NoServerAddress:
-    """The name server *server* of a new zone lies inside that zone, but has no A or AAAA record
-    there."""
-
-    server: WireName
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,108 +124,47 @@ Hiding = (
 
 
 @dataclass(frozen=True, slots=True)
-class NoUpstreams:
-    """The resolver's *mode* requires upstream servers, but none are configured."""
-
-    mode: str
-
-
-@dataclass(frozen=True, slots=True)
-class IneffectiveSetting:
-    """A setting has no effect without another setting; *text* names it and explains the fix."""
-
-    text: str
-
-
-@dataclass(frozen=True, slots=True)
-class ItemsGone:
-    """Notice that *items* were removed from the list-valued *setting*."""
-
-    setting: str
-    items: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class ZoneUnseen:
-    """Records were added for the view *view_name* to the zone *apex*, but that zone is private to
-    other views."""
-
-    apex: WireName
-    view_name: str
-
-
-@dataclass(frozen=True, slots=True)
-class ViewHasRecords:
-    """The view *view_name* was deleted, but the zones *apexes* still have records for it."""
-
-    view_name: str
-    apexes: tuple[WireName, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class KeyMoved:
-    """The TSIG *key* moved from the view *before* to the view *after* ('' for no view)."""
-
-    key: str
-    before: str
-    after: str
-    may_update: bool
-
-    @property
-    def effect(self) -> str:
-        """A sentence that says which data the key can update or query from now on."""
-        if self.after:
-            does = "updates and queries" if self.may_update else "queries"
-            now = f"{does} the view {self.after}"
-        else:
-            now = (
-                "updates and queries the public base zones"
-                if self.may_update
-                else "queries the view that matches the client's address"
-            )
-        return f"the key {self.key} leaves the view {self.before}: from then on it {now}"
-
-
-@dataclass(frozen=True, slots=True)
-class UnknownKey:
-    """Warning that the view *view_name* lists a TSIG *key* that does not exist."""
-
-    key: str
-    view_name: str
-
-
-@dataclass(frozen=True, slots=True)
 class NewMistake:
     """Warning that the zone *apex* has a mistake that it did not have before the change, for all
     clients or for those of the view *view_name*. *text* and *hint* are sentences."""
 
     apex: WireName
     text: str
-    hint: str
+    hint: str | Hint
     view_name: str = ""
+    pointing: tuple[WireName, int] | None = None
+    """The owner and type of the records, if the mistake is in what they point to."""
 
-    def __str__(self) -> str:
-        where = f"In the view {self.view_name}: " if self.view_name else ""
-        return f"{where}{self.text} {self.hint}"
+    @property
+    def message(self) -> Message:
+        """The warning, for accounts that may read the zone."""
+        text = f"In the view {self.view_name}: {self.text}" if self.view_name else self.text
+        return Message.warning("mistake", "{text:public}", self.hint, text=text).replace(
+            is_detail=True
+        )
 
 
-Consequence = (
-    NamesReleased | NamesInherited | LocalNameServer | Hiding
-    | NoUpstreams | ItemsGone | NameServersFound | NoServerAddress | ZoneUnseen | ViewHasRecords
-    | KeyMoved | UnknownKey | IneffectiveSetting | NewMistake
-)  # fmt: skip
+Consequence = Hiding | NewMistake | Message
+"""A `Message` with a hidden argument is left out of the reply, unless it has a fallback."""
+ITEMS_NAMED: Final = 10
 
 
 def find_missing_upstreams(made: Command, recursion: RecursionSection) -> Iterator[Consequence]:
-    """Yield `NoUpstreams` if the command *made* changed the resolver's mode or upstreams, and the
+    """Yield a warning if the command *made* changed the resolver's mode or upstreams, and the
     resulting *recursion* settings need upstreams but have none."""
     changed = changed_settings(made.operations)
     is_about_them = "recursion.mode" in changed or "recursion.upstreams" in changed
     if is_about_them and recursion.mode != "recursive" and not recursion.upstreams:
-        yield NoUpstreams(recursion.mode)
+        yield Message.warning(
+            "no_upstreams",
+            "the mode {mode:word} needs upstreams, and there are none; until then names are "
+            "resolved from the root servers.",
+            Hint("Write SETTINGS recursion.upstreams 9.9.9.9"),
+            mode=recursion.mode,
+        )
 
 
-def find_unseen(snapshot: StoreSnapshot, made: Command, settings: Settings) -> Iterator[ZoneUnseen]:
+def find_unseen(snapshot: StoreSnapshot, made: Command, settings: Settings) -> Iterator[Message]:
     """Yield a warning for each private zone to which the command *made* added records for a view
     that can't query that zone."""
     additions = [
@@ -271,16 +173,20 @@ def find_unseen(snapshot: StoreSnapshot, made: Command, settings: Settings) -> I
         if isinstance(each, InView | PutInOverlay) and any(each.find_added_names())
     ]
     private = find_private(settings.views) if additions else {}
-    found: dict[ZoneUnseen, None] = {}
+    found: dict[Message, None] = {}
     for each in additions if private else ():
         name = each.view_name if isinstance(each, InView) else each.overlay
         zone = each.find_edited_zone(snapshot, set())
         if zone and name != POOLS and name not in private.get(zone[0], (name,)):
-            found[ZoneUnseen(zone[0], name)] = None
+            text = (
+                "clients of the view {view:word} don't get these records: the zone {zone:zone} is "
+                "private to other views"
+            )
+            found[Message.warning("zone_unseen", text, view=name, zone=name_text(zone[0]))] = None
     yield from found
 
 
-def find_items_gone(changes: Iterable[KeyDiff]) -> Iterator[ItemsGone]:
+def find_items_gone(changes: Iterable[KeyDiff]) -> Iterator[Message]:
     """Yield the names and addresses that *changes* removed from list-valued settings."""
     for change in changes:
         if change.before is None or change.key in PRIVATE:
@@ -290,23 +196,28 @@ def find_items_gone(changes: Iterable[KeyDiff]) -> Iterator[ItemsGone]:
             continue
         gone = tuple(item for item in before if isinstance(item, str) and item not in after)
         if gone:
-            yield ItemsGone(change.key, gone)
+            rest = f" and {len(gone) - ITEMS_NAMED} more" if len(gone) > ITEMS_NAMED else ""
+            text = "{setting} no longer has {items}" + rest
+            yield Message.note("items_gone", text, setting=change.key, items=gone[:ITEMS_NAMED])
 
 
 def find_inheriting_zones(
     snapshot: ZoneSnapshot, done: command.Applied, *, is_resolving: bool
 ) -> Iterator[Consequence]:
     """Yield notices that say who now answers for the names of the zones that the change *done*
-    dropped: an enclosing zone (`NamesInherited`), or no zone (`NamesReleased`).
+    dropped: an enclosing zone, or no zone.
 
     *snapshot* is taken after the change. *is_resolving* says whether this node resolves names
     outside the cluster's zones.
     """
     withdrawn = [(apex, _zone_above(snapshot, apex)) for apex, serial in done.zones if serial < 0]
-    if released := tuple(apex for apex, heir in withdrawn if heir is None):
-        yield NamesReleased(released, is_resolving)
-    if inherited := tuple((apex, heir) for apex, heir in withdrawn if heir is not None):
-        yield NamesInherited(inherited)
+    if released := tuple(name_text(apex) for apex, heir in withdrawn if heir is None):
+        text = "names in {zones:zone} are now {how:word} like any others"
+        how = "resolved" if is_resolving else "refused"
+        yield Message.note("names_released", text, zones=released, how=how)
+    for apex, heir in [(apex, heir) for apex, heir in withdrawn if heir][:ZONES_NAMED]:
+        text = "names in {zone:zone} now belong to zone {heir:zone}"
+        yield Message.note("names_inherited", text, zone=name_text(apex), heir=name_text(heir))
 
 
 def find_other_delegation(snapshot: ZoneSnapshot, apex: WireName) -> WireName | None:
@@ -340,16 +251,37 @@ def check_default_servers(
             for server in each.ns.rdatas:
                 node = snapshot.node(header.zone_id, server) or {}
                 if is_subdomain(server, each.apex) and A not in node and AAAA not in node:
-                    yield NoServerAddress(server)
+                    yield Message.warning(
+                        "no_server_address",
+                        "the name server {server:word} has no address yet, so other servers refuse "
+                        "the zone.",
+                        Hint(f"Write ADD: {name_text(server)[:-1]} A ADDRESS", page="Add one."),
+                        server=name_text(server),
+                    )
     for servers, apexes in zones.items():
         yield from evaluate_servers(tuple(sorted(apexes)), servers, settings)
 
 
 def evaluate_servers(
     apexes: tuple[WireName, ...], servers: tuple[WireName, ...], settings: Settings
-) -> Iterator[Consequence]:
+) -> Iterator[Message]:
     """Yield notices about new zones that specified no name servers and were assigned *servers*."""
+    names = {"zones": tuple(map(name_text, apexes)), "servers": tuple(map(name_text, servers))}
     if servers in ((LOCALHOST,), (NOBODY,)):
-        yield LocalNameServer(apexes, servers[0])
+        text = (
+            "the name server of {zones:zone} is {servers:public}, which no other machine can use."
+        )
+        command = f"REPLACE: {name_text(apexes[0])[:-1]} NS {suggest_server(apexes[0])}"
+        hint = f"For new zones, change the setting {SETTING}; for this one, write {command}"
+        yield Message.warning(
+            "local_name_server", text, Hint(hint, page="Edit its NS record."), **names
+        )
     elif not has_configured_servers(settings):
-        yield NameServersFound(apexes, servers)
+        text = "{zones:zone} got NS records for {servers:public}"
+        hint = f"To choose others for new zones, change the setting {SETTING}."
+        yield Message.note("name_servers_chosen", text, Hint(hint), **names)
+
+
+def IneffectiveSetting(text: str) -> Message:  # noqa: N802
+    """Return a warning."""
+    return Message.warning("ineffective_setting", "{text:public}", text=text)

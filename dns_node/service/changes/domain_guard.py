@@ -15,6 +15,7 @@ from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.operation import NewZone
 from dns_node.cluster.operations.records import Add, Replace, find_additions
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.apex import candidate_apex, describe_public_domain
 from dns_node.dns.zone.owner import Secondary, owner_of
@@ -137,11 +138,17 @@ def refuse_hiding(new: NewZones, known: Known, operations: Sequence[Operation]) 
     return Refused(Code.NEEDS_FORCE, problems, ways=tuple(ways))
 
 
-def _why(apex: WireName) -> str:
+def _why(apex: WireName) -> Message:
     name = name_text(apex)
-    return (
-        f"{name} resolves at present. A zone for it here would hide its other names from the "
-        "clients of the resolver; LOCAL add gives them a name without a zone."
+    return Message.error(
+        "domain_exists",
+        "{zone:public} resolves at present. A zone for it here would hide its other names from the "
+        "clients of the resolver",
+        Hint(
+            "; LOCAL add gives them a name without a zone.",
+            page=". For a single name, add a local name instead.",
+        ),
+        zone=name,
     )
 
 

@@ -1,9 +1,11 @@
-"""The text of warnings about hidden names and records, shared by all interfaces and the log."""
+"""The warnings about hidden names and records, shared by all interfaces and the log."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Final
 
+from dns_node.diagnostics.messages import ZONES_NAMED, Hint, Message
 from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.stored_messages import in_view
 from dns_node.service.changes.consequences import (
     Hiding,
     NamesBelowHidden,
@@ -17,9 +19,6 @@ from dns_node.service.changes.consequences import (
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
-
-ZONES_NAMED: Final = 3
-"""Maximum number of zones listed in a message; the rest are only counted."""
 
 _OBSTACLES: Final = {
     Obstacle.ZONE: ("the zone {at}", "Put such records into that zone."),
@@ -35,61 +34,87 @@ _OBSTACLES: Final = {
 }
 
 
-def list_zones(apexes: Sequence[WireName]) -> str:
-    """Return the first few *apexes* as text, followed by "and N more" if there are others."""
-    text = ", ".join(map(name_text, apexes[:ZONES_NAMED]))
-    more = len(apexes) - ZONES_NAMED
-    return f"{text} and {more} more" if more > 0 else text
-
-
-def describe_hiding(hiding: Hiding) -> Iterator[str]:
-    """Yield the lines of a warning about names or records that a change hides from DNS clients."""
+def describe_hiding(hiding: Hiding) -> Iterator[Message]:
+    """Yield the warnings about names or records that a change hides from DNS clients."""
     match hiding:
         case NamesHidden(apexes):
-            yield (
-                f"names in {list_zones(apexes)} resolved until now. From now on, clients of the "
-                "resolver get only those that the new zone holds."
+            yield Message.warning(
+                "names_hidden",
+                "names in {zones:zone} resolved until now.",
+                "From now on, clients of the resolver get only those that the new zone holds.",
+                zones=tuple(map(name_text, apexes)),
             )
         case RecordsHidden(zones):
             for zone in zones[:ZONES_NAMED]:
                 records = f"{counted(zone.records, 'record')} of {name_text(zone.above)}"
-                yield (
-                    f"zone {name_text(zone.apex)} hides {records} that it does not have, such as "
-                    f"{name_text(zone.owner)} {type_text(zone.rrtype)}"
+                yield Message.warning(
+                    "records_hidden",
+                    "zone {zone:zone} hides {records} that it does not have, such as {owner:found} "
+                    "{type:word}",
+                    zone=name_text(zone.apex),
+                    records=records,
+                    owner=name_text(zone.owner),
+                    type=type_text(zone.rrtype),
                 )
             if (more := len(zones) - ZONES_NAMED) > 0:
-                yield f"{more} more of the new zones hide records of the zones above them"
+                yield Message.warning(
+                    "more_records_hidden",
+                    "{count:number} more of the new zones hide records of the zones above them",
+                    count=more,
+                )
         case RecordsUnanswered(apex, obstacle, at, view_name, count, example):
             subject, hint = _OBSTACLES[obstacle]
             which = f" ({_plain(example[0])} {type_text(example[1])}" if example else ""
             which += (", …)" if count > 1 else ")") if example else ""
-            yield (
-                f"{_in_view(view_name)}{subject.format(at=_plain(at))} hides "
-                f"{counted(count, 'record')} of the zone {_plain(apex)}{which}, which will not be "
-                f"answered. {hint}"
+            yield in_view(
+                view_name,
+                Message.warning(
+                    "records_unanswered",
+                    "{obstacle} hides {records:public} of the zone {zone:zone}{example}, which "
+                    "will not be answered.",
+                    hint,
+                    obstacle=subject.format(at=_plain(at)),
+                    records=counted(count, "record"),
+                    zone=_plain(apex),
+                    example=which,
+                ),
             )
         case WildcardHidden(name, wildcard, view_name):
-            yield (
-                f"{_in_view(view_name)}{_plain(name)} exists now, which hides the wildcard "
-                f"{_plain(wildcard)} for this name and the names below it. To keep its address, "
-                f"give {_plain(name)} the records of the wildcard."
+            yield in_view(
+                view_name,
+                Message.warning(
+                    "wildcard_hidden",
+                    "{name:name} exists now, which hides the wildcard {wildcard:name} for this "
+                    "name and the names below it.",
+                    f"To keep its address, give {_plain(name)} the records of the wildcard.",
+                    name=_plain(name),
+                    wildcard=_plain(wildcard),
+                ),
             )
         case RouteShadowed(apex, suffix, view_name):
-            yield (
-                f"{_in_view(view_name)}the zone {_plain(apex)} hides the route for "
-                f"{_plain(suffix)}: names in this zone are not sent to the servers of the route. "
-                "To use both, remove the zone and add single names with name-only."
+            yield in_view(
+                view_name,
+                Message.warning(
+                    "route_hidden",
+                    "the zone {zone:zone} hides the route for {suffix:name}: names in this zone "
+                    "are not sent to the servers of the route.",
+                    Hint("To use both, remove the zone and add single names with name-only."),
+                    zone=_plain(apex),
+                    suffix=_plain(suffix),
+                ),
             )
         case NamesBelowHidden(apex):
-            yield (
-                f"the new zone {_plain(apex)} also hides the other record types of this name, and "
-                "all names below it. To keep one of those names, add its records here, or a route "
-                "for it to recursion.routes."
+            yield Message.warning(
+                "names_below_hidden",
+                "the new zone {zone:zone} also hides the other record types of this name, and all "
+                "names below it.",
+                Hint(
+                    "To keep one of those names, add its records here, or a route for it to "
+                    "recursion.routes.",
+                    page="To keep one of those names, add its records here, or a route for it.",
+                ),
+                zone=_plain(apex),
             )
-
-
-def _in_view(view_name: str) -> str:
-    return f"in the view {view_name}, " if view_name else ""
 
 
 def _plain(name: WireName) -> str:

@@ -24,6 +24,7 @@ from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.cluster.operations.members import Trim
 from dns_node.cluster.operations.staging import StageRows
 from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import compose_node
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
@@ -136,7 +137,12 @@ class LargeSigning:
         for zone in edits.large:
             if zone.is_followed and zone.apex in self.under_way:
                 name = name_text(zone.apex)
-                why = f"{name} is being signed; DNSSEC {name} shows the progress"
+                why = Message.error(
+                    "being_signed",
+                    "{zone:name} is being signed",
+                    Hint(f"; DNSSEC {name} shows the progress"),
+                    zone=name,
+                )
                 code = Code.CONFLICT if zone.edited is None else Code.UNAVAILABLE
                 return Refused.because(code, why)
         try:

@@ -18,6 +18,7 @@ from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
 from dns_node.dns.zone.signed import is_signed
 from dns_node.service.changes.mass_removal import Loss
@@ -95,14 +96,28 @@ def _find_file(
         return None
     if operation.mode == "copy":
         what = f"{name_text(apex)} is signed here, and too large to be signed during a transfer."
-        raise InputError([Problem("", what, f"DNSSEC {name_text(apex)} off ends its signatures.")])
+        raise InputError(
+            [
+                Problem(
+                    "",
+                    what,
+                    Hint(
+                        f"DNSSEC {name_text(apex)} off ends its signatures.",
+                        page="Turn off its signing.",
+                    ),
+                )
+            ]
+        )
     zone_keys = open_keys(snapshot, apex, keys)
     node = snapshot.node(stage.zone_id, apex) or {}
     if is_signed(node) and not is_signed_with(node, zone_keys):
         if is_forced:
             return None
         what = f"the file was signed elsewhere, and {name_text(apex)} is signed here."
-        hint = "Load the file without signatures, or add force to stop signing the zone here."
+        hint = Hint(
+            "Load the file without signatures, or add force to stop signing the zone here.",
+            page="Load the file without signatures.",
+        )
         raise InputError([Problem("", what, hint)])
     secret, origin = snapshot.secret(secret_name(apex)), operation.source_path or header.origin
     return LargeZone(
@@ -151,7 +166,10 @@ def _has_no_active_key(snapshot: LmdbSnapshot, apex: WireName, keys: Mapping[str
 
 
 def _undo_error(apex: WireName, what: str, orders: str) -> InputError:
-    hint = f"DNSSEC {name_text(apex)} changes that; see {orders} there."
+    hint = Hint(
+        f"DNSSEC {name_text(apex)} changes that; see {orders} there.",
+        page="Change that in the zone's DNSSEC settings.",
+    )
     return InputError([Problem("UNDO", what, hint)])
 
 

@@ -9,7 +9,7 @@ from dns_node.cluster.operations.conditions import Precondition
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.answer import OverrideHint, Refused
+from dns_node.service.changes.answer import OverrideHint, Refused, problem_of
 from dns_node.service.changes.mass_removal import Loss
 from dns_node.service.changes.request import Actor, Edits, Options, Update
 from dns_node.service.changes.resources import Resource
@@ -91,7 +91,8 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
 
 
 class _Refusal(msgspec.Struct, frozen=True):
-    """A `Refused` on the wire. Older releases send and read only the flags, not the *code*."""
+    """A `Refused` on the wire. Older releases know only the flags instead of the *code*, and
+    only the *problems* as text instead of their *values*."""
 
     problems: tuple[Problem, ...]
     needs_force: bool = False
@@ -100,6 +101,7 @@ class _Refusal(msgspec.Struct, frozen=True):
     ways: tuple[OverrideHint, ...] = ()
     rcode: int = 0
     code: str = ""
+    values: tuple[Problem, ...] = ()
 
     def to_code(self) -> Code:
         """Return the code, or derive it from the flags if it is absent or unknown."""
@@ -121,20 +123,32 @@ class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
     def of(cls, refused: Refused) -> "Denied":
         """Convert *refused* to the reply that the leader sends to the requesting node."""
         refusal = _Refusal(
-            refused.problems,
+            tuple(map(_as_text, refused.problems)),
             needs_force=refused.code is Code.NEEDS_FORCE,
             is_temporary=refused.is_temporary,
             is_forbidden=refused.code is Code.FORBIDDEN,
             ways=refused.ways,
             rcode=refused.rcode,
             code=refused.code.name,
+            values=refused.problems,
         )
         return cls(refusal)
 
     def to_refused(self) -> Refused:
         """Convert this message from the leader to a `Refused`."""
         refusal, code = self.refusal, self.refusal.to_code()
-        return Refused(code, refusal.problems, refusal.ways, refusal.rcode)
+        problems = refusal.values or tuple(_from_text(each, code) for each in refusal.problems)
+        return Refused(code, problems, refusal.ways, refusal.rcode)
+
+
+def _as_text(problem: Problem) -> Problem:
+    where = f"change {problem.change}" if problem.change else problem.where
+    return Problem(where, str(problem.what), str(problem.hint))
+
+
+def _from_text(problem: Problem, code: Code) -> Problem:
+    found = problem_of(str(Problem(problem.where, problem.what)), code)
+    return msgspec.structs.replace(found, hint=problem.hint)
 
 
 class Delegated(msgspec.Struct, frozen=True, array_like=True, tag="delegated"):

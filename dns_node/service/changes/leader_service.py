@@ -176,7 +176,7 @@ def _to_decision(found: Outcome | Answer | Delegated, operation_id: bytes) -> De
     if isinstance(found, Rejected):
         found = answer_to(answer_of(found, operation_id))
     if isinstance(found, Done):
-        return Applied(found.revision, found.has_changed, found.zones, found.notes)
+        return Applied(found.revision, found.has_changed, found.zones, tuple(map(str, found.notes)))
     return Denied.of(found) if isinstance(found, Refused) else found
 
 

@@ -164,7 +164,7 @@ class LockedChanges:
         if change.may_have_raced and store.shared_snapshot().revision() == revision:
             change.may_have_raced = False
         if isinstance(answer, Done) and isinstance(request, Edits) and request.notes:
-            return structs.replace(answer, notes=(*answer.notes, *request.notes))
+            return answer.with_notes(*request.notes)
         return answer
 
     async def _lock(

@@ -15,6 +15,7 @@ from dns_node.cluster.operations.operation import RECORDS_MIN
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.zones import ZONES_MIN
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.differences import HIDDEN, merge
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.pool_choices import POOLS
@@ -27,7 +28,7 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, ANY, CNAME, NS, NSEC, NSEC3, PTR, A
 
-HINT = "If that is meant, add force."
+HINT = Hint("If that is meant, add force.")
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,7 @@ from dns_node.config.schema import AutoZones, Settings
 from dns_node.config.shared_settings import is_in_file
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.apex import public_suffix
 from dns_node.dns.zone.owner import BlockList, OwnCatalog, Secondary, owner_of
@@ -201,7 +202,7 @@ def _ask_for_servers(apex: WireName, settings: Settings) -> Problem:
             "To name a machine in your own network, write LOCAL add NAME ADDRESS, or add the "
             f"record with name-only. A whole zone needs name servers. {hint}"
         )
-    return Problem("", what, hint)
+    return Problem("", what, Hint(hint, page="Create the zone with its name servers first."))
 
 
 def describe_hint(apex: WireName, settings: Settings) -> str:

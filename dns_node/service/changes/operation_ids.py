@@ -18,10 +18,7 @@ from dns_node.cluster.operations.command import (
     parse_outcome,
 )
 from dns_node.cluster.operations.evaluate import TOO_OLD
-from dns_node.cluster.operations.reasons import (
-    SerialConflict,
-    parse_reason,
-)
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.service.changes.request import Actor, Update
 from dns_node.store.rows import StoreSnapshot
 
@@ -71,7 +68,7 @@ def compose_update_id(actor: Actor, octets: bytes, period: int, attempt: int = 0
 
 def _is_serial_conflict(outcome: Outcome) -> bool:
     reasons = outcome.reasons if isinstance(outcome, Rejected) else ()
-    return any(isinstance(parse_reason(reason), SerialConflict) for reason in reasons)
+    return any(map(Reason.SERIAL_CONFLICT.parse, reasons))
 
 
 def _find_outcome(snapshot: StoreSnapshot, operation_id: bytes) -> Outcome | None:

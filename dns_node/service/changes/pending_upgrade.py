@@ -10,10 +10,11 @@ from typing import Final
 
 from msgspec import structs
 
-from dns_node.cluster.operations.reasons import TooNew, parse_reason
 from dns_node.cluster.replication.log_compaction import LIVE_S
 from dns_node.cluster.replication.status import MemberProgress, ReplicaStatus
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.stored_messages import Reason
 
 NAMED_MAX: Final = 10
 """Maximum number of members in one list; a cluster may have hundreds of edges."""
@@ -21,8 +22,12 @@ NAMED_MAX: Final = 10
 
 def needed_schema_of(problem: Problem) -> int:
     """Return the schema that *problem* waits for; 0 if it is not a ``NOT YET``."""
-    reason = parse_reason(problem.what)
-    return reason.needed if isinstance(reason, TooNew) else 0
+    what = problem.what
+    return (
+        int(what.values["needed"])
+        if isinstance(what, Message) and what.code == Reason.TOO_NEW.code
+        else 0
+    )
 
 
 def name_members(
@@ -37,7 +42,7 @@ def name_members(
     )
 
 
-def _describe_wait(needed: int, schema: int, replica: ReplicaStatus) -> str:
+def _describe_wait(needed: int, schema: int, replica: ReplicaStatus) -> str | Hint:
     if needed <= schema:
         return "The cluster has been upgraded since; try again."
     old, absent, unseen = [], [], []
@@ -55,10 +60,12 @@ def _describe_wait(needed: int, schema: int, replica: ReplicaStatus) -> str:
         sentences.append(f"Upgrade {_list(old)}.")
     if absent:
         sentences.append(f"Not connected, so start or remove: {_list(absent)}.")
+    known = " ".join(sentences)
     if unseen:
-        sentences.append(f"This node can't see {_list(unseen)}; run MEMBER list on the leader.")
-    ready = "All members are ready; try again in a moment, or run MEMBER list on the leader."
-    return " ".join(sentences) or ready
+        facts = f"{known} This node can't see {_list(unseen)}".lstrip()
+        return Hint(f"{facts}; run MEMBER list on the leader.", page=f"{facts}; ask the leader.")
+    ready = "All members are ready; try again in a moment"
+    return known or Hint(f"{ready}, or run MEMBER list on the leader.", page=f"{ready}.")
 
 
 def _list(members: Sequence[MemberProgress]) -> str:

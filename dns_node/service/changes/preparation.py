@@ -23,7 +23,9 @@ from dns_node.cluster.operations.records import ZONE_SINCE, Add, Remove, Replace
 from dns_node.cluster.operations.undo import rollback_command_parts, undo_command_parts
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
 from dns_node.service.changes.compose import compose, suggest_zones
@@ -210,7 +212,7 @@ def _answer_without_effect(change: PendingChange, validation: Validation) -> Ans
     if isinstance(verdict := validation.check(Stage.NO_EFFECT, change), Refused):
         return verdict
     names = (name_text(each.owner) for each in change.edits.operations if isinstance(each, Remove))
-    notes = tuple(f"not there: {name}" for name in names)
+    notes = tuple(map(Note.NOT_THERE.message, names))
     return Done(change.snapshot.revision(), has_changed=False, notes=notes)
 
 
@@ -232,7 +234,9 @@ def _defer_to_signing(change: PendingChange) -> Answer | Edits:
     ):
         return refusal
     if change.options.is_dry_run:  # Signing takes minutes.
-        note = "a large zone would be signed again; its records were not compared"
+        note = Message.note(
+            "not_compared", "a large zone would be signed again; its records were not compared"
+        )
         return Done(snapshot.revision(), has_changed=True, notes=(note,))
     return edits
 

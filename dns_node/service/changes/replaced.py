@@ -11,7 +11,7 @@ from dns_node.cluster.operations.note_keys import need_of, parse_key, split_vari
 from dns_node.cluster.operations.note_values import disabled_in, text_of
 from dns_node.cluster.operations.wording import rrset_text, shortened
 from dns_node.config.cluster_settings import shown_value
-from dns_node.config.setting_changes import describe_setting_change
+from dns_node.config.setting_changes import Addition, describe_setting_change
 from dns_node.config.shared_settings import ALL
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.changes.consequences import find_items_gone
@@ -27,21 +27,24 @@ LINES_MAX: Final = 20
 LINE_CHARACTERS_MAX: Final = 300
 COMPARED_NAMES_MAX: Final = 50_000
 """A zone with more names is not compared with the contents that it replaced."""
+_ENTRY_LISTS: Final = ("views", "devices", "local_names", "recursion.policy.")
+"""The settings whose new entries the console confirms, because it has had to interpret them."""
 
 
 class Replaced(Struct, frozen=True):
     """The data that a change removed or replaced. *others* has a sentence for each SOA record,
-    setting, key, comment and disabled record."""
+    setting, key, comment and disabled record. *added* names the new entries of lists."""
 
     records: Extent | None
     others: tuple[str, ...]
+    added: tuple[str, ...] = ()
 
 
 def find_replaced(
     snapshot: LmdbSnapshot, row: HistoryRow, shown: ReadFilter, options: Options
 ) -> Replaced | None:
     """Return what the change in *row* removed or replaced, as far as it passes *shown*; None
-    if it only added data. Records are left out if *options* ask for the change's `Extent`.
+    if there is nothing to say. Records are left out if *options* ask for the change's `Extent`.
     A dry run also reports what it would add to settings."""
     if not (row.keys or row.settings or any(map(_loses_records, row.zones))):
         return None
@@ -58,13 +61,25 @@ def find_replaced(
         (line for each in row.settings for line in _describe_setting(each, shown, options)),
         (line for each in row.keys for line in _describe_key(each, shown)),
     )
-    others = [
-        shortened(" ".join(line.splitlines()), LINE_CHARACTERS_MAX)
-        for line in islice(lines, LINES_MAX)
+    others = _first_lines(lines)
+    has_additions = shown.may_read_all and not options.is_dry_run
+    added = _first_lines(_describe_additions(row)) if has_additions else ()
+    return Replaced(records, others, added) if records or others or added else None
+
+
+def _first_lines(lines: Iterator[str]) -> tuple[str, ...]:
+    first = [
+        shortened(" ".join(each.splitlines()), LINE_CHARACTERS_MAX)
+        for each in islice(lines, LINES_MAX)
     ]
-    if next(lines, None):
-        others.append("… and more")
-    return Replaced(records, tuple(others)) if records or others else None
+    return (*first, "… and more") if next(lines, None) else tuple(first)
+
+
+def _describe_additions(row: HistoryRow) -> Iterator[str]:
+    for diff in row.settings:
+        if diff.key in ALL and diff.key.startswith(_ENTRY_LISTS) and not _loses_value(diff):
+            sentences = describe_setting_change(diff.key, diff.before, diff.after)
+            yield from (each for each in sentences if isinstance(each, Addition))
 
 
 def _loses_records(zone: ZoneDiff) -> bool:
@@ -119,7 +134,7 @@ def _describe_setting(diff: KeyDiff, shown: ReadFilter, options: Options) -> Ite
     if options.is_dry_run or _loses_value(diff):
         sentences = describe_setting_change(diff.key, diff.before, diff.after)
         # The reply is cut short, and additions must not crowd out what is gone.
-        yield from sorted(sentences, key=lambda sentence: ": added " in sentence)
+        yield from sorted(sentences, key=lambda sentence: isinstance(sentence, Addition))
 
 
 def _loses_value(diff: KeyDiff) -> bool:

@@ -32,6 +32,7 @@ from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
+from dns_node.service.access.message_filter import MessageFilter
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, Visibility, answer_to
 from dns_node.service.changes.changed_answers import has_changed_answers
 from dns_node.service.changes.consequences import (
@@ -272,7 +273,7 @@ class ReplicatedStore:
         answer = await self._complete(actor, deciding, options, note_progress)
         if isinstance(request, Undo) and isinstance(answer, Refused):
             answer = await self._explain_undo(actor, request.revision, answer)
-        return self._filter(actor, answer)
+        return self.readable(actor, answer)
 
     async def change_as_planned(
         self,
@@ -286,16 +287,22 @@ class ReplicatedStore:
         has caught up, with *resources* locked. Exceptions from *plan* propagate, except StoreError,
         which becomes a temporary refusal."""
         deciding = self._decide_plan(actor, resources, plan, options)
-        return self._filter(actor, await self._complete(actor, deciding, options, note_progress))
+        return self.readable(actor, await self._complete(actor, deciding, options, note_progress))
 
-    def _filter(self, actor: Actor, answer: Answer) -> Answer:
+    def readable(self, actor: Actor, answer: Answer) -> Answer:
         """Return the part of *answer* that *actor* may see."""
         if actor.rules is None or (shown := actor.read_filter(self.now_ms())).may_read_all:
             return answer
-        try:
-            return filter_answer(answer, shown, self.shared_snapshot())
-        except StoreError:
-            return filter_answer(answer, shown, None)
+        return filter_answer(answer, shown, self._snapshot_if_open())
+
+    def message_filter(self, actor: Actor) -> MessageFilter:
+        """Return the filter for messages to *actor*. It is valid until the next ``await``."""
+        return MessageFilter(actor.read_filter(self.now_ms()), self._snapshot_if_open())
+
+    def _snapshot_if_open(self) -> LmdbReader | None:
+        with suppress(StoreError):
+            return self.shared_snapshot()
+        return None
 
     async def _decide_plan(
         self, actor: Actor, resources: Collection[Resource], plan: Plan, options: Options
@@ -368,7 +375,8 @@ class ReplicatedStore:
             return _not_made(error)
         except InputError as error:
             if any(map(needed_schema_of, error.problems)):
-                raise InputError(self._name_members(error.problems)) from error
+                error.problems = self._name_members(error.problems)
+            error.problems = tuple(map(self.message_filter(actor).filter_problem, error.problems))
             raise
         if isinstance(answer, Refused) and any(map(needed_schema_of, answer.problems)):
             return replace(answer, problems=self._name_members(answer.problems))
@@ -406,11 +414,13 @@ class ReplicatedStore:
             return answer
         with suppress(StoreError):  # The change is already applied.
             answer = await self._examine(actor, answer, options)
+        if actor.interface == "console":
+            return answer  # The reply goes to the same screen as the log.
         for each in answer.consequences:
-            for line in describe_hiding(each) if isinstance(each, Hiding) else ():
-                _log.warning("revision %d by %s: %s", answer.revision, actor, line)
+            for warning in describe_hiding(each) if isinstance(each, Hiding) else ():
+                _log.warning("revision %d by %s: %s", answer.revision, actor, warning.text)
             if isinstance(each, NewMistake) and actor.interface not in _CONSOLES:
-                _log.warning("revision %d by %s: %s", answer.revision, actor, each)
+                _log.warning("revision %d by %s: %s", answer.revision, actor, each.message.text)
         return answer
 
     async def _examine(self, actor: Actor, answer: Done, options: Options) -> Done:

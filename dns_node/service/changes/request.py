@@ -9,6 +9,7 @@ import msgspec
 
 from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.conditions import Precondition
+from dns_node.diagnostics.messages import Message
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.rules import Need, Rule, known_rules, rules_for_principal
 from dns_node.service.changes.mass_removal import Loss
@@ -170,7 +171,7 @@ class Edits:
     loss: Loss | None = None
     large: tuple[LargeZone, ...] = ()
     has_serial: bool = False
-    notes: tuple[str, ...] = ()
+    notes: tuple[Message, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,9 +10,6 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.needs import CHECKS, AuthorizationContext, Need
 from dns_node.cluster.operations.overlays import Hide, InView
-from dns_node.cluster.operations.reasons import (
-    compose_place,
-)
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.diagnostics.errors import Problem
 from dns_node.dns.zone.differences import hidden_types, merge, own_records
@@ -79,8 +76,8 @@ def authorize(
             )
         made += parts
         if missing:
-            where = compose_place(number) if len(operations) > 1 else ""
-            problems.append(_problem(actor, missing, where))
+            change = number if len(operations) > 1 else 0
+            problems.append(_problem(actor, missing, change))
         if len(problems) == PROBLEMS_MAX:
             break
     return Authorization(tuple(problems), tuple(made), tuple(authorization.conditions.values()))
@@ -157,8 +154,8 @@ def find_forbidden_import(
     return () if missing is None else (_problem(actor, missing),)
 
 
-def _problem(actor: Actor, missing: Need, where: str = "") -> Problem:
-    return Problem(where, f"{actor.name} has no right to {_text(missing)}.")
+def _problem(actor: Actor, missing: Need, change: int = 0) -> Problem:
+    return Problem("", f"{actor.name} has no right to {_text(missing)}.", change=change)
 
 
 def _text(need: Need) -> str:

@@ -23,6 +23,7 @@ from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.config.list_passwords import HIDDEN, take_list_passwords
 from dns_node.config.openid_section import Provider
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.service.changes.request import Edits
 from dns_node.store.rows import StoreSnapshot
 
@@ -193,7 +194,10 @@ def seal_for_voters(
     key = None if keyring is None else keys.get(keyring.voters)
     if key is None:
         what = "this node does not have the cluster key, with which passwords are encrypted."
-        hint = "Do it on a voter (see MEMBER list); a new voter gets the key within seconds."
+        hint = Hint(
+            "Do it on a voter (see MEMBER list); a new voter gets the key within seconds.",
+            page="Do it on a voter; a new voter gets the key within seconds.",
+        )
         raise InputError([Problem(where, what, hint)])
     return seal(plain, name, key, os.urandom(NONCE_SIZE_OCTETS))
 

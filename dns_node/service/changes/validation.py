@@ -19,6 +19,7 @@ from dns_node.cluster.operations.command import Command
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.effects import Effects
 from dns_node.config.schema import Settings
+from dns_node.diagnostics.messages import Hint
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.consequences import Consequence, NewMistake
 from dns_node.service.changes.derivation import DERIVED_LOCK, DerivedEdits, Inputs
@@ -220,6 +221,8 @@ class Validation:
         mistakes = (found for each in self._reviews for found in each(change))
         first = list(islice(mistakes, MISTAKES_MAX))
         if more := next(mistakes, None):
-            hint = f"CHECK {name_text(more.apex)} lists them."
+            hint = Hint(
+                f"CHECK {name_text(more.apex)} lists them.", page="Check the zone to list them."
+            )
             first.append(NewMistake(more.apex, "The change causes more mistakes.", hint))
         return first

@@ -24,11 +24,13 @@ from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.dnssec.signing import Lifetime, Signer, keyless_signer
 from dns_node.dns.zone.nsec3_chain import FREE_NAMES, LABELS_MAX, Nsec3Zone, OptOutZone
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, Nodes, SignedZone, without_signing
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import AUTO, ZoneHeader
+from dns_node.service.changes.answer import problem_of
 from dns_node.service.changes.mass_removal import Loss, compute_loss
 from dns_node.service.changes.request import Edits, LargeZone
 from dns_node.service.changes.sealed_settings import seal_for_voters
@@ -141,7 +143,9 @@ def open_keys(snapshot: StoreSnapshot, apex: WireName, keys: Mapping[str, bytes]
     found = None if sealed is None else unseal_keys(sealed, name, keys)
     if found is None:
         what = f"this node does not have the keys that sign {name_text(apex)}."
-        hint = "Make the change on a voter (see MEMBER list)."
+        hint = Hint(
+            "Make the change on a voter (see MEMBER list).", page="Make the change on a voter."
+        )
         raise InputError([Problem("", what, hint)])
     return found
 
@@ -418,7 +422,7 @@ def find_edited(
         )
     outcome, effects = evaluate(cast(StoreSnapshot, _EditedSnapshot(snapshot, signed)), command)
     if isinstance(outcome, Rejected):
-        raise InputError([Problem("", reason) for reason in outcome.reasons])
+        raise InputError([problem_of(reason) for reason in outcome.reasons])
     return next((_nodes_of(each) for each in effects.zones if each.apex == apex), {})
 
 
@@ -439,7 +443,10 @@ def _keeps_foreign_signatures(
         if command.is_forced:
             return True
         what = f"the file was signed elsewhere, and {name} is signed here."
-        hint = "Load the file without signatures, or add force to stop signing the zone here."
+        hint = Hint(
+            "Load the file without signatures, or add force to stop signing the zone here.",
+            page="Load the file without signatures.",
+        )
         raise InputError([Problem("", what, hint)])
     return False
 
@@ -535,7 +542,9 @@ def _check_types(
         rrtype: int = getattr(operation, "rrtype", ANY)
         if found is not None and found[1].zone_id in signed and rrtype in OF_SIGNER:
             what = f"{type_text(rrtype)} records belong to the signer of {name_text(found[0])}."
-            hint = "DNSSEC shows and changes its keys; add-key publishes another signer's key."
+            hint = Hint(
+                "DNSSEC shows and changes its keys; add-key publishes another signer's key."
+            )
             raise InputError([Problem("", what, hint)])
 
 

@@ -172,7 +172,7 @@ def test_an_export_loads_however_it_is_saved(tmp_path, name, encoding, line_end)
     (zone,) = read_zone_file(str(path))
     (uploaded,) = read_zone_file(str(path), APEX, may_be_legacy=False)
     assert records(zone) == records(uploaded) == expected
-    assert all(each in " ".join(zone.warnings) for each in reported)
+    assert all(each in " ".join(map(str, zone.warnings)) for each in reported)
     assert bool(zone.warnings) == bool(reported)
     assert find_file_zone("export", text.replace("\n", line_end), ReadBudget()) == APEX
 
@@ -190,7 +190,7 @@ def test_mixed_line_ends_end_comments_but_not_strings(tmp_path):
 def test_the_suggested_pool_keeps_the_ratio_of_weights():
     items = [{"weight": 0.75, "rrdatas": ["192.0.2.1"]}, {"weight": 0.25, "rrdatas": ["192.0.2.2"]}]
     (zone,) = read_zone_file("export", text=f"{GOOGLE}  wrr: {json.dumps({'items': items})}")
-    (command,) = (line.partition("POOL ")[2] for line in zone.warnings if "POOL " in line)
+    (command,) = (line.partition("POOL ")[2] for line in map(str, zone.warnings) if "POOL " in line)
     pool = VERBS.parse(f"POOL {command}").invocation.body(None)
     assert pool.member("192.0.2.1").weight == 3 * pool.member("192.0.2.2").weight
 

@@ -59,7 +59,7 @@ def test_a_long_text_in_lines_of_any_length_is_split_at_255_octets(text, width):
 def test_cname_beside_other_data_loads_with_a_warning():
     zone = read_one("example.com A 1.2.3.4\nexample.com CNAME fizzbuzz.com\n")
     assert {1, 5} <= set(zone.nodes[APEX])
-    (warning,) = zone.warnings
+    (warning,) = map(str, zone.warnings)
     assert warning.startswith("zf.txt:4: example.com. has a CNAME and")
 
 

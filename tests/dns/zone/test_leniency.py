@@ -160,7 +160,7 @@ def warnings_of(path: Path) -> list[str] | None:
         (zone,) = read_zone_file(str(path), parse_name("example.com"))
     except InputError:
         return None
-    return zone.warnings
+    return [*map(str, zone.warnings)]
 
 
 @pytest.mark.parametrize("name", FILES)

@@ -168,7 +168,7 @@ def test_a_record_without_ttl_takes_the_ttl_directive_else_the_last_one_else_the
 def test_rfc2181_5_2_of_different_ttls_in_one_rrset_the_lowest_is_taken_with_a_warning():
     zone = read(HEAD + "a 60 A 192.0.2.1\na 30 A 192.0.2.2\n")
     assert {r[1] for r in records_of(zone) if r[0] == "a.example.com."} == {30}
-    assert zone.warnings == [
+    assert [*map(str, zone.warnings)] == [
         "zone.txt:6: a.example.com. A has records of different TTLs; all get 30"
         " (RFC 2181 section 5.2)."
     ]
@@ -210,7 +210,7 @@ def test_a_file_whose_zone_is_not_certain_is_refused_with_what_to_write(path, wh
 @pytest.mark.parametrize("address", ["10.23.45.7", "10.23.45.7.", "2001:db8::7"])
 def test_an_ip_address_in_place_of_the_owner_brings_a_warning_with_the_name_to_use(address):
     text = HEAD.replace("example.com", "45.23.10.in-addr.arpa")
-    warnings = read(f"{text}{address} PTR www.example.com.\n").warnings
+    warnings = [*map(str, read(f"{text}{address} PTR www.example.com.\n").warnings)]
     assert any(f":5: {address} is" in line and reverse_name(address) in line for line in warnings)
     records = records_of(read(HEAD + "7.45.23.10 A 127.0.0.2\n"))
     assert ("7.45.23.10.example.com.", 3600, "A", "127.0.0.2") in records
@@ -227,7 +227,7 @@ def test_signatures_lie_beside_the_records_that_they_cover():
     node = zone.nodes[parse_name("a", APEX)]
     assert set(node) == {1}
     assert len(node[1].signatures) == 1
-    (warning,) = read(HEAD + signature).warnings
+    (warning,) = map(str, read(HEAD + signature).warnings)
     assert warning.startswith("zone.txt:5: a.example.com. RRSIG covers A, which does not exist")
 
 

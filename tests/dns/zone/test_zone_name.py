@@ -106,7 +106,7 @@ def test_an_soa_without_final_dot_or_at_the_root_is_that_of_the_zone(path, text,
     assert name_text(contents.origin) == "shop.example."
     assert NS in contents.nodes[contents.origin]
     line = text[: text.index(" SOA ")].count("\n") + 1
-    assert any(warning.startswith(f"{path}:{line}: ") for warning in contents.warnings)
+    assert any(warning.startswith(f"{path}:{line}: ") for warning in map(str, contents.warnings))
 
 
 def test_the_root_zone_remains_the_root_zone():
@@ -141,7 +141,12 @@ def test_no_name_ends_with_that_of_its_zone_twice(tmp_path):
         "shop.example.", "ns1.shop.example.", "www.shop.example.",
     }  # fmt: skip
     assert rdata_text(NS, contents.nodes[contents.origin][NS].rdatas[0]) == "ns1.shop.example."
-    assert [warning.split(":")[1] for warning in contents.warnings] == ["3", "4", "5", "6"]
+    assert [warning.split(":")[1] for warning in map(str, contents.warnings)] == [
+        "3",
+        "4",
+        "5",
+        "6",
+    ]
 
 
 def test_an_soa_without_any_other_record_in_its_zone_is_refused():

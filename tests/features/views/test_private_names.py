@@ -14,7 +14,6 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.consequences import IneffectiveSetting
 from dns_node.service.changes.request import Actor, Edits, Update
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import RRset
@@ -130,7 +129,13 @@ def test_loading_a_public_zone_with_private_names_gives_a_warning(node, zone, li
     done = change(
         node, Edits((Import(SourceKey("0", "/file", apex), "new", tuple(rows), (), b""),))
     )
-    assert sum(isinstance(each, IneffectiveSetting) for each in done.consequences) == warnings
+    assert (
+        sum(
+            getattr(each, "code", "") in ("public_child", "public_records")
+            for each in done.consequences
+        )
+        == warnings
+    )
 
 
 def test_a_new_public_zone_does_not_get_the_name_servers_of_a_private_one(tmp_path, monkeypatch):

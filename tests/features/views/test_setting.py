@@ -15,7 +15,6 @@ from dns_node.config.shared_settings import LIVE
 from dns_node.config.stored_views import listed_zones
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.transfers.processes.current_views import CurrentViews
-from dns_node.service.changes.consequences import ViewHasRecords
 from dns_node.service.changes.request import Edits, Options
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.commands import add
@@ -139,7 +138,9 @@ def test_removing_a_view_names_the_zones_that_still_have_records_for_it(node):
     change(PutSetting("views", json.dumps([view("a", "::1"), view("b", "::2")])))
     change(InView("a", add("www.example.com A 10.0.0.7")))
     done = change(PutSetting("views", None))
-    assert done.consequences == (ViewHasRecords("a", (parse_name("example.com"),)),)
+    assert [(each.code, each.values) for each in done.consequences] == [
+        ("view_has_records", {"view": "a", "zones": ("example.com.",)})
+    ]
 
 
 def set_views(node, *views):

@@ -126,12 +126,12 @@ def test_a_zone_file_older_than_its_journal_is_refused(copy):
 
 def test_a_zone_file_newer_than_its_journal_gets_a_warning(copy):
     (copy.folder / "text").write_text(ZONE.replace("4294967294", "100"))
-    assert any("text.jnl" in warning for warning in copy.read("text.example.").warnings)
+    assert any("text.jnl" in warning for warning in map(str, copy.read("text.example.").warnings))
 
 
 def test_a_dynamic_zone_copied_without_its_journal_gets_a_warning(copy):
     (copy.folder / "text.jnl").unlink()
-    assert any("text.jnl" in warning for warning in copy.read("text.example.").warnings)
+    assert any("text.jnl" in warning for warning in map(str, copy.read("text.example.").warnings))
 
 
 def test_added_zones_are_read_from_a_text_file(copy):

@@ -30,7 +30,7 @@ def lua(*records):
     """Return what the *records* at www come to, and the warnings."""
     warnings = []
     zone = contents(*(f"www LUA {record}" for record in records))
-    return read_lua_records(zone, warnings.append), warnings
+    return read_lua_records(zone, warnings.append), [*map(str, warnings)]
 
 
 def test_lists_of_lists_are_priorities_and_options_make_the_check():

@@ -115,7 +115,7 @@ def test_comments_and_disabled_records_are_kept_or_reported(source_of):
     contents = source.read(source.configuration.zones[0])
     assert contents.comments == {(APEX, NS): "one\ntwo"}
     assert contents.disabled == (DisabledRRset("a.example.", "A", 30, ("192.0.2.8",)),)
-    record, comment = contents.warnings
+    record, comment = map(str, contents.warnings)
     assert "192.0.2.999" in record and "a.example. A" in comment
 
 

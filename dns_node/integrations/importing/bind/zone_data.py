@@ -71,7 +71,7 @@ def apply_journal(path: str, octets: bytes, contents: ZoneContents) -> ZoneConte
         hint = "Run rndc sync -clean on the old server and import again, or add --transfer."
         raise InputError([Problem(path, what, hint)]) from None
     warning = f"{path}: this journal is ignored, because the zone file has a later serial."
-    return replace(contents, warnings=[*contents.warnings, warning])
+    return replace(contents, warnings=[*contents.warnings, Problem("", warning)])
 
 
 def _parse_journal(octets: bytes) -> tuple[list[int], list[bytes]]:

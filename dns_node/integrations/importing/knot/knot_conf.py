@@ -220,7 +220,9 @@ class _Reader:
                 # The first module that answers wins, and later records replace earlier ones.
                 answers = self.modules[name].within(apex) + answers
             elif problem := check_statement(MODULES, zone.where, name.partition("/")[0], ""):
-                self.left.append(zone_problem(zone.where, apex, problem.what, problem.hint))
+                self.left.append(
+                    zone_problem(zone.where, apex, str(problem.what), str(problem.hint))
+                )
         return answers
 
     def _servers(self, zone: Block, option: str) -> Iterator[OtherServer]:

@@ -91,7 +91,7 @@ class KnotJournal:
                 raise ValueError("the zone is missing there, and zonefile-load is none")
             if changesets is None and self.may_file_lag:
                 what = f"the journal is missing, so {name} may lack its latest changes."
-                contents.warnings.append(f"{path}: {what}")
+                contents.warnings.append(Problem(str(path), what))
             return _apply_changesets(contents, changesets) if changesets else contents
         except ValueError as error:
             what = f"cannot read {name} from the journal: {error}."

@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec import structs
 
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import LuaRecord, ZoneContents
 from dns_node.dns.zone.nodes import PlainNodes
 from dns_node.dns.zone.pool import Pool, PoolMember, validate_pool
@@ -63,7 +63,7 @@ def without_lua(contents: ZoneContents) -> ZoneContents:
     if is_signed(nodes[contents.origin]):
         what = "the zone is signed, so its LUA records are copied as they are and answer nothing."
         hint = "Import its keys, then import it from the API of PowerDNS with --replace."
-        return replace(contents, warnings=[f"{name_text(contents.origin)}: {what} {hint}"])
+        return replace(contents, warnings=[Problem(name_text(contents.origin), what, hint)])
     rest, records = PlainNodes(nodes), []
     for owner in owners:
         rrset = nodes[owner][LUA]
@@ -76,7 +76,7 @@ def without_lua(contents: ZoneContents) -> ZoneContents:
     return replace(contents, nodes=rest, lua_records=tuple(records))
 
 
-def read_lua_records(contents: ZoneContents, warn: Callable[[str], None]) -> DynamicAnswers:
+def read_lua_records(contents: ZoneContents, warn: Callable[[Problem], None]) -> DynamicAnswers:
     """Convert a zone's Lua records into geo records and pools. *warn* is called for each difference
     from PowerDNS's behaviour."""
     scripts = [(record, *_split(record.text)) for record in contents.lua_records]
@@ -103,7 +103,7 @@ def read_lua_records(contents: ZoneContents, warn: Callable[[str], None]) -> Dyn
             found, notes = None, [f"it is left out, and gives no answer: {error}".rstrip(".")]
         records += [replace(found, is_added=True)] if found else []
         for note in dict.fromkeys(notes):
-            warn(f"{record.where}: {name_text(record.owner)} LUA {kind}: {note}.")
+            warn(Problem(record.where, f"{name_text(record.owner)} LUA {kind}: {note}."))
     return DynamicAnswers(tuple(records), tuple(pools.items()))
 
 

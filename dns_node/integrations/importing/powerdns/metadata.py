@@ -139,7 +139,7 @@ class ZoneReader:
                 what = f"{kind} is not imported: whether PowerDNS uses it depends on the database."
                 self._report(what, f"Rename it to {kind.upper()}.")
             elif problem := check_statement(METADATA, "", kind, " ".join(values)):
-                self._report(problem.what, problem.hint)
+                self._report(str(problem.what), str(problem.hint))
 
     def _transfer_grants(self) -> Iterator[Grant]:
         """Yield the grants for transfers: a matching address or key is enough."""

@@ -6,6 +6,7 @@ from urllib.parse import quote
 
 from dns_node.cluster.operations.note_keys import record_key
 from dns_node.cluster.operations.note_values import COMMENTS_MAX, Comment, with_comments
+from dns_node.diagnostics.errors import Problem
 from dns_node.dns.zone.contents import DisabledRRset, ZoneContents
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.nodes import PlainNodes
@@ -45,7 +46,7 @@ def read_records(api: PowerDns, zone: ZoneReader, *, is_base: bool) -> ZoneConte
             "its LUA records are left out: PowerDNS does not run them (enable-lua-records)."
         )
         contents.lua_records = ()
-    contents.warnings += (f"{name}: {note}" for note in notes)
+    contents.warnings += (Problem(name, note) for note in notes)
     return contents
 
 

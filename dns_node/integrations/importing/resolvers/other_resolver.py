@@ -172,7 +172,7 @@ class OtherResolver:
     def check(self, table: StatementTable, where: str, name: str, value: object) -> bool:
         """Report the statement *name* if *table* says so; return whether the reader converts it."""
         if problem := check_statement(table, where, name[:80], str(value)):
-            self.leave(problem.where, problem.what, problem.hint)
+            self.leave(problem.where, str(problem.what), str(problem.hint))
         return isinstance(table.get(name.lower()), Imported)
 
     @contextmanager
@@ -295,7 +295,7 @@ def check_shape(shape: Shape, value: Any) -> str:
     """Return why the node would refuse *value* in a setting with *shape*, or ''."""
     reading = ParseContext("/")
     shape.read(value, "", reading)
-    return next((each.what for each in (*reading.problems, *reading.warnings)), "")
+    return next((str(each.what) for each in (*reading.problems, *reading.warnings)), "")
 
 
 def compose_table(
