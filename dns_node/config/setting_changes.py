@@ -2,10 +2,14 @@
 
 import json
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime
 from typing import Any, Final
 
+from dns_node.config.block_lists import parse_allowed_name
 from dns_node.config.cluster_settings import PRIVATE, VIEWS
 from dns_node.config.local_names import LOCAL_NAMES
+from dns_node.config.schedules import DAYS, parse_instant
 from dns_node.config.setting_topics import title_of, unit_of
 from dns_node.config.shared_settings import ALL
 from dns_node.config.stored_views import renamed_views
@@ -19,15 +23,27 @@ _NAMING_KEYS: Final = ("name", "suffix", "zone", "hostname")
 _SECRET_KEYS: Final = ("password",)
 _USER_DEFINED_KEYS: Final = ("zone_templates", "members.sites", "openid.groups")
 """Settings whose keys are user-defined names, which are shown unchanged."""
+_SUSPENSIONS: Final = {
+    "paused_until": ("blocking paused", "blocking resumed"),
+    "bedtime_lifted_until": ("no bedtime", "bedtime applies again"),
+}
+"""For each key that suspends a rule until some time, the words for its start and for its end."""
 
 
 class Addition(str):
     """A sentence about items that a list has gained."""
 
 
-def describe_setting_change(name: str, before: str | None, after: str | None) -> Iterator[str]:
+class _Suspension(str):
+    """A phrase that says which rule is suspended, and until when."""
+
+
+def describe_setting_change(
+    name: str, before: str | None, after: str | None, *, is_for_page: bool = False
+) -> Iterator[str]:
     """Yield one or more sentences that describe the change of the setting *name* from the JSON
-    *before* to the JSON *after*. None means the default."""
+    *before* to the JSON *after*. None means the default. Times and periods appear as they are
+    stored, or with *is_for_page*, in words."""
     title = title_of(name)
     sentences: list[str] = []
     if name not in PRIVATE:
@@ -39,6 +55,12 @@ def describe_setting_change(name: str, before: str | None, after: str | None) ->
             old = [{**each, "name": renamed.get(each["name"], each["name"])} for each in old]
         if name == LOCAL_NAMES:  # A name may have several entries, so it does not identify one.
             old, new = _shown_difference(old, new), _shown_difference(new, old)
+        if is_for_page and (name == VIEWS or name.startswith("recursion.policy.")):
+            key = name.rpartition(".")[2]
+            old, new = _in_words(key, old), _in_words(key, new)
+            if key in _SUSPENSIONS:
+                yield _describe_suspension("All clients", key, new)
+                return
         sentences += _compare(title, name, old, new)
     if after is None and not sentences:
         yield f"{title}: back to the default"
@@ -46,6 +68,55 @@ def describe_setting_change(name: str, before: str | None, after: str | None) ->
         yield f"{sentences[0]} (the default)"
     else:
         yield from sentences or [f"{title}: changed"]
+
+
+def describe_path(path: str) -> str:
+    """Return the titles of the setting and the keys that *path* leads to, without positions in
+    lists; '' if it leads to no cluster setting."""
+    parts = path.split(".")
+    for length in range(len(parts), 0, -1):
+        if (name := ".".join(parts[:length])) in ALL:
+            keys = (_label(part) for part in parts[length:] if not part.isdigit())
+            return ", ".join((title_of(name), *keys))
+    return ""
+
+
+def _in_words(key: str, value: Any) -> Any:
+    """Return *value*, a value of *key*, with phrases in place of its times and periods."""
+    # A value that this release can't read is shown as it is stored.
+    with suppress(ValueError, OverflowError, KeyError):
+        match value:
+            case list():
+                return [_in_words(key, item) for item in value]
+            case dict() if key == "schedule":
+                return _period_in_words(value)
+            case dict():
+                return {part: _in_words(part, item) for part, item in value.items()}
+            case str() if key in _SUSPENSIONS:
+                return _Suspension(_until(_SUSPENSIONS[key][0], parse_instant(value)))
+            case str() if key in ("allowed_names", "blocked_names") and len(value.split()) > 1:
+                return _until(value.split()[0], parse_allowed_name(value)[1])
+    return value
+
+
+def _until(subject: str, end_s: float) -> str:
+    end = datetime.fromtimestamp(end_s, UTC)
+    return f"{subject} until {end.day} {end:%b %Y at %H:%M} UTC"
+
+
+def _period_in_words(period: dict[str, Any]) -> str:
+    days = [day.title() for day in DAYS if day in period.get("days", DAYS)]
+    when = "every day" if len(days) == len(DAYS) else f"on {', '.join(days)}"
+    keys = ("blocked_services", "blocked_names", "block_lists")
+    blocked = [item for key in keys for item in _in_words(key, period.get(key, []))]
+    times = f"from {period['from']} to {period['to']} {when}"
+    if period.get("block_all"):
+        return f"a bedtime {times}"
+    return f"a period {times} that blocks {', '.join(blocked)}"
+
+
+def _describe_suspension(title: str, key: str, phrase: str | None) -> str:
+    return f"{title}: {phrase or _SUSPENSIONS[key][1]}"
 
 
 def _shown_difference(items: list[Any], others: list[Any]) -> list[str]:
@@ -73,8 +144,12 @@ def _compare(title: str, key: str, old: Any, new: Any) -> Iterator[str]:
     elif _are(dict, old, new) and (key in _USER_DEFINED_KEYS or (old and new)):
         old, new = old or {}, new or {}
         for part in {**old, **new}:
+            was, now = old.get(part), new.get(part)
+            if was != now and isinstance(now or was, _Suspension):
+                yield _describe_suspension(title, part, now)
+                continue
             label = part if key in _USER_DEFINED_KEYS else _label(part)
-            yield from _compare(f"{title}, {label}", part, old.get(part), new.get(part))
+            yield from _compare(f"{title}, {label}", part, was, now)
     elif old is None:
         yield f"{title}: set to {_shown(key, new)}"
     elif new is None:
@@ -127,6 +202,10 @@ def _label(key: str) -> str:
     return title if title[1:2].isupper() else title[:1].lower() + title[1:]
 
 
+def _labelled(key: str, value: Any) -> str:
+    return value if isinstance(value, _Suspension) else f"{_label(key)}: {_shown(key, value)}"
+
+
 def _shown(key: str, value: Any) -> str:
     """Format *value*, a value of *key*, for display."""
     match value:
@@ -144,7 +223,7 @@ def _shown(key: str, value: Any) -> str:
         case dict():
             naming = _naming_key(value)
             parts = (part for part in value if part != naming and part not in _SECRET_KEYS)
-            details = "; ".join(f"{_label(part)}: {_shown(part, value[part])}" for part in parts)
+            details = "; ".join(_labelled(part, value[part]) for part in parts)
             if naming is None:
                 return details or "none"
             return f"{value[naming]} ({details})" if details else str(value[naming])

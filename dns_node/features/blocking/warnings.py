@@ -80,7 +80,10 @@ def check_view_rules(change: PendingChange) -> None:
     for edit in edits:
         if (zone := edit.find_edited_zone(snapshot, set())) and zone[0] in lists:
             what = f"{name_text(zone[0])} is a block list, which has the same rules in all views."
-            hint = "Leave out the view, or use the view's own block_lists or allowed_names."
+            hint = Hint(
+                "Leave out the view, or use the view's own block_lists or allowed_names.",
+                page="Change it for all clients, or give the view its own lists or allowed names.",
+            )
             raise InputError([Problem("", what, hint)])
 
 
