@@ -47,7 +47,8 @@ export type PoolState = Schemas["PoolState"];
 export type TriedServers = Schemas["TriedServers"];
 export type Query = Schemas["Query"];
 export type Anchor = Schemas["Anchor"];
-export type Problem = { detail: string; pointer?: string; cure?: string };
+export type Problem = { detail: string; pointer?: string; cure?: string; where?: string; path?: string };
+type Failure = { status?: number; detail?: string; problems?: Schemas["ProblemItem"][] };
 
 export class ApiError extends Error {
   constructor(
@@ -58,8 +59,26 @@ export class ApiError extends Error {
   }
 }
 
-export function sentence({ detail, cure }: Problem): string {
-  return cure ? `${detail} ${cure}` : detail;
+export function sentence({ where, detail, cure }: Problem): string {
+  return [where && `${where}:`, detail, cure].filter(Boolean).join(" ");
+}
+
+/** Return the error for a failed request. Its problems have the page's wording, not the console's. */
+function errorOf({ status = 500, detail = "", problems = [] }: Failure): ApiError {
+  const worded = problems.map(({ message, ...problem }) => (message ? { ...message, detail: message.text, pointer: problem.pointer } : problem));
+  return new ApiError(status, worded.length ? worded : [{ detail }]);
+}
+
+/** The latest warnings about a change, with its revision if that is known. drafts/results.ts shows them. */
+export const warned = signal<{ warnings: string[]; revision?: number; changed?: boolean }>({ warnings: [] });
+
+/** Show the warnings in the *reply* to a request, unless that was a dry run. */
+function announce<T>(reply: T, path: string, body: unknown): T {
+  const isDryRun = new URL(path, location.href).searchParams.get("dry_run") === "true" || (body as { dry_run?: boolean } | undefined)?.dry_run;
+  const { messages = [], revision = 0, changed = true } = (reply ?? {}) as Partial<Changed>;
+  const warnings = messages.filter(({ severity }) => severity === "warning").map(({ text }) => text);
+  if (warnings.length && !isDryRun) warned.value = { warnings, revision, changed };
+  return reply;
 }
 
 /** Who is logged in; null: nobody; undefined: not known yet. */
@@ -92,7 +111,7 @@ export async function begin(method: string, path: string, body: unknown): Promis
 }
 
 export async function ask<T>(method: string, path: string, body?: unknown, headers?: Record<string, string>): Promise<T> {
-  return read<T>(await send(method, path, body, headers));
+  return announce(await read<T>(await send(method, path, body, headers)), path, body);
 }
 
 /** Headers of a request that creates something, and replaces nothing: that gets status 412. */
@@ -102,6 +121,11 @@ const ASK_AGAIN_MS = 400;
 
 /** Carry out a long request as a job; *note* hears how far it is. */
 export async function askLong<T>(method: string, path: string, body: unknown, note: (job: Job) => void, headers: Record<string, string> = {}): Promise<T> {
+  return announce(await askLongQuietly<T>(method, path, body, note, headers), path, body);
+}
+
+/** Like `askLong`, for a caller that lists the warnings of several replies side by side. */
+export async function askLongQuietly<T>(method: string, path: string, body: unknown, note: (job: Job) => void, headers: Record<string, string>): Promise<T> {
   const reply = await send(method, path, body, { Prefer: "respond-async", ...headers });
   if (reply.status !== 202) return read<T>(reply);
   let job = await read<Job>(reply);
@@ -111,8 +135,7 @@ export async function askLong<T>(method: string, path: string, body: unknown, no
     job = await get<Job>(`/v1/jobs/${job.id}`);
   }
   if (job.state === "done") return job.result as T;
-  const { status = 500, problems, detail = "" } = job.problem as { status?: number; problems?: Problem[]; detail?: string };
-  throw new ApiError(status, problems?.length ? problems : [{ detail }]);
+  throw errorOf(job.problem as Failure);
 }
 
 /** Have the browser save what the node returns for *path* as the file *name*. */
@@ -131,7 +154,7 @@ async function read<T>(reply: Response): Promise<T> {
   if (reply.ok) return found as T;
   // The changes that were not published stay: only the login comes again.
   if (reply.status === 401 && !new URL(reply.url).pathname.startsWith("/v1/session")) me.value = null;
-  throw new ApiError(reply.status, found.problems ?? [{ detail: String(found) || reply.statusText }]);
+  throw errorOf({ ...(isJson ? found : { detail: found || reply.statusText }), status: reply.status });
 }
 
 export const get = <T>(path: string, query: Record<string, string | number | undefined> = {}): Promise<T> => {

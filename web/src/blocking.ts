@@ -1,8 +1,7 @@
 // Reads and changes what is blocked: for everybody, a view or a device. The node decides each change.
 import { useEffect, useState } from "preact/hooks";
-import { ask, type Changed, get } from "./api";
+import { ask, get } from "./api";
 import { rulesLink } from "./devices";
-import { warn } from "./drafts";
 import { changes } from "./live";
 import type { components } from "./openapi";
 import { useAction, useLoad } from "./parts/loading";
@@ -58,7 +57,7 @@ const NO_RULES: Group = {
 
 /** Load the state of blocking and the rules of a *device*, and keep both up to date. */
 export function useOverview(device?: string) {
-  const revision = changes.value.find(({ text }) => text.join().includes("setting "))?.revision;
+  const revision = changes.value.find(({ settings }) => settings)?.revision;
   const found = useLoad(async () => {
     const [all, ofDevice] = await Promise.all([
       get<Overview>("/v1/blocking"),
@@ -82,7 +81,7 @@ async function loadRules(device: string): Promise<Group> {
   return { ...(views[0] ?? NO_RULES), device };
 }
 
-/** Make a change for a *device*, a *view* or everybody, and show the node's warnings. */
+/** Make a change for a *device*, a *view* or everybody. */
 export async function changeBlocking<Kind extends keyof Requests>(
   kind: Kind,
   body: Partial<Requests[Kind]>,
@@ -90,7 +89,7 @@ export async function changeBlocking<Kind extends keyof Requests>(
 ): Promise<void> {
   const clients = device ? { device } : view && { view };
   const query = clients ? `?${new URLSearchParams(Object.entries(clients))}` : "";
-  warn(await ask<Changed>("POST", `/v1/blocking/${kind}${query}`, body));
+  await ask("POST", `/v1/blocking/${kind}${query}`, body);
 }
 
 /** Block or allow *names* for some *seconds*; 0: permanently. */

@@ -86,7 +86,4 @@ export async function senderOf(query: Query): Promise<Candidate> {
 }
 
 /** Return a problem of the setting `devices` without the path into that setting. */
-export const withoutPath = (problem: Problem): Problem => ({
-  ...problem,
-  detail: problem.detail.replace(/^devices\.\d+\S*: /, ""),
-});
+export const withoutPath = (problem: Problem): Problem => ({ ...problem, where: "" });

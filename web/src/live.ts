@@ -80,11 +80,10 @@ async function read(reply: Response, isWanted: () => boolean): Promise<void> {
   await reader.cancel();
 }
 
-/** Return a list that is loaded once the node is connected, and again after each change with a line that
- * fits *pattern*. */
-export function followed<T>(pattern: RegExp, load: () => Promise<T[]>): Signal<T[]> {
+/** Return a list that is loaded once the node is connected, and again after each change that *isRelevant*. */
+export function followed<T>(isRelevant: (change: Revision) => unknown, load: () => Promise<T[]>): Signal<T[]> {
   const found = signal<T[]>([]);
-  const last = computed(() => changes.value.find(({ text }) => text.some((line) => pattern.test(line)))?.revision);
+  const last = computed(() => changes.value.find(isRelevant)?.revision);
   let turn = 0;
   effect(() => {
     void last.value;

@@ -7,4 +7,4 @@ export const pathOf = (name: string) => `/v1/pools/${encodeURIComponent(name)}`;
 export const listPools = async (): Promise<PoolState[]> => (await get<{ pools: PoolState[] }>("/v1/pools")).pools;
 
 /** Without any, the page has no screen for them.  Their states are not kept up to date here. */
-export const knownPools = followed(/^\s*pool /, listPools);
+export const knownPools = followed(({ affects }) => affects?.includes("pools"), listPools);

@@ -1,8 +1,7 @@
 // Settings of the cluster that screens change beside the one for settings.
-import { ApiError, ask, get, type Changed, type Setting } from "./api";
+import { ApiError, ask, get, sentence, type Setting } from "./api";
 import { isConfirmed } from "./parts/question";
 import { t } from "./texts";
-import { warn } from "./drafts";
 
 export const LISTS = "recursion.policy.block_lists";
 
@@ -17,12 +16,12 @@ export async function changeAll(edits: [name: string, before: unknown, after: un
   const needed = edits.filter(([, before, after]) => !more.length || JSON.stringify(before) !== JSON.stringify(after));
   const request = { changes: [...more, ...needed.map(([name, , value]) => ({ do: "set-setting", name, value }))], preconditions };
   try {
-    warn(await ask<Changed>("POST", "/v1/changes", request));
+    await ask("POST", "/v1/changes", request);
   } catch (error) {
     if (!(error instanceof ApiError) || !error.problems.some(({ pointer }) => pointer === "/force")) throw error;
-    const lines = error.problems.filter(({ pointer }) => pointer !== "/force").map(({ detail }) => detail);
+    const lines = error.problems.filter(({ pointer }) => pointer !== "/force").map(sentence);
     if (!(await isConfirmed({ title: t.settings.forceSure, lines, yes: t.settings.force }))) throw new ApiError(0, []);
-    warn(await ask<Changed>("POST", "/v1/changes", { ...request, force: true }));
+    await ask("POST", "/v1/changes", { ...request, force: true });
   }
 }
 

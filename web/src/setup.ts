@@ -1,7 +1,6 @@
 // The steps of the setup, and the local networks whose clients are refused.
 import { effect, signal } from "@preact/signals";
-import { ask, type Changed, get, readsAll } from "./api";
-import { warn } from "./drafts";
+import { ask, get, readsAll } from "./api";
 import { isConnected } from "./live";
 import type { components } from "./openapi";
 
@@ -32,11 +31,11 @@ effect(() => {
   return () => clearInterval(timer);
 });
 
-/** Make a change, and show the node's warnings. */
+/** Carry out a step of the setup. */
 export async function changeSetup(
   step: "ads" | "allow" | "ignore",
   body: Partial<Schemas["AdBlocking"]>,
 ): Promise<void> {
-  warn(await ask<Changed>("POST", `/v1/setup/${step}`, body));
+  await ask("POST", `/v1/setup/${step}`, body);
   await loadRefused();
 }

@@ -189,7 +189,7 @@ export const t = {
       upstreams: ["Upstreams", "one per line; with none, names are resolved from the root"], routes: ["Routes", ""],
     },
     own: { block_lists: "Its own block lists", upstreams: "Its own upstreams", routes: "Its own routes" },
-    resolves: { usual: "as access.recursion says", yes: "yes", no: "no" },
+    resolves: { usual: "as for other clients", yes: "yes", no: "no" },
     route: {
       suffix: "Domain", servers: "Servers", way: "They are", another: "Another route", help: "To remove a route, empty its fields.",
       ways: { forward: "resolvers", "forward tls": "resolvers, over TLS", stub: "authoritative", "stub tls": "authoritative, over TLS" },

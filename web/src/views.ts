@@ -8,7 +8,7 @@ export const VIEWS = "views";
 export const listViews = async (): Promise<KnownView[]> => (await get<{ views: KnownView[] }>("/v1/views")).views;
 
 /** All views that the account can know of; without any, the page says nothing about views. */
-export const knownViews = followed(/setting views|\(view /, async () => {
+export const knownViews = followed(({ settings, affects }) => settings?.includes(VIEWS) || affects?.includes("views"), async () => {
   // For the list, the node looks at every zone.
   const hasNone = readsAll() && !(await readLists(VIEWS))[0]?.length;
   return hasNone ? [] : listViews();
@@ -48,6 +48,7 @@ export const changeViews = (edit: (views: View[]) => View[]): Promise<void> => c
 /** Return a problem of the setting without its path.  If it is about the view with the number *own*, the
  * pointer is the key of the field. */
 export function locate(problem: Problem, own = -1): Problem {
-  const [path = "", number, key] = /^views\.(\d+)\.?(\w*)\S*: /.exec(problem.detail) ?? [];
-  return { ...problem, detail: problem.detail.slice(path.length), pointer: Number(number) === own ? key || "networks" : "" };
+  const [setting, number, key] = problem.path?.split(".") ?? [];
+  if (setting !== VIEWS || !Number.isInteger(Number(number))) return { ...problem, pointer: "" };
+  return { ...problem, where: "", pointer: Number(number) === own ? key || "networks" : "" };
 }

@@ -88,9 +88,17 @@ test("keeping a rename and a colleague's change moves their records to the new n
 const REPLY = { revision: 7, changed: true, visible_on: ["0"] };
 
 test("notes name their record set, and mention the serial only if it was changed", () => {
-  const notes = ["change 1: exists already", "change 2: serial 1 is ignored: the zone has 5"];
+  const messages = [
+    { code: "exists", severity: "note", text: "exists already", change: 1 },
+    {
+      code: "serial_ignored",
+      severity: "note",
+      text: "serial 1 is ignored: the zone has 5",
+      change: 2,
+    },
+  ];
   const notesFor = (after: Content) =>
-    resultOf({ ...REPLY, notes }, [
+    resultOf({ ...REPLY, messages }, [
       { place: at("www.a.test.", "A"), before: EMPTY, after: set("1") },
       { place: SOA, before: soa(2, 10, 20), after },
     ]).notes;
@@ -102,7 +110,8 @@ test("only good news gives way to an edit, and only to one that begins after it"
   assert.ok(isOutdatedByEdit(resultOf(REPLY), false));
   assert.ok(!isOutdatedByEdit(resultOf(REPLY), true));
   assert.ok(!isOutdatedByEdit(resultOf({ ...REPLY, unreachable: ["1"] }), false));
-  assert.ok(!isOutdatedByEdit(resultOf({ ...REPLY, notes: ["warning: hidden"] }), false));
+  const messages = [{ code: "occluded", severity: "warning", text: "hidden", change: 0 }];
+  assert.ok(!isOutdatedByEdit(resultOf({ ...REPLY, messages }), false));
 });
 
 test("the time of a result moves only when another node gets the change", () => {

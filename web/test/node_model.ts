@@ -54,10 +54,17 @@ export class NodeModel {
     const answers_changed = this.servedAt(changes) !== before;
     this.revisions.set(key, ++this.revision);
     const isOccluded = changes.some(({ name, records }) => name === OCCLUDED && records?.length);
-    const notes = isOccluded ? ["warning: a delegation hides these records"] : [];
+    const warning = { code: "occluded", severity: "warning", text: "hidden", change: 0 };
+    const messages = isOccluded ? [warning] : [];
     return {
       status: 200,
-      reply: { revision: this.revision, changed: true, answers_changed, notes, visible_on: ["0"] },
+      reply: {
+        revision: this.revision,
+        changed: true,
+        answers_changed,
+        messages,
+        visible_on: ["0"],
+      },
     };
   }
 

@@ -17,7 +17,7 @@ export {
 } from "./content";
 export type { Draft, Edit, Input, Seen } from "./machine";
 export { beforePublish, check, readContent, track } from "./publishing";
-export { tell, warn } from "./results";
+export { tell } from "./results";
 export {
   acceptInput,
   asPublished,

@@ -164,10 +164,11 @@ async function publishOnce(isForced: boolean, mayRebase = true): Promise<boolean
     if (!attempt) return false;
     sent = attempt.drafts;
     const beganMs = performance.now();
+    // One click can make two changes. The warnings about the first still count.
+    const earlier = result.value?.warnings ?? [];
     const reply = await sendWithRetries(attempt);
     const found = resultOf(reply, sent, titleOf);
-    // One click can make two changes. The warnings about the first still count.
-    const warnings = [...(result.value?.warnings ?? []), ...found.warnings];
+    const warnings = [...earlier, ...found.warnings];
     batch(() => {
       rememberPublished(sent);
       dispatch({ is: "succeeded" });

@@ -67,12 +67,14 @@ function preconditionsOf({ place, before }: Draft): Precondition[] {
   ];
 }
 
+type Message = { code: string; severity: string; text: string; change: number };
+
 /** The fields of the node's reply that a result is made from. */
 export type Reply = {
   revision: number;
   changed: boolean;
   answers_changed?: boolean;
-  notes?: string[];
+  messages?: Message[];
   visible_on?: string[] | null;
   not_visible_on?: string[];
   unreachable?: string[];
@@ -98,18 +100,12 @@ export type TimedResult = Result & { elapsedMs: number };
 type Reach = Pick<Reply, "visible_on" | "not_visible_on" | "unreachable">;
 type Titler = (place: Target) => string;
 
-const WARNING = "warning: ";
-const CHANGE_NUMBER = /^change (\d+): /;
-const SERIAL_IGNORED = /\bserial \d+ is ignored/;
-
 const plainTitle: Titler = ({ name, type }) => `${name} ${type}`;
 
 /** The node numbers the changes of a request. The user knows them by their record sets. */
-function nameChange(note: string, drafts: Draft[], titleOf: Titler): string {
-  return note.replace(CHANGE_NUMBER, (_, number) => {
-    const draft = draftAtPointer(drafts, `/changes/${Number(number) - 1}`);
-    return draft ? `${titleOf(draft.place)}: ` : "";
-  });
+function nameChange({ text, change }: Message, drafts: Draft[], titleOf: Titler): string {
+  const draft = draftAtPointer(drafts, `/changes/${change - 1}`);
+  return draft ? `${titleOf(draft.place)}: ${text}` : text;
 }
 
 function changesSerial({ place, before, after }: Draft): boolean {
@@ -118,22 +114,24 @@ function changesSerial({ place, before, after }: Draft): boolean {
 
 /** Return the result of a change. `drafts` are those that it has published, if any. */
 export function resultOf(reply: Reply, drafts?: Draft[], titleOf = plainTitle): Result {
-  const { revision, notes = [], not_visible_on = [], unreachable = [] } = reply;
+  const { revision, messages = [], not_visible_on = [], unreachable = [] } = reply;
   const on = reply.visible_on ?? [];
-  const warnings = notes.filter((note) => note.startsWith(WARNING));
+  const warnings = messages.filter(({ severity }) => severity === "warning");
+  const notes = messages.filter(({ severity }) => severity === "note");
   const hasDisabled = Boolean(
     drafts?.some(({ before, after }) => without(after.disabled, before.disabled).length),
   );
-  const named = (note: string) => nameChange(note, drafts ?? [], titleOf);
-  const isRelevant = (note: string) => !SERIAL_IGNORED.test(note) || drafts?.some(changesSerial);
+  const named = (message: Message) => nameChange(message, drafts ?? [], titleOf);
+  const isRelevant = ({ code }: Message) =>
+    code !== "serial_ignored" || drafts?.some(changesSerial);
   const isAnswered = reply.answers_changed === true && !hasDisabled;
   return {
     revision,
     hasChanged: reply.changed,
     on,
     missing: [...not_visible_on, ...unreachable],
-    warnings: warnings.map((warning) => named(warning.slice(WARNING.length))),
-    notes: drafts ? without(notes, warnings).filter(isRelevant).map(named) : [],
+    warnings: warnings.map(named),
+    notes: drafts ? notes.filter(isRelevant).map(named) : [],
     isLive: on.length > 0 && !warnings.length && isAnswered,
     hasDisabled,
   };

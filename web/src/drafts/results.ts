@@ -1,6 +1,6 @@
 // The result of the last change, as shown at the foot of the page.
 import { signal } from "@preact/signals";
-import { type Changed, get, type Reach } from "../api";
+import { type Changed, get, type Reach, warned } from "../api";
 import { isBadNews, type Result, resultOf, type TimedResult, withReach } from "./request";
 
 const FOLLOW_UP_MS = 2000;
@@ -40,8 +40,10 @@ export async function tell(make: () => Promise<Changed>): Promise<void> {
   showResult(resultOf(await make()), beganMs);
 }
 
-/** Show the warnings of a change that was made, if it has any. */
-export function warn(done: Changed): void {
-  const found = resultOf(done);
-  if (found.warnings.length) showResult({ ...found, on: [], missing: [] }, performance.now());
-}
+// One click can make several changes, so warnings add up until the user closes them.
+warned.subscribe(({ warnings, revision = 0, changed = true }) => {
+  if (!warnings.length) return;
+  const all = new Set([...(result.peek()?.warnings ?? []), ...warnings]);
+  const found = resultOf({ revision, changed });
+  showResult({ ...found, warnings: [...all] }, performance.now());
+});

@@ -135,7 +135,7 @@ function Refused({ problem, place }: Refusal) {
   if (!place) return <Problems of={[problem]} />;
   return (
     <div class="refusal">
-      <Problems of={[{ ...problem, detail: `${titleOf(place)}: ${problem.detail}` }]} />
+      <Problems of={[{ ...problem, where: titleOf(place) }]} />
       <button type="button" onClick={() => discard(place)}>
         {texts.discardOne}
       </button>
@@ -176,7 +176,7 @@ function ResultBar() {
 
   const { revision, on, missing, warnings } = done;
   const total = on.length + missing.length;
-  let summary = texts.published(revision);
+  let summary = revision ? texts.published(revision) : "";
   if (!done.hasChanged) summary = texts.unchanged;
   else if (done.isLive) summary = texts.live(on.length, total, done.elapsedMs);
   else if (on.length && !warnings.length) summary = texts.saved(on.length, total, revision);

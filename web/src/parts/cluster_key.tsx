@@ -12,7 +12,8 @@ export function RotateKey({ onRotated }: { onRotated: () => void }) {
   const rotate = async () => {
     if (!(await isConfirmed({ title: texts.sure, lines: texts.means, yes: texts.yes }))) return;
     setNotes([]);
-    setNotes((await ask<Changed>("POST", "/v1/cluster-key/rotate")).notes);
+    const { messages = [] } = await ask<Changed>("POST", "/v1/cluster-key/rotate");
+    setNotes(messages.filter(({ severity }) => severity === "note").map(({ text }) => text));
     onRotated();
   };
   return (

@@ -1,7 +1,6 @@
 // The delegation of a zone from another zone of the cluster: the offer for a new zone, and its state.
 import { useState } from "preact/hooks";
 import { ask, type Changed, type Delegation, get, may } from "../api";
-import { warn } from "../drafts";
 import { changes } from "../live";
 import { describe, preview } from "../preview";
 import { texts } from "../texts/delegations";
@@ -63,7 +62,7 @@ export function ZoneDelegation({ zone }: { zone: string }) {
     if (change.zones?.length && !(await isConfirmed({ ...question, isHarmless: !isGuarded }))) {
       return;
     }
-    warn(await put(`wait=all&force=${isGuarded}`));
+    await put(`wait=all&force=${isGuarded}`);
     loaded.reload();
   };
   const release = async () => {

@@ -1,8 +1,7 @@
 // Zones that were deleted, and can be brought back as they were.
-import { ask, get, may, type Changed, type DeletedZones as Page } from "../api";
+import { ask, get, may, type DeletedZones as Page } from "../api";
 import { open } from "../route";
 import { t } from "../texts";
-import { warn } from "../drafts";
 import { List, usePages } from "./list";
 import { Problems, useAction } from "./loading";
 import { time } from "./revision";
@@ -15,7 +14,7 @@ export function DeletedZones({ search }: { search: string }) {
   const { problems, isBusy, run } = useAction();
   const restore = (name: string) =>
     run(async () => {
-      warn(await ask<Changed>("POST", `/v1/zones/${encodeURIComponent(name)}/restore?wait=all`));
+      await ask("POST", `/v1/zones/${encodeURIComponent(name)}/restore?wait=all`);
       open("zones", name);
     });
   return (

@@ -1,6 +1,6 @@
 // The way to the rules of a device: choose it, and name it if it has no name yet.
 import { useState } from "preact/hooks";
-import { ask, type Changed, may, ONLY_NEW } from "../api";
+import { ask, may, ONLY_NEW } from "../api";
 import {
   type Candidate,
   deviceAt,
@@ -11,7 +11,6 @@ import {
   rulesLink,
   withoutPath,
 } from "../devices";
-import { warn } from "../drafts";
 import { texts } from "../texts/devices";
 import { Dialog } from "./dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
@@ -90,7 +89,7 @@ export function NameDevice({ of: chosen, onClose }: { of: Candidate; onClose: ()
     const name = String(form.get("name")).trim();
     const body = details.length ? device : deviceAt(String(form.get("address")).trim());
     void run(async () => {
-      warn(await ask<Changed>("PUT", pathOf(name), { ...body, name }, ONLY_NEW));
+      await ask("PUT", pathOf(name), { ...body, name }, ONLY_NEW);
       onClose();
       location.hash = rulesLink(name);
     });

@@ -1,6 +1,6 @@
 // Makes zones of zone files: each is tried out first, and no zone is replaced.
 import { useState } from "preact/hooks";
-import { askLong, may, ONLY_NEW, sentence, type Changed } from "../api";
+import { askLongQuietly, may, ONLY_NEW, sentence, type Changed } from "../api";
 import { nameOf, readZone, shownName } from "../reading";
 import { link } from "../route";
 import { t } from "../texts";
@@ -39,8 +39,8 @@ async function load(item: Item, isTrial: boolean): Promise<Item> {
   if (!item.zone) return item;
   const path = `/v1/zones/${encodeURIComponent(item.zone)}/file?${isTrial ? "dry_run=true" : "wait=all"}`;
   try {
-    const { extent, notes = [] } = await askLong<Changed>("PUT", path, item.file, () => undefined, ONLY_NEW);
-    return { ...item, state: isTrial ? "ready" : "done", records: extent?.records_created, lines: [...item.hints, ...notes] };
+    const { extent, messages = [] } = await askLongQuietly<Changed>("PUT", path, item.file, () => undefined, ONLY_NEW);
+    return { ...item, state: isTrial ? "ready" : "done", records: extent?.records_created, lines: [...item.hints, ...messages.map(({ text }) => text)] };
   } catch (error) {
     return { ...item, state: "refused", lines: problemsOf(error).map(sentence) };
   }

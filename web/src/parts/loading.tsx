@@ -62,7 +62,7 @@ export function Problems(props: { of: Problem[] }) {
   return (
     <div class="problems" role="alert">
       {props.of.map((problem) => (
-        <p key={problem.detail + problem.pointer}>{sentence(problem)}</p>
+        <p key={sentence(problem) + problem.pointer}>{sentence(problem)}</p>
       ))}
     </div>
   );

@@ -1,11 +1,10 @@
 // Makes a zone, from a template or a zone file, or a secondary zone.
 import { useState } from "preact/hooks";
-import { ApiError, ask, get, may, readsAll, type Changed, type NameServers, type Setting } from "../api";
+import { ApiError, ask, get, may, readsAll, warned, type NameServers, type Setting } from "../api";
 import { open } from "../route";
 import { readZone } from "../reading";
 import { t } from "../texts";
 import { texts } from "../texts/home";
-import { warn } from "../drafts";
 import { useDelegationOffer } from "./delegation";
 import { Dialog } from "./dialog";
 import { Problems, useAction, useLoad } from "./loading";
@@ -42,8 +41,8 @@ export function NewZone({ onClose, initialName = "" }: { onClose: () => void; in
     event.preventDefault();
     void run(async () => {
       const { zone, warnings } = await readName();
-      const made = await ask<Changed>("POST", "/v1/zones?wait=all", { name: zone, ...(offer.isAccepted && { delegate: true }), ...(file ? { file } : { template, name_servers: isAsked ? servers.split(/[\s,]+/).filter(Boolean) : [] }) });
-      warn({ ...made, notes: [...warnings.map((text) => `warning: ${text}`), ...made.notes] });
+      await ask("POST", "/v1/zones?wait=all", { name: zone, ...(offer.isAccepted && { delegate: true }), ...(file ? { file } : { template, name_servers: isAsked ? servers.split(/[\s,]+/).filter(Boolean) : [] }) });
+      warned.value = { warnings };
       open("zones", zone);
     });
   };

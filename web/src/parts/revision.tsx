@@ -59,10 +59,9 @@ function ChangeList({ zone, name, automatic }: { zone: string | undefined; name:
   );
 }
 
-function mayUndo({ zones, text, undoable }: Revision): boolean {
-  const has = (kind: string) => text.some((line) => line.trimStart().startsWith(`${kind} `));
-  if (!undoable || (has("setting") && !may("settings"))) return false;
-  if (!zones.length) return has("setting") || (has("key") && may("keys"));
+function mayUndo({ zones, settings, affects, undoable }: Revision): boolean {
+  if (!undoable || (settings && !may("settings"))) return false;
+  if (!zones.length) return Boolean(settings || (affects?.includes("keys") && may("keys")));
   return zones.every((name) => may("update", name));
 }
 

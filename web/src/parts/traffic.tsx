@@ -35,7 +35,7 @@ const CACHES: Series[] = [
 export function Traffic({ children }: { children: ComponentChildren }) {
   const [, asked = "", node = ""] = route.value;
   const span = Object.hasOwn(t.home.spans, asked) ? asked : "24h";
-  const found = useLoad(() => get<Found>("/v1/statistics", { span, node }), [span, node, changes.value.find(({ text }) => text.join().includes(SWITCH))]);
+  const found = useLoad(() => get<Found>("/v1/statistics", { span, node }), [span, node, changes.value.find(({ settings }) => settings?.includes(SWITCH))]);
   useEffect(() => {
     const timer = setInterval(() => document.hidden || found.reload(), RELOAD_MS);
     return () => clearInterval(timer);

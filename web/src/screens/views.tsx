@@ -4,6 +4,7 @@ import { ask, get, may, type Changed, type Explained, type KnownView, type Setti
 import { Devices } from "../parts/device";
 import { Contents, Empty, Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
+import { time } from "../parts/revision";
 import { ViewEditor } from "../parts/view_editor";
 import { describe, preview } from "../preview";
 import { link } from "../route";
@@ -130,10 +131,16 @@ function Lookup() {
 
 const SHOWN_MAX = 8;
 
+/** Return an allowed name, which is stored as `NAME [until TIME]`, with its end in local time. */
+function withLocalEnd(entry: string): string {
+  const [name, , end = ""] = entry.split(" ");
+  return end.endsWith("Z") && Date.parse(end) ? `${name} ${t.until(time(Date.parse(end)))}` : entry;
+}
+
 /** What a view has set; the rest is as for everybody. */
 function Summary({ of: { name, recursion, routes, ...lists }, known }: { of: View; known: KnownView[] }) {
   const resolves = typeof recursion === "boolean" ? [t.views.resolves[recursion ? "yes" : "no"]] : null;
-  const all = { ...lists, recursion: resolves, routes: routes?.map(({ suffix }) => suffix) };
+  const all = { ...lists, allowed_names: lists.allowed_names?.map(withLocalEnd), recursion: resolves, routes: routes?.map(({ suffix }) => suffix) };
   const isSet = (key: string, entries?: string[] | null) => key in t.views.fields && entries && (entries.length > 0 || key in t.views.own);
   const zones = known.find((view) => view.name === name)?.zones ?? [];
   return (
