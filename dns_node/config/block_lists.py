@@ -8,6 +8,7 @@ from typing import Any, Final
 from dns_node.config.list_passwords import has_password, hide_password
 from dns_node.config.spellings import name_hint
 from dns_node.config.typed_values import UNREADABLE, ParseContext, Shape, shown_json, web_address
+from dns_node.diagnostics.messages import Hint
 from dns_node.wire.names import NAME_OCTETS_MAX, ParseError, name_text, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
 
@@ -23,13 +24,10 @@ _NAME_IN_LINE: Final = re.compile(
 _EXPRESSION: Final = re.compile(r"\A(?:@@)?/.*/\Z|\A\^|\$\Z|\\\.|\.[*+]|[(\[]")
 _FILE_URL: Final = re.compile(r"file://(?:localhost)?/(?!.*(?:[?#]|%00))[!-~]{1,2000}")
 _LOGIN: Final = re.compile(r"(?<=://)[!-~]*@")
-_TO_UPLOAD: Final = (
+_TO_UPLOAD: Final = Hint(
     "Write file:///PATH for a file on every node, or upload the file on the web page or with "
-    "PUT /v1/block-lists/NAME."
-)
-_TO_BLOCK: Final = (
-    "This setting names lists, not what they block. Add a rule to a zone with "
-    '"ADD: {}.blocked.rpz CNAME .", and write "blocked.rpz" here.'
+    "PUT /v1/block-lists/NAME.",
+    page="Write file:///PATH for a file on every node, or upload the file.",
 )
 
 
@@ -41,7 +39,7 @@ def block_list() -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and len(value) < NAME_OCTETS_MAX and _ZONE.fullmatch(value):
             if reverse_name(value):
-                hint = _TO_BLOCK.format(".".join(["32", *reversed(value.split(".")), "rpz-ip"]))
+                hint = _to_block(".".join(["32", *reversed(value.split(".")), "rpz-ip"]))
                 reading.warn(path, f"{shown_json(value)} is an address, not a list.", hint)
             return value.lower()
         return _read_url(value, path, reading, expected, _block_list_hint(str(value)))
@@ -55,7 +53,10 @@ def allow_list() -> Shape:
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         reading.require_schema(6)
-        hint = "Write an http, https or file URL. Single names go into allowed_names."
+        hint = Hint(
+            "Write an http, https or file URL. Single names go into allowed_names.",
+            page="Write an http, https or file URL. Add single domains to the allowed names.",
+        )
         return _read_url(value, path, reading, expected, hint)
 
     return Shape(expected, read)
@@ -80,13 +81,13 @@ def service_id() -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and re.fullmatch(r"[A-Za-z0-9_-]{1,63}", value):
             return value.lower()
-        hint = "SERVICE catalog lists the ids."
+        hint = Hint("SERVICE catalog lists the ids.")
         return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.", hint)
 
     return Shape(expected, read)
 
 
-def _read_url(value: Any, path: str, reading: ParseContext, expected: str, hint: str) -> Any:
+def _read_url(value: Any, path: str, reading: ParseContext, expected: str, hint: str | Hint) -> Any:
     """Return the URL *value* of a list with its password hidden, or refuse it."""
     if isinstance(value, str):
         if _FILE_URL.fullmatch(value):
@@ -103,7 +104,15 @@ def _read_url(value: Any, path: str, reading: ParseContext, expected: str, hint:
     return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.", hint)
 
 
-def _block_list_hint(text: str) -> str:
+def _to_block(owner: str) -> Hint:
+    return Hint(
+        "This setting names lists, not what they block. Add a rule to a zone with "
+        f'"ADD: {owner}.blocked.rpz CNAME .", and write "blocked.rpz" here.',
+        page="To block a single domain, add it to the blocked names.",
+    )
+
+
+def _block_list_hint(text: str) -> str | Hint:
     """Return a hint for correcting *text*, which is neither a URL nor a zone name."""
     if re.match(r"file:|[~.]{0,2}/.*[^/]\Z", text):
         return _TO_UPLOAD
@@ -114,7 +123,7 @@ def _block_list_hint(text: str) -> str:
     if not text.isascii() and not name_hint(text):
         with suppress(ParseError):
             return f'Write the zone as "{name_text(parse_name(text))}".'
-    return _TO_BLOCK.format("NAME")
+    return _to_block("NAME")
 
 
 def is_zone(entry: str) -> bool:

@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 from dns_node.config import spellings
 from dns_node.config.address import is_host, lacks_interface, parse_address
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 
 Networks = Annotated[tuple[str, ...], "Networks"]
@@ -49,12 +50,12 @@ class ParseContext:
         for the whole cluster once all members have been upgraded."""
         self.schema = max(self.schema, schema)
 
-    def refuse(self, path: str, what: str, hint: str = "") -> Any:
+    def refuse(self, path: str, what: str, hint: str | Hint = "") -> Any:
         """Note a problem at the JSON path *path*; return UNREADABLE."""
         self.problems.append(Problem(path, what, hint))
         return UNREADABLE
 
-    def warn(self, path: str, what: str, hint: str) -> None:
+    def warn(self, path: str, what: str, hint: str | Hint) -> None:
         """Record that the value at *path* does not have the intended effect. *what* quotes the
         value and gives the reason; *hint* suggests a correction. The parser still returns a value,
         which must not grant more access than it did in earlier releases."""

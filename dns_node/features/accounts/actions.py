@@ -11,6 +11,7 @@ from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.needs import is_denial, names_principals
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.messages import Severity
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts import accounts
 from dns_node.features.accounts.logins import Logins
@@ -236,6 +237,10 @@ async def _share_key(
         *_describe_secret(call, "TSIG key", is_replaced=had_key),
     )
     credentials = messages.Credentials(name, None, rules, warnings=list(shared.warnings))
+    if shared.warnings:
+        credentials.messages = [
+            messages.MessageItem("weak_key", Severity.WARNING, text) for text in shared.warnings
+        ]
     if options.is_dry_run:
         return AccountSaved(credentials, made, effects)
     credentials = structs.replace(credentials, tsig=shared.option(name))

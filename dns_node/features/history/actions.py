@@ -15,6 +15,7 @@ from dns_node.cluster.operations.settings import ANCHOR, FLUSH, ORDERS, UPDATE_L
 from dns_node.cluster.operations.undo import can_undo
 from dns_node.config.setting_changes import describe_setting_change
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.features.history.search import AUTOMATIC_INTERFACES, HistoryFilter, search_history
 from dns_node.features.history.wording import history_lines
 from dns_node.service.access.read_filter import ReadFilter
@@ -108,7 +109,18 @@ def revision_of(row: HistoryRow, lines_max: int | None = None) -> Revision:
         row.revision, row.at_ms, row.interface, row.actor, row.node, row.reason,
         [name_text(apex) for apex in zones_of(row)], list(islice(_lines(row), lines_max)),
         automatic=row.interface in AUTOMATIC_INTERFACES,
+        settings=[each.key for each in row.settings] or msgspec.UNSET,
+        affects=sorted(set(_affected(row))) or msgspec.UNSET,
     )  # fmt: skip
+
+
+def _affected(row: HistoryRow) -> Iterator[str]:
+    if any(zone_of(key) is None for key in row.keys):
+        yield "keys"
+    for zone in row.zones:
+        for overlay in zone.overlays:
+            if overlay.edited:
+                yield "pools" if overlay.name == POOLS else "views"
 
 
 def _describe(
@@ -153,7 +165,10 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
         if setting.key.startswith(ORDERS):
             yield from _resolver_order_in_words(setting)
         else:
-            yield from describe_setting_change(setting.key, setting.before, setting.after)
+            sentences = describe_setting_change(
+                setting.key, setting.before, setting.after, is_for_page=True
+            )
+            yield from map(str, sentences)  # The JSON encoder rejects subclasses of str.
     for zone in row.zones:
         lines = islice(_lines(replace(nothing, zones=(zone,))), 1, None)
         first = next(lines, None)

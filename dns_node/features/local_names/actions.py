@@ -16,6 +16,7 @@ from dns_node.config.local_names import (
 from dns_node.config.shared_settings import in_force
 from dns_node.config.typed_values import ParseContext
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.local_names.unused import Obstacles
 from dns_node.service.access.rules import Need
@@ -145,14 +146,25 @@ async def remove_local_name(call: Call[LocalNameRemoval]) -> Answer:
     return await edit_settings(call, [LOCAL_NAMES], remove)
 
 
-def _doubts(new: LocalNameSection, old: Collection[tuple[str | None, ...]]) -> Iterator[str]:
+def _doubts(new: LocalNameSection, old: Collection[tuple[str | None, ...]]) -> Iterator[Message]:
     """Yield notes on unexpected effects of *new*; *old* has the identities of the other entries."""
     name = new.name[:-1]
     if new.identity not in old and any(each[:3] == new.identity[:3] for each in old):
-        yield f"note: {name} keeps its other {new.type} values; LOCAL show {name} lists them"
+        yield Message.note(
+            "other_values_kept",
+            "note: {name:public} keeps its other {type:word} values",
+            Hint(f"; LOCAL show {name} lists them"),
+            name=name,
+            type=str(new.type),
+        )
     target = new.value or ""
     if new.type == "CNAME" and target.count(".") == 1 and all(each[0] != target for each in old):
-        yield f'warning: {name} is now an alias of "{target}", which is taken as a complete name'
+        yield Message.warning(
+            "short_alias",
+            '{name:public} is now an alias of "{target:public}", which is taken as a complete name',
+            name=name,
+            target=target,
+        )
 
 
 def _stored(draft: SettingsDraft) -> list[tuple[LocalNameSection, Any]]:

@@ -60,7 +60,7 @@ async def change(call: Call[object, messages.Change]) -> Changed:
 
 
 def _with_notes(reply: Changed, reader: EditReader) -> Changed:
-    reply.notes += reader.notes
+    reply.add(*reader.notes)
     return reply
 
 

@@ -42,6 +42,7 @@ from dns_node.config.cluster_settings import (
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.differences import HIDDEN, hidden_types
 from dns_node.dns.zone.record_line import quote_caa_value
@@ -72,7 +73,7 @@ class EditReader:
     def __init__(self, default_ttl_s: int):
         self._default_ttl_s = default_ttl_s
         self.problems: list[ProblemItem] = []
-        self.notes: list[str] = []
+        self.notes: list[Message] = []
         """Warnings about suspicious records, for the reply."""
         self.disabled: dict[int, tuple[bytes, ...]] = {}
         """Maps the index of each edit that lists disabled records to their case-preserving
@@ -175,7 +176,8 @@ class EditReader:
 
         def warn(text: str) -> None:
             if len(self.notes) < PROBLEMS_MAX:
-                self.notes.append(f"warning: {name} {rrtype}: {text}")
+                what = f"{name} {rrtype}: {text}"
+                self.notes.append(Message.warning("doubtful_record", "{what:public}", what=what))
 
         self._read(partial(check_owner, warn=warn), name, f"{at}/name")
         for n, text in enumerate(records):

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 import msgspec
 from twisted.internet.defer import CancelledError
 
+from dns_node.config.setting_changes import describe_path
 from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint, Message, Severity
 from dns_node.diagnostics.refusal_codes import Code
@@ -75,10 +76,14 @@ def _item_of(problem: Problem, pointer: str) -> ProblemItem:
     pointer = f"/changes/{problem.change - 1}" if problem.change else pointer
     where = f"{problem.where}: " if problem.where else ""
     item = ProblemItem(f"{where}{problem.what}", pointer, str(problem.hint))
-    if problem.code or isinstance(problem.hint, Hint):
+    if problem.code or where or isinstance(problem.hint, Hint):
         item.message = MessageItem(
-            problem.code or UNLISTED, Severity.ERROR, where + problem.for_page(), problem.change
+            problem.code or UNLISTED, Severity.ERROR, problem.for_page(), problem.change
         )
+        title = describe_path(problem.where)
+        item.message.where = title or problem.where or msgspec.UNSET
+        if title:
+            item.message.path = problem.where
     return item
 
 
@@ -125,8 +130,8 @@ def from_answer(answer: Refused | Unknown) -> ActionError:
     items = items_of(answer.problems)
     ways = answer.ways or (OverrideHint(FORCE, "make it"),) * (answer.code is Code.NEEDS_FORCE)
     for member, way in ((way.option.replace("-", "_"), way) for way in ways):
-        hint = f"Set {member} to {way.effect}."
-        items.append(ProblemItem("The change is destructive.", f"/{member}", hint))
+        problem = Problem("", "The change is destructive.", Hint(f"Set {member} to {way.effect}."))
+        items.append(_item_of(problem, f"/{member}"))
     return ActionError(answer.code, *items, answer=answer)
 
 

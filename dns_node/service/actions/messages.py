@@ -330,12 +330,16 @@ class Extent(Struct):
 
 class MessageItem(Struct):
     """A message. Programs can match on its *code*. *text* is for people, and names no console
-    commands. *change* is the position of the edit that it is about, from 1, or else 0."""
+    commands. *change* is the position of the edit that it is about, from 1, or else 0. *where*,
+    if present, is the place of a problem, such as a line of a file or the title of a setting.
+    *path* then leads to the value in that setting, as in `views.0.networks`."""
 
     code: str
     severity: Severity
     text: str
     change: int = 0
+    where: str | UnsetType = UNSET
+    path: str | UnsetType = UNSET
 
     @classmethod
     def of(cls, message: Message) -> "MessageItem":
@@ -393,7 +397,8 @@ class NameServers(Struct):
 class Revision(Struct):
     """One change in the history: who made it, when (Unix time in ms), through which interface
     (*door*), and what it changed. *automatic* is true if the node made it by itself, for example
-    for a pool or for signing.
+    for a pool or for signing. *settings* names the changed settings, and *affects* has `keys`,
+    `pools` or `views` if their data changed; each is omitted if it is empty.
 
     Listings add three fields: *description*, a readable version of *text* in Unicode; *partial*,
     true if a filter omitted part of the change; and *undoable*, false if an undo would be rejected.
@@ -411,6 +416,8 @@ class Revision(Struct):
     description: list[str] | UnsetType = UNSET
     partial: bool | UnsetType = UNSET
     undoable: bool | UnsetType = UNSET
+    settings: list[str] | UnsetType = UNSET
+    affects: list[str] | UnsetType = UNSET
 
 
 class Revisions(Struct):
@@ -451,6 +458,7 @@ class Credentials(Struct):
     rules: list[str]
     tsig: str | None = None
     warnings: list[str] = []
+    messages: list[MessageItem] | UnsetType = UNSET
 
 
 class ProblemItem(Struct):
