@@ -15,10 +15,6 @@ from dns_node.wire.edns_codes import (
     SIGNATURE_NOT_YET_VALID,
 )
 
-BAD_CERTIFICATE: Final = "the certificate is not accepted"
-NO_TLS: Final = "TLS fails"
-"""Prefixes of `Failed.reason` for a rejected certificate and a failed TLS handshake."""
-
 _NO_ROUTE: Final = (Fault.NETWORK_UNREACHABLE, Fault.HOST_UNREACHABLE)
 
 
@@ -133,10 +129,10 @@ def cause_of_failures(failures: Collection[Failed]) -> tuple[Cause, str]:
     """Return the likely cause why several queries all went unanswered, and any useful details."""
     for each in failures:
         if each.fault is Fault.BAD_CERTIFICATE:
-            return Cause.CERTIFICATE, each.reason.removeprefix(f"{BAD_CERTIFICATE}: ")
+            return Cause.CERTIFICATE, each.reason
     for each in failures:
         if each.fault in (Fault.TLS_ERROR, Fault.CLIENT_CERTIFICATE_REQUIRED):
-            return Cause.NO_TLS, each.reason.removeprefix(f"{NO_TLS}: ")
+            return Cause.NO_TLS, each.reason
     for fault, cause in ((Fault.HTTP_ERROR, Cause.NO_HTTPS), (Fault.NO_ADDRESS, Cause.NO_ADDRESS)):
         for each in failures:
             if each.fault is fault:

@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 
 from dns_node.config.address import Address
+from dns_node.diagnostics.messages import Message
 from dns_node.wire.messages import Question as Question
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.transport import TLS, TRANSPORTS, UDP, Transport
@@ -166,6 +167,15 @@ class Failed(msgspec.Struct, frozen=True, gc=False):
     near_misses: int = 0
     fault: Fault = Fault.OTHER
 
+    @property
+    def description(self) -> str:
+        """The *reason*, introduced by the fault if the reason is only a detail from TLS."""
+        if self.fault is Fault.BAD_CERTIFICATE:
+            return f"the certificate is not accepted: {self.reason}"
+        if self.fault in (Fault.TLS_ERROR, Fault.CLIENT_CERTIFICATE_REQUIRED):
+            return f"TLS fails: {self.reason}"
+        return self.reason
+
 
 Event = Replied | Failed
 
@@ -207,11 +217,10 @@ class ExtendedError(msgspec.Struct, frozen=True, gc=False):
 
 
 class Step(msgspec.Struct, frozen=True, gc=False):
-    """One line of the `WHY` trace: the *text*, and its time in seconds since the resolution
-    started."""
+    """A step of the `WHY` trace: the *line*, and the seconds since the resolution started."""
 
     at_s: float
-    text: str
+    line: Message
 
 
 class Outcome(msgspec.Struct, frozen=True, gc=False):

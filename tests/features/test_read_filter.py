@@ -9,6 +9,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.stored_messages import parse_stored
+from dns_node.resolver.trace import trace_line
 from dns_node.service.access.rules import known_rules
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
@@ -125,7 +126,7 @@ def test_the_history_of_a_name_does_not_reconstruct_unreadable_records(node):
 def test_why_does_not_follow_an_alias_into_unreadable_records(node, denied, is_shown):
     lines = ["question pay.example.net. A", "  payroll.corp.example. 60 A 10.0.0.5"]
     rrsets = [["pay.example.net.", 5], ["payroll.corp.example.", 1]]
-    node.workers.replies = {0: {"lines": lines, "rrsets": rrsets}}
+    node.workers.replies = {0: {"lines": list(map(trace_line, lines)), "rrsets": rrsets}}
     rules = f"deny read {denied}; allow read, resolver"
     reply = told(node, rules, "GET", "/v1/resolver/explain?name=pay.example.net")
     assert ("payroll" in reply, "10.0.0.5" in reply) == (is_shown, is_shown)

@@ -297,7 +297,7 @@ def test_delegations_that_need_delegations_are_followed_to_a_depth_of_seven():
         world.hosts[f"192.0.2.{100 + levels}"].zones.append(last)
         played = world.play(world.resolver("192.0.2.1"), question("www.zone0."), wants_steps=True)
         assert played.rcode == rcode
-        told = " ".join(step.text for step in played.resolution.steps)
+        told = " ".join(step.line.text for step in played.resolution.steps)
         assert ("too many delegations depend on other delegations" in told) == (rcode == "SERVFAIL")
 
 

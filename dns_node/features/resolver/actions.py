@@ -8,17 +8,18 @@ from ipaddress import IPv6Address, ip_address
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
-from msgspec import Meta, Struct, field
+from msgspec import Meta, Struct, convert, field
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS, PutSetting
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.resolver.order_rows import Order
 from dns_node.features.resolver.orders import ResolverOrders
-from dns_node.features.resolver.readable_trace import filter_trace
+from dns_node.features.resolver.readable_trace import Trace, filter_trace, truncate
 from dns_node.features.statistics.query_log import failure_text
 from dns_node.resolver.feeds.policy_settings import allow_lists, list_name
 from dns_node.resolver.feeds.policy_tables import policy_directory, read_state
+from dns_node.resolver.trace import BLOCKED, COST
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Right, action
 from dns_node.service.actions.endpoint import Call
@@ -73,7 +74,8 @@ class Explanation(Struct):
     """A trace of how the query is answered, one step per line. *view* is the client's view (null
     for none), and *view_reason* explains why. *blocked_by* is the block list (as named in the
     settings) or policy zone that replaces the answer. If the query fails or is refused, *failure*
-    gives the reason and *cure* suggests a fix."""
+    gives the reason and *cure* suggests a fix. *block_reason* describes *blocked_by* for people.
+    *is_resolved* is true if the resolver looked the name up, so that a block list could apply."""
 
     lines: list[str]
     view: str | None = None
@@ -81,6 +83,8 @@ class Explanation(Struct):
     blocked_by: str | None = None
     failure: str | None = None
     cure: str | None = None
+    block_reason: str | None = None
+    is_resolved: bool = False
 
 
 class Flush(Struct, forbid_unknown_fields=True):
@@ -321,21 +325,24 @@ def _anchor(call: Call) -> str:
 async def explain(call: Call[Question]) -> Explanation:
     """Trace how this node answers a DNS query, step by step."""
     replies = await _ask(call, _explain_request(call), WHY_TIMEOUT_S, only=0)
-    reply, shown = replies[min(replies)], call.read_filter()
+    trace, shown = convert(replies[min(replies)], Trace), call.read_filter()
     if not shown.may_read_all:
-        reply = filter_trace(reply, shown, call.api.store.shared_snapshot(), call.api.settings)
-    return Explanation(
-        list(map(str, reply["lines"])),
-        reply.get("view"),
-        reply.get("view_reason"),
-        reply.get("blocked_by"),
-        *(_explain_failure(*reply["failure"]) if reply.get("failure") else (None, None)),
-    )
+        trace = filter_trace(trace, shown, call.api.store.shared_snapshot(), call.api.settings)
+    found = Explanation(list(trace.texts()), trace.view, trace.view_reason, trace.blocked_by)
+    if trace.failure:
+        found.failure, found.cure = _explain_failure(*trace.failure)
+    for line in trace.lines:
+        if line.code == BLOCKED:
+            found.block_reason = line.values["what"]
+        elif line.code == COST:
+            found.is_resolved = True
+    return found
 
 
 def _explain_failure(rcode: str, errors: list[tuple[int, str]]) -> tuple[str, str]:
     """Return (reason, suggested fix) for a query that failed with *rcode* and the Extended DNS
     Errors *errors*."""
+    errors = [(code, truncate(text)) for code, text in errors]
     failure = failure_text(rcode, extended_error_text(*errors[0]) if errors else None)
     if any(code in _NOT_VALID for code, _ in errors):
         return failure, (

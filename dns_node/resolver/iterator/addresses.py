@@ -30,7 +30,9 @@ def usable_addresses(
                 server = resolver.server_at(rdata)
                 is_local = is_of_this_host(rdata) and not is_ours or resolver.is_own(server)
                 if is_local and not resolver.local_name_servers.lists(server.address):
-                    state.step(f"{server.address} is this host: not asked (local_name_servers)")
+                    state.step(
+                        "{host:found} is this host: not asked (local_name_servers)", server.address
+                    )
                     continue
                 found.append(rdata)
     return tuple(found)

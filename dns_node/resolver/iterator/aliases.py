@@ -8,7 +8,6 @@ from dns_node.resolver.budget import BudgetExceeded
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.iterator import local_data, referrals, stale_answers, upstream_filter
-from dns_node.resolver.iterator.ask_server import question_text
 from dns_node.resolver.iterator.lookup_result import (
     TTL_S_MAX,
     LookupResult,
@@ -38,7 +37,7 @@ from dns_node.wire.edns_codes import (
     UNSUPPORTED_DS_DIGEST_TYPE,
     UNSUPPORTED_NSEC3_ITERATIONS_VALUE,
 )
-from dns_node.wire.names import ROOT, is_subdomain, name_text
+from dns_node.wire.names import ROOT, is_subdomain
 from dns_node.wire.rrset import WireName
 
 BOGUS_RETRIES_MAX: Final = 2
@@ -106,7 +105,9 @@ def look_ahead(state: ResolutionState) -> Subtask[Outcome]:
     """Resolve an alias target (`state.sought`) early, while the expired alias that points to it is
     still being refreshed. If a stale answer is needed, the target is then already cached. Raises
     BudgetExceeded."""
-    state.step(f"the alias has no answer yet: looking up {question_text(state.sought)} meanwhile")
+    state.step(
+        "the alias has no answer yet: looking up {name:found} {type:word} meanwhile", state.sought
+    )
     outcome = yield from _follow(state)
     return outcome or Outcome(SERVFAIL)
 
@@ -114,7 +115,7 @@ def look_ahead(state: ResolutionState) -> Subtask[Outcome]:
 def _explain_budget_error(state: ResolutionState, error: BudgetExceeded) -> None:
     is_time = error.limit == "time_max_s"
     state.explain(NO_REACHABLE_AUTHORITY if is_time else OTHER_ERROR, str(error))
-    state.step(str(error))
+    state.step("{limit:public}", error)
 
 
 def _note_failure(state: ResolutionState) -> None:
@@ -185,7 +186,7 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
         names.add(target)
         state.budget.charge_restart()
         if state.steps is not None:
-            state.step(f"an alias of {name_text(target)}")
+            state.step("an alias of {name:found}", target)
         question = state.sought = Question(target, first.qtype, first.qclass)
     validator = state.resolver.validator
     if state.steps is not None and state.validates and validator is not None:
@@ -229,7 +230,11 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
         cached = None
     if cached is not None and not cached.is_stale:
         if state.steps is not None:
-            state.step(f"{question_text(question)} is in the cache for {cached.ttl_s} s more")
+            state.step(
+                "{name:found} {type:word} is in the cache for {ttl:number} s more",
+                question,
+                cached.ttl_s,
+            )
         state.has_due |= cached.is_due
         return cached
     known = state.heard.get(question) or _synthesize(state, question, cached)
@@ -238,7 +243,7 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     if state.may_ask and not state.is_prefetch and (yield from recall(state, question)):
         cached = stale_answers.find_cached(state, question)
         if cached is not None and not cached.is_stale:
-            state.step(f"{question_text(question)} is in the shared cache")
+            state.step("{name:found} {type:word} is in the shared cache", question)
             return cached
     if _has_cached_failure(state, question):
         # Stale data does not stand in for a bogus answer.
@@ -260,7 +265,7 @@ def _synthesize(
     made = resolver.validator.synthesize(question, state.now_s, state.delegations.route(question))
     if made is None:
         return None
-    state.step(f"{question_text(question)} follows from cached proofs (RFC 8198)")
+    state.step("{name:found} {type:word} follows from cached proofs (RFC 8198)", question)
     if stale is not None:
         key = key_of(question.qname, question.qtype)
         resolver.cache.put_tombstone(key, Credibility.ANSWER, Security.SECURE, state.now_s)
@@ -281,7 +286,7 @@ def _has_cached_failure(state: ResolutionState, question: Question) -> bool:
         state.explain(error.code, error.text)
         state.is_bogus |= error.code in BOGUS_CODES
     state.explain(CACHED_ERROR)
-    state.step(f"{question_text(question)} failed recently, and the failure is cached")
+    state.step("{name:found} {type:word} failed recently, and the failure is cached", question)
     return True
 
 
@@ -306,7 +311,9 @@ def _renew(
         return result
     cached = stale_answers.find_cached(state, question)
     if cached is not None and cached.is_stale:
-        state.step(f"no server answers for {question_text(question)}: using the expired answer")
+        state.step(
+            "no server answers for {name:found} {type:word}: using the expired answer", question
+        )
         if is_server_failure and not state.is_known_failure:
             stale_answers.note_failure(state, question, asked_s)
     return cached or _NO_ANSWER

@@ -13,6 +13,7 @@ from dns_node.resolver.iterator.handover import Exchange
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.trials import evaluate
 from dns_node.resolver.question import Failed, Fault, Question, Replied, UrlServer
+from dns_node.resolver.trace import joined, trace_line
 from dns_node.resolver.upstreams import capabilities
 from dns_node.resolver.upstreams.attempt import Attempt, first_attempt
 from dns_node.resolver.upstreams.capabilities import CASE, EDNS, describe_omitted
@@ -29,8 +30,6 @@ from dns_node.wire.codes import BADCOOKIE, BADVERS, FORMERR, NOTIMP, TC
 from dns_node.wire.edns import UDP_SIZE_OCTETS
 from dns_node.wire.edns_codes import COOKIE, NETWORK_ERROR
 from dns_node.wire.messages import Message
-from dns_node.wire.names import name_text
-from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import TCP, UDP, Transport
 
@@ -161,9 +160,8 @@ def send_query(
         return exchange
     if state.steps is not None:
         variant = f" {describe_omitted(attempt.without)}" if attempt.without else ""
-        state.step(
-            f"ask {_server_text(name_server, attempt)} for {question_text(question)}{variant}"
-        )
+        asked = trace_line(" for {name:found} {type:word}{variant:public}", question, variant)
+        state.step(joined(_server_line("ask ", name_server, attempt), asked))
     return state.send(name_server, question, attempt, query, timeout_s)
 
 
@@ -275,10 +273,7 @@ def _handle_failure(
 ) -> bool:
     now_s = state.now_s
     if state.steps is not None:
-        reason = "no reply in time" if event.is_timeout else event.reason or "can't be asked"
-        if event.is_timeout and event.near_misses:
-            reason = "the replies do not repeat the ID and the question exactly"
-        state.step(f"{_server_text(name_server, attempt)}: {reason}")
+        state.step(joined(_server_line("", name_server, attempt), _failure_line(event)))
     state.timeouts += event.is_timeout
     if _replaces_retry(name_server, attempt):
         attempt.trial = None
@@ -391,20 +386,23 @@ def explain_unusable(
     extended error."""
     address = name_server.server.address
     if isinstance(classified, ErrorResponse):
-        text = f"{address} answers with rcode {classified.rcode}"
-        state.explain(NETWORK_ERROR, text)
+        state.explain(NETWORK_ERROR, f"{address} answers with rcode {classified.rcode}")
+        state.step("{host:found} answers with rcode {rcode:number}", address, classified.rcode)
     else:
-        text = f"{address} gave no usable response: {classified.reason}"
-    state.step(text)
+        state.step("{host:found} gave no usable response: {why}", address, classified.reason)
 
 
-def question_text(question: Question) -> str:
-    """Format *question* for the trace that the WHY command prints."""
-    return f"{name_text(question.qname)} {type_text(question.qtype)}"
+def _failure_line(event: Failed) -> Message:
+    if not event.is_timeout:
+        return trace_line(": {why}", event.description or "can't be asked")
+    if event.near_misses:
+        return trace_line(": the replies do not repeat the ID and the question exactly")
+    return trace_line(": no reply in time")
 
 
-def _server_text(name_server: NameServer, attempt: Attempt) -> str:
-    server = name_server.server
+def _server_line(verb: str, name_server: NameServer, attempt: Attempt) -> Message:
+    server, transport = name_server.server, attempt.transport.name
     if isinstance(server, UrlServer):
-        return f"{server.url} ({attempt.transport.name})"
-    return f"{server.address}#{server.port} ({attempt.transport.name})"
+        return trace_line(verb + "{url} ({transport:word})", server.url, transport)
+    template = verb + "{host:found}#{port:number} ({transport:word})"
+    return trace_line(template, server.address, server.port, transport)

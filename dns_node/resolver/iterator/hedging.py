@@ -121,7 +121,7 @@ class Race:
                 continue
             self._detach_others()
             if len(self._sent) > 1 and isinstance(event, Replied):
-                state.step(f"{server.server.label} is the first to reply")
+                state.step("{server} is the first to reply", server.server.label)
             response = yield from ask_server.retry(
                 state, server, question, attempt, result, self._tries, self._is_alone
             )

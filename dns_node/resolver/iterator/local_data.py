@@ -1,12 +1,11 @@
 """Looks names up in our own zones, which take precedence, and follows their delegations."""
 
 from dns_node.resolver.iterator.addresses import usable_glue
-from dns_node.resolver.iterator.ask_server import question_text
 from dns_node.resolver.iterator.lookup_result import LookupResult, from_sections
 from dns_node.resolver.iterator.resolution_state import ResolutionState
 from dns_node.resolver.question import OwnedRRset, Question
 from dns_node.resolver.upstreams.delegation import Delegation
-from dns_node.wire.names import is_subdomain, name_text
+from dns_node.wire.names import is_subdomain
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS
 
@@ -21,7 +20,7 @@ def look_up(state: ResolutionState, question: Question) -> LookupResult | Delega
         return None
     name_servers = next((owned for owned in result.authority if owned.rrset.rrtype == NS), None)
     if name_servers is None or result.target is None:
-        state.step(f"{question_text(question)} is answered from our own zones")
+        state.step("{name:found} {type:word} is answered from our own zones", question)
         return result
     if result.answer:
         # Only the aliases: the delegation is found when their target is looked up.
@@ -55,6 +54,6 @@ def _delegation(
     names = name_servers.rrset.rdatas[: state.resolver.settings.limits.name_servers_max]
     owned_rrsets = tuple(owned for owned in glue if owned.owner in names)
     addresses = usable_glue(state, owned_rrsets, is_ours=True)
-    state.step(f"our own zone delegates {name_text(name_servers.owner)}")
+    state.step("our own zone delegates {name:found}", name_servers.owner)
     expires_s = state.now_s + name_servers.rrset.ttl_s
     return state.delegations.create(name_servers.owner, names, (), expires_s, glue=addresses)

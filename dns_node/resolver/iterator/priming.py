@@ -83,5 +83,5 @@ def _store_root(
     servers = () if kept else resolver.hints.servers
     root = state.delegations.create(ROOT, names, servers, expires_s, glue=kept)
     state.delegations.put(root)
-    state.step(f"the root has {len(names)} servers")
+    state.step("the root has {count:number} servers", len(names))
     return root

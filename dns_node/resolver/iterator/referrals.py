@@ -25,7 +25,7 @@ from dns_node.resolver.upstreams.response_kinds import (
     ReferralResponse,
 )
 from dns_node.resolver.validator.claim import Claim
-from dns_node.wire.names import ROOT, is_subdomain, name_text, parent
+from dns_node.wire.names import ROOT, is_subdomain, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import CNAME, DS, NS
 
@@ -335,5 +335,10 @@ def store_referral(
     delegation = state.delegations.create(apex, names, (), now_s + ttl_s, ds=ds, glue=glue)
     state.delegations.put(delegation)
     if state.steps is not None:
-        state.step(f"referred to {name_text(apex)} ({len(names)} servers, {ttl_s:.0f} s)")
+        state.step(
+            "referred to {name:found} ({count:number} servers, {ttl:number} s)",
+            apex,
+            len(names),
+            round(ttl_s),
+        )
     return delegation

@@ -11,6 +11,7 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
+from dns_node.diagnostics.messages import Message
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.iterator.handover import Exchange, Handover
 from dns_node.resolver.iterator.lookup_result import LookupResult
@@ -26,6 +27,7 @@ from dns_node.resolver.question import (
     Replied,
     Step,
 )
+from dns_node.resolver.trace import trace_line
 from dns_node.resolver.upstreams.address_table import Addresses
 from dns_node.resolver.upstreams.attempt import Attempt
 from dns_node.resolver.upstreams.capabilities import CASE
@@ -342,8 +344,8 @@ class ResolutionState:
         if code not in self.errors:
             self.errors[code] = ExtendedError(code, text)
 
-    def step(self, text: str) -> None:
-        """Add a line to the `WHY` trace. If the text is expensive to build, check `steps` for None
-        first."""
+    def step(self, line: str | Message, *values: object) -> None:
+        """Add *line* to the `WHY` trace, if there is one. Text is a template for `trace_line`."""
         if self.steps is not None and len(self.steps) < 500:
-            self.steps.append(Step(self.now_s - self.began_s, text))
+            message = trace_line(line, *values) if isinstance(line, str) else line
+            self.steps.append(Step(self.now_s - self.began_s, message))

@@ -21,7 +21,7 @@ from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.address_table import Addresses
 from dns_node.resolver.upstreams.delegation import Delegation
-from dns_node.wire.names import is_subdomain, name_text, parent
+from dns_node.wire.names import is_subdomain, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
 
@@ -118,7 +118,7 @@ class ServerSearch:
         if glue and is_subdomain(name, self._delegation.apex):
             return
         if any(each.qname == name and each.qtype in (A, AAAA) for each in state.in_progress):
-            state.step(f"a delegation loop at {name_text(name)}")
+            state.step("a delegation loop at {name:found}", name)
             return
         known = state.resolver.addresses.find(name, self.began_s)
         types = {_TYPE_OF_SIZE[len(rdata)] for rdata in (*glue, *self._found_addresses(name))}

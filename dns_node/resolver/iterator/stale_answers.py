@@ -16,7 +16,6 @@ from collections.abc import Iterator
 import msgspec
 
 from dns_node.resolver.cache.shared_entries import answer_keys, other_keys
-from dns_node.resolver.iterator.ask_server import question_text
 from dns_node.resolver.iterator.lookup_result import LookupResult, from_cache
 from dns_node.resolver.iterator.resolution_state import ResolutionState
 from dns_node.resolver.question import ExtendedError, Outcome, Question
@@ -59,7 +58,7 @@ def serve_without_waiting(
     because they are slow or have just failed. Otherwise return None."""
     resolver = state.resolver
     if not state.may_ask or (question, state.is_cd) in resolver.overdue:
-        state.step(f"{question_text(question)} has no answer yet: using the expired one")
+        state.step("{name:found} {type:word} has no answer yet: using the expired one", question)
         # The answer may arrive at any moment, and a cached reply would hide it.
         return msgspec.structs.replace(stale, ttl_s=0)
     route = state.delegations.route(question)
@@ -70,7 +69,7 @@ def serve_without_waiting(
         return None
     for error in hold.errors:
         state.explain(error.code, error.text)
-    state.step(f"{question_text(question)} failed recently: using the expired answer")
+    state.step("{name:found} {type:word} failed recently: using the expired answer", question)
     return stale
 
 

@@ -130,7 +130,9 @@ def _continue_trial(
         if attempt.scope == ROOT and not (result.flags & AA or _is_own_failure(trial)):
             return result
         omitted = describe_omitted(trial.variant)
-        state.step(f"from now on {name_server.server.address} is asked {omitted}")
+        state.step(
+            "from now on {host:found} is asked {how:public}", name_server.server.address, omitted
+        )
         capabilities.remember(trial.variant, state.now_s, was_silent=first is None)
     if rank_of(result) is Rank.RECORDS:
         _settle(state, name_server, attempt)

@@ -110,7 +110,10 @@ def is_bogus_by_filter(
         return False
     if not (yield from _check(state, delegation, server)).signs:
         return False
-    state.step(f"{server.server.address} sends signatures for other names, so it may be a filter")
+    state.step(
+        "{host:found} sends signatures for other names, so it may be a filter",
+        server.server.address,
+    )
     return True
 
 
@@ -118,7 +121,7 @@ def _explain_block(state: ResolutionState, server: NameServer, code: int) -> Non
     """Make *code* the first extended error, which is the one that the client gets."""
     text = f"blocked by the upstream {server.server.address}"
     state.errors = {code: ExtendedError(code, text), **state.errors}
-    state.step(text)
+    state.step("blocked by the upstream {host:found}", server.server.address)
 
 
 def _known_to_refuse(state: ResolutionState, delegation: Delegation) -> set[NameServer]:

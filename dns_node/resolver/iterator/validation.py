@@ -5,7 +5,6 @@ from typing import Final
 from dns_node.resolver.budget import BudgetExceeded
 from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.iterator import referrals
-from dns_node.resolver.iterator.ask_server import question_text
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.upstreams.delegation import Delegation
@@ -64,9 +63,11 @@ def validate(
     except StopIteration as end:
         validated: ValidationResult = end.value
     if state.steps is not None:
-        for line in validated.steps:
-            state.step(line)
-        state.step(f"{question_text(question)} is {validated.security.name.lower()}")
+        for template, values in validated.steps:
+            state.step(template, *values)
+        state.step(
+            "{name:found} {type:word} is {security:word}", question, validated.security.name.lower()
+        )
     return validated
 
 
@@ -124,7 +125,7 @@ def fetch_needed(
             return Claim(question, rcode, (), kept.authority)
     if question in state.in_progress:
         return None
-    state.step(f"validation needs {question_text(question)}")
+    state.step("validation needs {name:found} {type:word}", question)
     if avoided and not _has_others(state, question, avoided):
         avoided = _NO_SERVERS
     state.in_progress.append(question)

@@ -1,13 +1,14 @@
 """The WHY command: explains step by step how a question is answered."""
 
 import os
-import textwrap
 import time
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 import dns.message
 import dns.rcode
+import dns.rdatatype
+from msgspec import to_builtins
 from msgspec.structs import replace
 
 from dns_node.config.block_lists import is_zone
@@ -15,6 +16,7 @@ from dns_node.config.local_names import entries_for
 from dns_node.config.schedules import compose_instant
 from dns_node.config.views_section import all_block_lists
 from dns_node.config.worker_settings import WorkerSettings
+from dns_node.diagnostics.messages import Kind, Message
 from dns_node.dns.answer.respond import Recurse, Reply, respond
 from dns_node.dns.answer.sections import ANSWER
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -36,6 +38,7 @@ from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.shared_questions import SharedQuestion
 from dns_node.resolver.policy.decision import Answered, Decision, Dropped, PolicyRequest, Resolve
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
+from dns_node.resolver.trace import BLOCKED, COST, DIAGNOSIS, joined, trace_line
 from dns_node.resolver.upstreams.server_sets import SetReport
 from dns_node.transports.worker_requests import Explain
 from dns_node.wire.codes import RD, REFUSED
@@ -47,7 +50,8 @@ if TYPE_CHECKING:
     from dns_node.resolver.pipeline.worker_resolver import Resolving
 
 LINES_MAX: Final = 300
-LINE_OCTETS_MAX: Final = 180
+FIELDS_MAX: Final = 100
+"""Maximum number of fields of a record; a line has no room for more."""
 
 _Failure = tuple[str, list[tuple[int, str]]]
 """The rcode, and the code and the text of each extended error."""
@@ -60,7 +64,7 @@ def explain(
 
     *answer* is called once with a dict. It has either an ``error`` message or these keys:
 
-    - ``lines``: the explanation.
+    - ``lines``: the explanation, as messages.
     - ``rrsets``: the name and type of each RRset that the answer uses or found missing.
     - ``is_local``: present if a local name matches the question.
     - ``blocked_by``: the block list or policy zone that matched, or None.
@@ -101,7 +105,7 @@ def explain(
     used = {(qname, qtype), *_own_rrsets(ours, qtype)}
 
     def on_done(blocked_by: str | None, failure: _Failure | None) -> None:
-        shown = list(map(_truncate, lines[:LINES_MAX]))
+        shown = to_builtins(lines[:LINES_MAX])
         trace = {"lines": shown, "rrsets": [(name_text(name), rrtype) for name, rrtype in used]}
         answer({**trace, "blocked_by": blocked_by, "failure": failure, **about})
 
@@ -118,7 +122,7 @@ def explain(
 
 def _local_lines(
     pipeline: Pipeline, question: Question, config: WorkerSettings, view_name: str
-) -> Iterator[str]:
+) -> Iterator[Message]:
     """Yield a line for each entry of the local names that matches the name in *question*."""
     entries = entries_for(config.local_names, view_name)
     for owner, _ in pipeline.policy.local_names.matches(question.qname):
@@ -126,9 +130,10 @@ def _local_lines(
         own = [each for each in entries if each.name == name]
         for each in own:
             clients = f"the view {each.view}" if each.view else "all clients"
-            yield f"local name for {clients}: {name} {each.type} {each.value or ''}".rstrip()
+            entry = f"{name} {each.type} {each.value or ''}".rstrip()
+            yield trace_line("local name for {clients}: {entry}", clients, entry)
         if not own:
-            yield f"{name} is the reverse name of a local name"
+            yield trace_line("{name} is the reverse name of a local name", name)
 
 
 def _own_rrsets(ours: Reply | Recurse, qtype: int) -> Iterator[tuple[bytes, int]]:
@@ -162,11 +167,11 @@ def _respond(
 
 def _zone_lines(
     snapshot: ZoneSnapshot, asking: SimulatedClient, question: Question, ours: Reply | Recurse
-) -> Iterator[str]:
+) -> Iterator[Message]:
     """Yield lines about the client, the question, and what our own zones contribute to the
     answer."""
     qname, qtype = question.qname, question.qtype
-    yield f"question {name_text(qname)} {type_text(qtype)}"
+    yield trace_line("question {name:public} {type:word}", question)
     yield from client_lines(asking)
     yield from zone_lines(snapshot, asking, qname)
     answer = ours.local.entries[ANSWER] if isinstance(ours, Recurse) else []
@@ -181,10 +186,10 @@ def _zone_lines(
             yield from refusal_lines(asking)
         yield from _own_lines(ours)
     elif ours.name != qname:
-        yield f"an alias in our own zones points to {name_text(ours.name)}"
+        yield trace_line("an alias in our own zones points to {name:found}", ours.name)
 
 
-def _own_lines(ours: Reply) -> Iterator[str]:
+def _own_lines(ours: Reply) -> Iterator[Message]:
     """Yield lines with the authoritative answer, or with the reason why it is empty."""
     reply = dns.message.from_wire(ours.octets)
     rcode = reply.rcode()
@@ -193,20 +198,22 @@ def _own_lines(ours: Reply) -> Iterator[str]:
         why = ", there is no such name"
     elif rcode == dns.rcode.NOERROR and not reply.answer:
         why = ", the name has no records of this type"
-    yield f"answer: {dns.rcode.to_text(rcode)}{why}"
+    yield trace_line("answer: {rcode:word}{why:public}", dns.rcode.to_text(rcode), why)
     for rrset in reply.answer:
-        yield from (f"  {line}" for line in rrset.to_text().splitlines())
+        rrtype = dns.rdatatype.to_text(rrset.rdtype)
+        for rdata in rrset:
+            yield _record_line(str(rrset.name), f"{rrset.ttl} IN", rrtype, rdata.to_text())
 
 
 class _Explanation:
-    """Runs a question through policy and resolution for WHY, and records each step as text."""
+    """Runs a question through policy and resolution for WHY, and records each step."""
 
     def __init__(
         self,
         pipeline: Pipeline,
         question: Question,
         asking: SimulatedClient,
-        lines: list[str],
+        lines: list[Message],
         used: set[tuple[bytes, int]],
         is_fresh: bool,
         on_done: Callable[[str | None, _Failure | None], None],
@@ -227,10 +234,15 @@ class _Explanation:
         is_local = any(self._pipeline.policy.local_names.matches(self._question.qname))
         if apex and not is_local and not isinstance(step, Resolve):
             self._lines += (
-                f"{name_text(apex)} is a special name: the resolver answers it itself, before any "
-                "block list",
-                "to have it resolved, add a route, or list it in "
-                "recursion.policy.resolved_special_names",
+                trace_line(
+                    "{name:found} is a special name: the resolver answers it itself, before any "
+                    "block list",
+                    apex,
+                ),
+                trace_line(
+                    "to have it resolved, add a route, or list it in "
+                    "recursion.policy.resolved_special_names"
+                ),
             )
         self._lines += _time_lines(self._asking)
         self.follow(step)
@@ -241,13 +253,18 @@ class _Explanation:
             blocked_by = _find_list(step, self._asking.settings.config)
             if blocked_by == name_text(SAFE_SEARCH):
                 blocked_by = None
-                self._lines.append("safe search sends the client to a server that filters results")
+                self._lines.append(
+                    trace_line("safe search sends the client to a server that filters results")
+                )
             elif blocked_by is not None:
-                self._lines.append(f"blocked by {describe_zone(blocked_by) or blocked_by}")
+                what = describe_zone(blocked_by) or blocked_by
+                self._lines.append(trace_line("blocked by {what:public}", what, code=BLOCKED))
                 if not self._asking.settings.config.recursion.policy.rewrite_signed:
                     self._lines.append(
-                        "clients that set DO get the real answer if it is signed, because "
-                        "recursion.policy.rewrite_signed is false"
+                        trace_line(
+                            "clients that set DO get the real answer if it is signed, because "
+                            "recursion.policy.rewrite_signed is false"
+                        )
                     )
             self._lines += _allow_list_lines(step, self._asking.settings.config)
             self._lines += _verdict_lines(step, self._asking.settings.config)
@@ -255,7 +272,7 @@ class _Explanation:
                 self._lines += self._cause_lines()
             failure = None
             if isinstance(step, Answered) and blocked_by is None:
-                errors = [(int(each.code), _truncate(each.text)) for each in step.outcome.errors]
+                errors = [(int(each.code), each.text) for each in step.outcome.errors]
                 failure = _failure(step.outcome.rcode, errors)
             self._on_done(blocked_by, failure)
             return
@@ -266,7 +283,9 @@ class _Explanation:
             self._used.add((step.question.qname, step.question.qtype))
             for held in (*outcome.answer, *outcome.authority):
                 self._used.add((held.owner, held.rrset.rrtype))
-            self._lines += [f"{one.at_s * 1000:8.1f} ms  {one.text}" for one in resolution.steps]
+            for one in resolution.steps:
+                elapsed = trace_line("{elapsed:public} ms  ", f"{one.at_s * 1000:8.1f}")
+                self._lines.append(joined(elapsed, one.line))
             self._lines += _cost_lines(resolution)
             self.follow(self._policy_check.take(outcome))
 
@@ -278,7 +297,7 @@ class _Explanation:
         )  # fmt: skip
         questions.begin(shared, resolution)
 
-    def _cause_lines(self) -> Iterator[str]:
+    def _cause_lines(self) -> Iterator[Message]:
         """Yield the cause and a remedy if the servers that the question depends on have stopped
         working."""
         resolver = self._pipeline.resolver
@@ -286,8 +305,9 @@ class _Explanation:
         for found in resolver.server_sets:
             if found.is_lost and found.delegation.apex == route:
                 lost = self._named(found.report(time.time()))
-                for line in (f"cause: {lost}", f"remedy: {lost.remedy}"):
-                    yield from textwrap.wrap(line, LINE_OCTETS_MAX, subsequent_indent="  ")
+                short = f"cause: {lost.explanation}"
+                yield trace_line("cause: {report}", lost, code=DIAGNOSIS, fallback=short)
+                yield trace_line("remedy: {remedy:public}", lost.remedy, code=DIAGNOSIS)
 
     def _named(self, lost: SetReport) -> SetReport:
         """Return *lost*, the report about a set of failing servers, labelled with the client's view
@@ -298,17 +318,21 @@ class _Explanation:
         return replace(lost, view=view.name)
 
 
-def _time_lines(asking: SimulatedClient) -> Iterator[str]:
+def _time_lines(asking: SimulatedClient) -> Iterator[Message]:
     """Yield a line for the pause and for each scheduled period that is in effect for the client."""
     policy = asking.settings.config.recursion.policy
     view = asking.settings.views.section(asking.client.view_name)
     state = blocking_state(policy, view, time.time())
     if state.paused_until_s is not None:
-        yield f"blocking is paused until {compose_instant(state.paused_until_s)}"
+        yield trace_line(
+            "blocking is paused until {time:public}", compose_instant(state.paused_until_s)
+        )
     for period in state.periods:
         what = "all names" if period.block_all else "further lists"
         times = f"from {period.start} to {period.end} ({policy.time_zone or 'UTC'})"
-        yield f"the view's schedule blocks {what} now, {times}"
+        yield trace_line(
+            "the view's schedule blocks {what:public} now, {times:public}", what, times
+        )
 
 
 def _find_list(verdict: Decision, config: WorkerSettings) -> str | None:
@@ -325,20 +349,21 @@ def _find_list(verdict: Decision, config: WorkerSettings) -> str | None:
     return next((entry for entry in lists if list_name(entry) == name), name)
 
 
-def _allow_list_lines(verdict: Decision, config: WorkerSettings) -> Iterator[str]:
+def _allow_list_lines(verdict: Decision, config: WorkerSettings) -> Iterator[Message]:
     """Yield a line with the URL of the allow list whose rule decided, if there is one."""
     for name, url in allow_lists(config.recursion, config.views).items():
         if verdict.rule.endswith(f".{name}"):
-            yield f"allowed by {url}"
+            yield trace_line("allowed by {url}", url)
 
 
-def _cost_lines(resolution: Resolution) -> Iterator[str]:
+def _cost_lines(resolution: Resolution) -> Iterator[Message]:
     spent, limits = resolution.budget.spent, resolution.budget.limits
-    yield (
-        f"cost: {spent.queries} of {resolution.budget.queries_max} queries, {spent.octets} of "
+    cost = (
+        f"{spent.queries} of {resolution.budget.queries_max} queries, {spent.octets} of "
         f"{limits.octets_max} octets, {spent.checks} of {limits.checks_max} signature checks, "
         f"{spent.restarts} of {limits.restarts_max} restarts, {spent.hashes} hashes"
     )
+    yield trace_line("cost: {cost:public}", cost, code=COST)
 
 
 def describe_rule(rule: str, urls: Mapping[str, str]) -> str:
@@ -357,35 +382,52 @@ def _list_urls(config: WorkerSettings) -> dict[str, str]:
     return blocking | allow_lists(config.recursion, config.views)
 
 
-def _verdict_lines(verdict: Decision, config: WorkerSettings) -> Iterator[str]:
+def _verdict_lines(verdict: Decision, config: WorkerSettings) -> Iterator[Message]:
     rule = describe_rule(verdict.rule, _list_urls(config))
     if not isinstance(verdict, Answered):
         what = type(verdict).__name__.lower()
-        yield f"policy: rule {rule}: {what}"
+        yield trace_line("policy: rule {rule}: {action:word}", rule, what)
         return
     outcome = verdict.outcome
     if verdict.rule:
-        yield f"policy: rule {rule}"
+        yield trace_line("policy: rule {rule}", rule)
     rcode = dns.rcode.to_text(dns.rcode.Rcode.make(outcome.rcode))
     security = Security(outcome.security).name.lower()
     stale = ", stale" if outcome.is_stale else ""
-    yield f"answer: {rcode}, {security}{stale}, cached for {outcome.ttl_s} s"
+    yield trace_line(
+        "answer: {rcode:word}, {security:word}{stale:public}, cached for {ttl:number} s",
+        rcode,
+        security,
+        stale,
+        outcome.ttl_s,
+    )
     for error in outcome.errors:
-        yield f"extended error {error.code}{': ' * bool(error.text)}{error.text}"
+        short = "extended error {code:number}"
+        detail = f": {error.text}" if error.text else ""
+        yield trace_line(short + "{detail}", error.code, detail, fallback=short)
     for held in (*outcome.answer, *outcome.authority):
         yield from _record_lines(held)
 
 
-def _record_lines(held: OwnedRRset) -> Iterator[str]:
-    head = f"  {name_text(held.owner)} {held.rrset.ttl_s} {type_text(held.rrset.rrtype)} "
+def _record_lines(held: OwnedRRset) -> Iterator[Message]:
+    owner, rrtype = name_text(held.owner), type_text(held.rrset.rrtype)
     signed = f"  ({len(held.rrset.signatures)} RRSIG)" if held.rrset.signatures else ""
     for rdata in held.rrset.written_rdatas:
         try:
             text = rdata_text(held.rrset.rrtype, rdata)
         except Exception:  # Data from a remote server may be malformed.
             text = rdata.hex()
-        yield f"{head}{text}{signed}"
+        yield joined(_record_line(owner, str(held.rrset.ttl_s), rrtype, text), trace_line(signed))
 
 
-def _truncate(line: str) -> str:
-    return line if len(line) <= LINE_OCTETS_MAX else line[: LINE_OCTETS_MAX - 1] + "…"
+def _record_line(owner: str, ttl: str, rrtype: str, rdata: str) -> Message:
+    """Return the line for a record. In the presentation format, strings are quoted and names end
+    with a dot (RFC 1035 section 5.1)."""
+    template = "  {owner:found} {ttl:public} {type:word}"
+    if '"' in rdata and "." in rdata:  # A string may mention any name.
+        return trace_line(template + " {rdata:data}", owner, ttl, rrtype, rdata)
+    fields = rdata.split(" ")[:FIELDS_MAX]
+    for number, field in enumerate(fields):
+        kind = Kind.FOUND if field.endswith(".") else Kind.WORD
+        template += f" {{field{number}:{kind}}}"
+    return trace_line(template, owner, ttl, rrtype, *fields)

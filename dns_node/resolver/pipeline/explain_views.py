@@ -7,6 +7,7 @@ from ipaddress import ip_address, ip_network
 import msgspec
 
 from dns_node.config.devices_section import Sender, parse_address
+from dns_node.diagnostics.messages import Message
 from dns_node.dns.answer.access import ANYONE, NOBODY
 from dns_node.dns.answer.closest_zone import closer_route
 from dns_node.dns.answer.neighbours import NO_NEIGHBOURS
@@ -15,7 +16,8 @@ from dns_node.dns.answer.views import Views
 from dns_node.dns.zone.differences import hidden_types, own_records
 from dns_node.dns.zone.pool_choices import POOL, POOLS, Choice, parse_choices, parse_members
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
-from dns_node.wire.names import ancestors, name_text
+from dns_node.resolver.trace import trace_line
+from dns_node.wire.names import ancestors
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
@@ -105,29 +107,36 @@ def _reason(views: Views, view_name: str, address: str) -> str:
     return f"{address} is on its continent {place.continent}"
 
 
-def client_lines(asking: SimulatedClient) -> Iterator[str]:
+def client_lines(asking: SimulatedClient) -> Iterator[Message]:
     """Yield lines that name the client's view, if there are views, and report if `access.query`
     denies the client."""
     client, settings = asking.client, asking.settings
     if settings.views:
         where = f"the view {client.view_name}" if client.view_name else "no view"
-        yield f"the client is in {where}: {asking.reason}"
+        # The reason quotes networks and devices from the settings.
+        short = "the client is in {where:public}"
+        yield trace_line(short + ": {why}", where, asking.reason, fallback=short)
     if not settings.query.lists(client.address):
-        yield f"{client.address} is not in access.query"
+        yield trace_line("{address:word} is not in access.query", client.address)
 
 
-def refusal_lines(asking: SimulatedClient) -> Iterator[str]:
+def refusal_lines(asking: SimulatedClient) -> Iterator[Message]:
     """Yield the reason why the client is denied recursion, if it is."""
     client, settings = asking.client, asking.settings
     if settings.may_recurse(client):
         return
     if client.view_name in settings.views.recursion:
-        yield f"names are not resolved for the view {client.view_name}: its recursion is false"
+        yield trace_line(
+            "names are not resolved for the view {view:word}: its recursion is false",
+            client.view_name,
+        )
     else:
-        yield "names are not resolved for this client: it is not in access.recursion"
+        yield trace_line("names are not resolved for this client: it is not in access.recursion")
 
 
-def zone_lines(snapshot: ZoneSnapshot, asking: SimulatedClient, name: WireName) -> Iterator[str]:
+def zone_lines(
+    snapshot: ZoneSnapshot, asking: SimulatedClient, name: WireName
+) -> Iterator[Message]:
     """Yield lines that say which of our zones contains *name* for this client, and which private
     zones are hidden from it."""
     client, settings = asking.client, asking.settings
@@ -139,21 +148,26 @@ def zone_lines(snapshot: ZoneSnapshot, asking: SimulatedClient, name: WireName) 
             owners = views.views_listing(apex)
             is_hidden = not views.is_visible(apex, client.view_name)
             effect = "; it does not exist for this client" * is_hidden
-            yield f"zone {name_text(apex)} is private to {', '.join(owners)}{effect}"
+            yield trace_line(
+                "zone {name:found} is private to {views:public}{effect:public}",
+                apex,
+                ", ".join(owners),
+                effect,
+            )
         if zone is not None and apex == zone[0]:
             break
     if zone is None:
-        yield "no zone of this cluster contains it"
+        yield trace_line("no zone of this cluster contains it")
         return
-    yield f"zone {name_text(zone[0])} of this cluster contains it"
+    yield trace_line("zone {name:found} of this cluster contains it", zone[0])
     routes = settings.routes_of(client.view_name)
     if settings.may_recurse(client) and (route := closer_route(seen, zone, name, routes)):
-        yield f"the route for {name_text(route)} is more specific, and applies"
+        yield trace_line("the route for {name:found} is more specific, and applies", route)
 
 
 def record_lines(
     snapshot: ZoneSnapshot, asking: SimulatedClient, name: WireName, qtype: int
-) -> Iterator[str]:
+) -> Iterator[Message]:
     """Yield lines that say how the client's view or a pool affects the records of *name*."""
     view_name = asking.client.view_name
     seen = asking.settings.views.zones_for(snapshot, view_name)
@@ -165,14 +179,28 @@ def record_lines(
     for owner in _sources(seen, zone, name):
         own = (overlay and snapshot.node(overlay.zone_id, owner)) or {}
         types = (NS,) if owner != name and owner[:2] != b"\1*" else (qtype, CNAME, NS)
-        at, hidden = name_text(owner), hidden_types(own)
+        hidden = hidden_types(own)
         records = [rrtype for rrtype in own_records(own) if rrtype in types or qtype == ANY]
         for rrtype in records:
-            yield f"the view {view_name} has {type_text(rrtype)} records of its own at {at}"
+            yield trace_line(
+                "the view {view:word} has {type:word} records of its own at {name:found}",
+                view_name,
+                type_text(rrtype),
+                owner,
+            )
         if ANY in hidden and qtype in types:
-            yield f"the view {view_name} hides the base zone's records at {at}"
+            yield trace_line(
+                "the view {view:word} hides the base zone's records at {name:found}",
+                view_name,
+                owner,
+            )
         for rrtype in sorted(hidden.intersection(types) - {ANY}):
-            yield f"the view {view_name} hides the {type_text(rrtype)} records at {at}"
+            yield trace_line(
+                "the view {view:word} hides the {type:word} records at {name:found}",
+                view_name,
+                type_text(rrtype),
+                owner,
+            )
         if qtype in (A, AAAA) and qtype in types and not (records or hidden & {qtype, ANY}):
             yield from _pool_lines(snapshot, header, asking, owner, qtype)
 
@@ -197,7 +225,7 @@ def _sources(
 
 def _pool_lines(
     snapshot: ZoneSnapshot, header: ZoneHeader, asking: SimulatedClient, owner: WireName, qtype: int
-) -> Iterator[str]:
+) -> Iterator[Message]:
     overlay = header.overlay(POOLS)
     pool = None if overlay is None else snapshot.node(overlay.zone_id, owner)
     if overlay is None or not pool or POOL not in pool:
@@ -207,10 +235,15 @@ def _pool_lines(
         one for one in parse_members(pool[POOL].rdatas[0]) if (len(one) == 4) == (qtype == A)
     ]
     count = sum(one in rrset.rdatas for one in members) if rrset else 0
-    yield f"the pool at {name_text(owner)} publishes {count} of {len(members)} members"
+    yield trace_line(
+        "the pool at {name:found} publishes {count:number} of {all:number} members",
+        owner,
+        count,
+        len(members),
+    )
     row = snapshot.node(overlay.published_id, owner) or {}
     if choices := [each for each in parse_choices(row) if each.rrset.rrtype == qtype]:
-        yield f"the pool chooses {_choice(choices, asking)}"
+        yield trace_line("the pool chooses {how:public}", _choice(choices, asking))
 
 
 def _choice(choices: list[Choice], asking: SimulatedClient) -> str:

@@ -149,4 +149,4 @@ def _describe_failure(candidate: Candidate, event: Failed) -> str:
         name, port = transport.name.upper(), transport.default_port
         check = f"Check that it offers DNS over {name} on this port, usually {port}."
         return f"No reply over {name}. {check}"
-    return f"No reply: {event.reason}."
+    return f"No reply: {event.description}."

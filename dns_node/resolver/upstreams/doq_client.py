@@ -14,7 +14,6 @@ from aioquic.tls import AlertDescription
 from twisted.internet.interfaces import IReadDescriptor
 from zope.interface import implementer
 
-from dns_node.resolver.failure_causes import BAD_CERTIFICATE, NO_TLS
 from dns_node.resolver.question import Fault, Server
 from dns_node.resolver.upstreams.faults import QueryError
 from dns_node.system.local_addresses import socket_address
@@ -167,5 +166,5 @@ def _error_of(event: events.ConnectionTerminated) -> QueryError:
         return QueryError(Fault.CONNECTION_LOST, "the connection was closed")
     if alert in _CERTIFICATE_ALERTS:
         why = "it is for another name" if reason.startswith("hostname") else reason
-        return QueryError(Fault.BAD_CERTIFICATE, f"{BAD_CERTIFICATE}: {why}")
-    return QueryError(Fault.TLS_ERROR, f"{NO_TLS}: {reason or f'alert {alert}'}")
+        return QueryError(Fault.BAD_CERTIFICATE, why)
+    return QueryError(Fault.TLS_ERROR, reason or f"alert {alert}")

@@ -6,7 +6,6 @@ Twisted's TLS layer is not used, because it takes more processor time than the r
 import ssl
 from typing import Final
 
-from dns_node.resolver.failure_causes import BAD_CERTIFICATE, NO_TLS
 from dns_node.resolver.question import Fault
 from dns_node.resolver.upstreams.faults import QueryError
 from dns_node.transports.client_tls import client_context
@@ -45,7 +44,7 @@ class TlsClient:
         try:
             self._tls = context.wrap_bio(self._incoming, self._outgoing, False, name or None)
         except (ValueError, ssl.SSLError):
-            why = f"{BAD_CERTIFICATE}: no certificate can be valid for {name}"
+            why = f"no certificate can be valid for {name}"
             raise QueryError(Fault.BAD_CERTIFICATE, why) from None
         self.is_established = False
         """Whether the handshake has succeeded."""
@@ -93,7 +92,7 @@ def _describe(error: ssl.SSLError) -> QueryError:
         why = "it is expired, not yet valid or from an unknown issuer"
         if error.verify_code in _NAME_MISMATCHES:
             why = "it is for another name"
-        return QueryError(Fault.BAD_CERTIFICATE, f"{BAD_CERTIFICATE}: {why}")
+        return QueryError(Fault.BAD_CERTIFICATE, why)
     why = (error.reason or str(error)).replace("_", " ").lower()
     fault = Fault.CLIENT_CERTIFICATE_REQUIRED if "certificate required" in why else Fault.TLS_ERROR
-    return QueryError(fault, f"{NO_TLS}: {why}")
+    return QueryError(fault, why)

@@ -13,6 +13,7 @@ from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
 from dns_node.dns.dnssec.records import DsRecord, MalformedRdataError, parse_ds, parse_signature
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
+from dns_node.resolver.trace import RawLine
 from dns_node.resolver.validator.anchors import Anchors, NegativeAnchors
 from dns_node.resolver.validator.claim import Claim, Validating, Wanted
 from dns_node.resolver.validator.ds_selection import choose_ds, matching_keys
@@ -86,7 +87,7 @@ class ChainOfTrust:
 
     def __init__(self, state: ValidatorState, budget: Budget, now_s: float):
         self.state, self.budget, self.now_s = state, budget, now_s
-        self.steps: list[str] = []
+        self.steps: list[RawLine] = []
         # Within one validation, results with a TTL of 0 are used too.
         self._found: dict[WireName, ZoneStatus] = {}
         # The zone whose last responses were bad; other servers may have better ones.
@@ -263,9 +264,13 @@ class ChainOfTrust:
         if error is None or error.code != NEGATIVE_TRUST_ANCHOR:
             self._found[status.zone] = status
             self.state.zone_statuses.put(status)
-        text = f": {error.text}" if error is not None else ""
         how = status.security.name.lower() if status.is_cut else "no zone"
-        self.steps.append(f"{name_text(status.zone)} is {how}{text}")
+        if error is None:
+            self.steps.append(("{name:found} is {how:public}", (status.zone, how)))
+        else:
+            self.steps.append(
+                ("{name:found} is {how:public}: {why}", (status.zone, how, error.text))
+            )
 
     def _trusted_ds(
         self, zone: WireName, anchor: WireName, above: ZoneStatus | None, is_fresh: bool

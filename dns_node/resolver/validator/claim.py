@@ -27,6 +27,7 @@ from typing import TypeVar
 import msgspec
 
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
+from dns_node.resolver.trace import RawLine
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.rrset import WireName
 
@@ -101,7 +102,7 @@ class ValidationResult(msgspec.Struct, frozen=True, gc=False):
     errors: tuple[ExtendedError, ...] = ()
     rcode: int = NOERROR
     denial_zone: WireName | None = None
-    steps: tuple[str, ...] = ()
+    steps: tuple[RawLine, ...] = ()
 
 
 class SynthesizedAnswer(msgspec.Struct, frozen=True, gc=False):

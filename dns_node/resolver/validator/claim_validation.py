@@ -49,7 +49,7 @@ class ClaimValidation:
         try:
             return (yield from self._evaluate())
         except _BogusError as bogus:
-            self._chain.steps.append(f"bogus: {bogus.error.text}")
+            self._chain.steps.append(("bogus: {why}", (bogus.error.text,)))
             return ValidationResult(
                 Security.BOGUS,
                 errors=(bogus.error,),

@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import msgspec
 
+from dns_node.diagnostics.messages import Message
 from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
 from dns_node.dns.dnssec.records import DsRecord
 from dns_node.resolver.budget import Budget
@@ -14,6 +15,7 @@ from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.table_sizes import table_sizes
+from dns_node.resolver.trace import joined, trace_line
 from dns_node.resolver.validator.aggressive_cache import AggressiveCache
 from dns_node.resolver.validator.anchors import ROOT_ANCHORS, Anchors, NegativeAnchors, Row
 from dns_node.resolver.validator.chain_of_trust import ChainOfTrust, ValidatorState
@@ -21,7 +23,7 @@ from dns_node.resolver.validator.claim import Claim, SynthesizedAnswer, Validati
 from dns_node.resolver.validator.claim_validation import ClaimValidation
 from dns_node.resolver.validator.proofs import signer_of
 from dns_node.resolver.validator.zone_status import ZoneStatus, ZoneStatusCache
-from dns_node.wire.names import ROOT, ancestors, name_text
+from dns_node.wire.names import ROOT, ancestors
 from dns_node.wire.rrset import WireName
 
 Validation = Generator[Wanted, Claim | None, ValidationResult]
@@ -129,30 +131,40 @@ class Validator:
         is_exempt = self.negative_anchors.closest(name, now_s) is not None
         return anchor is not None and len(anchor) <= len(zone) and not is_exempt
 
-    def explain(self, name: WireName, now_s: float) -> tuple[str, ...]:
+    def explain(self, name: WireName, now_s: float) -> tuple[Message, ...]:
         """Return the known status of the zones at and above *name*, from the top down, as lines for
         `WHY`."""
         if not self.settings.validates:
-            return ("validation is off",)
+            return (trace_line("validation is off"),)
         anchor = self.anchors.closest(name)
         if anchor is None:
-            return (f"there is no trust anchor at or above {name_text(name)}",)
-        lines = [f"trust anchor {name_text(anchor)}: {_tags(self.anchors.ds_records(anchor))}"]
+            return (trace_line("there is no trust anchor at or above {name:found}", name),)
+        lines = [
+            trace_line(
+                "trust anchor {name:found}: {tags:public}",
+                anchor,
+                _tags(self.anchors.ds_records(anchor)),
+            )
+        ]
         negative = self.negative_anchors.closest(name, now_s)
         for zone in reversed(tuple(ancestors(name))):
             if zone == negative:
-                lines.append(f"negative trust anchor {name_text(zone)}")
+                lines.append(trace_line("negative trust anchor {name:found}", zone))
             status = self.cached_status(zone, now_s)
             if status is None or len(zone) < len(anchor):
                 continue
             left_s = int(status.expires_s - now_s)
             if not status.is_cut:
-                lines.append(f"{name_text(zone)} is not a zone, for {left_s} s more")
+                lines.append(
+                    trace_line("{name:found} is not a zone, for {left:number} s more", zone, left_s)
+                )
                 continue
             keys = f", {_tags(status.keys)}" if status.keys else ""
-            why = f", {status.error.text}" if status.error is not None else ""
             how = status.security.name.lower()
-            lines.append(f"{name_text(zone)} is {how}{keys}{why}, for {left_s} s more")
+            line = trace_line("{name:found} is {how:word}{keys:public}", zone, how, keys)
+            if status.error is not None:
+                line = joined(line, trace_line(", {why}", status.error.text))
+            lines.append(joined(line, trace_line(", for {left:number} s more", left_s)))
         return tuple(lines)
 
     def refresh_anchors(

@@ -8,6 +8,7 @@ import pytest
 from dns_node.config.devices_section import Sender
 from dns_node.config.shared_settings import in_force
 from dns_node.features.devices.names import DeviceNames
+from dns_node.resolver.trace import trace_line
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.settings_draft import stored_value
 from tests.interfaces.fake_node import ME, ask, session_at
@@ -117,7 +118,8 @@ def test_thousands_of_names_are_one_change(node, client):
 
 
 def test_why_hides_local_names_from_an_account_that_may_not_read_settings(node, client):
-    node.workers.replies = {0: {"lines": ["question nas.lan. A", "10.0.0.9"], "is_local": True}}
+    lines = [trace_line("question nas.lan. A"), trace_line("10.0.0.9")]
+    node.workers.replies = {0: {"lines": lines, "is_local": True}}
     tenant = Client(node, "allow read on shop.example", "allow resolver", name="tenant")
     replies = [each.raw("GET", "/v1/resolver/explain?name=nas.lan") for each in (client, tenant)]
     assert [(r.status, b"10.0.0.9" in r.octets) for r in replies] == [(200, True), (200, False)]

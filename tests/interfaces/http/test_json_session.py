@@ -5,11 +5,12 @@ import json
 import pytest
 
 from dns_node.interfaces.console.json_session import JsonSession
+from dns_node.resolver.trace import trace_line
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import VERBS, FakeFiles, ask, session_at
 
 ADD = "ADD: www.a.example 60 A 192.0.2.1"
-WORKERS = {"servers": [], "zones": [], "anchors": [], "lines": ["a step"], "removed": 2}
+WORKERS = {"servers": [], "zones": [], "anchors": [], "lines": [trace_line("a step")], "removed": 2}
 LINES = [
     ADD, "REMOVE: www.b.example A", "REPLACE: www.a.example A 192.0.2.2", "LOAD a.zone", "RELOAD",
     "ZONES", "SHOW www.a.example", "EXPORT a.example", "STATUS", "MEMBERS",

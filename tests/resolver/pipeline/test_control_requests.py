@@ -9,7 +9,9 @@ import dns.query
 import dns.rdatatype
 import dns.rrset
 import pytest
+from msgspec import convert
 
+from dns_node.features.resolver.readable_trace import Trace
 from dns_node.system import pipe
 from dns_node.wire.rrtypes import AAAA, A
 from tests.dns.answer.dict_view import zone_from_text
@@ -35,6 +37,10 @@ def run(worker, verb, **message):
     found = worker.receive()
     assert found["token"] == token
     return found["reply"]
+
+
+def why(worker, **question):
+    return list(convert(run(worker, "why", **question), Trace).texts())
 
 
 def times_asked(server, name, qtype=A):
@@ -102,14 +108,14 @@ def test_upstreams_are_told_with_how_they_are(pair):
 
 def test_why_tells_the_way_of_a_question_and_what_it_costs(pair):
     server, worker = pair
-    told = "\n".join(run(worker, "why", name="away.ours.", type=A, is_fresh=False)["lines"])
+    told = "\n".join(why(worker, name="away.ours.", type=A, is_fresh=False))
     assert "zone ours. of this cluster contains it" in told
     assert "an alias in our own zones points to web.example." in told
     assert f"{server.port}" in told, "the server that was asked"
     assert "of 50 queries" in told and "answer: NOERROR" in told and "192.0.2.1" in told
-    again = "\n".join(run(worker, "why", name="web.example.", type=A, is_fresh=False)["lines"])
+    again = "\n".join(why(worker, name="web.example.", type=A, is_fresh=False))
     assert "in the cache" in again
-    fresh = "\n".join(run(worker, "why", name="web.example.", type=A, is_fresh=True)["lines"])
+    fresh = "\n".join(why(worker, name="web.example.", type=A, is_fresh=True))
     assert f"{server.port}" in fresh
 
 
@@ -120,7 +126,7 @@ def test_why_tells_what_our_own_zones_lack(pair):
         ("www.ours.", AAAA, "NOERROR, the name has no records of this type"),
         ("no.ours.", A, "NXDOMAIN, there is no such name"),
     ):
-        assert run(worker, "why", name=name, type=rrtype, is_fresh=False)["lines"][-1].endswith(end)
+        assert why(worker, name=name, type=rrtype, is_fresh=False)[-1].endswith(end)
 
 
 def test_a_negative_trust_anchor_is_listed_until_it_is_removed(tmp_path):
@@ -194,7 +200,7 @@ def test_a_route_below_our_zone_is_asked_and_our_zone_answers_for_all_else(tmp_p
                 assert ask(worker, "dc1.ad.example.").answer[0][0].address == "192.0.2.1"
             assert ask(worker, "here.example.").answer[0][0].address == "192.0.2.9"
             assert ask(worker, "elsewhere.example.").rcode() == 3
-            told = run(worker, "why", name="dc1.ad.example.", type=A, is_fresh=False)["lines"]
+            told = why(worker, name="dc1.ad.example.", type=A, is_fresh=False)
     assert any("route for ad.example." in line for line in told)
 
 

@@ -29,7 +29,7 @@ def node(tmp_path, monkeypatch):
 
 def told(node, asking, name, qtype=A):
     with node.store.snapshot() as snapshot:
-        return "\n".join(record_lines(snapshot, asking, parse_name(name), qtype))
+        return "\n".join(map(str, record_lines(snapshot, asking, parse_name(name), qtype)))
 
 
 def client(node, view_name):

@@ -114,7 +114,7 @@ def _replied(player: Player, statement: Statement) -> None:
     exchange = player.last
     assert exchange is not None, "nobody asked"
     outcome = player.finish(exchange)
-    told = "\n  ".join([f"{step.at_s:.3f} {step.text}" for step in outcome.steps])
+    told = "\n  ".join([f"{step.at_s:.3f} {step.line.text}" for step in outcome.steps])
     rcode, *words = statement.words
     shown = [line for owned in outcome.answer for line in spelt(owned)]
     context = f"got {rcode_of(outcome)} {outcome.security.name.lower()} {shown} {outcome.errors}"
@@ -207,7 +207,7 @@ def _why(player: Player, statement: Statement) -> None:
     if not player.wants_steps:
         return
     text = " ".join(statement.words)
-    steps = [step.text for step in player.last.outcome.steps]
+    steps = [step.line.text for step in player.last.outcome.steps]
     assert any(text in step for step in steps), "WHY says\n    " + "\n    ".join(steps)
 
 

@@ -95,14 +95,15 @@ def test_the_chain_of_trust_can_be_told():
     world.ask("www.un.example.")
     root, example = world.zones[:2]
     tags = [f"key {pair.tag} of algorithm 13" for pair in (*root.ksks, *root.zsks)]
-    lines = world.validator.explain(sub, NOW_S)
+    lines = tuple(map(str, world.validator.explain(sub, NOW_S)))
     assert lines[0] == f"trust anchor .: {tags[0]}"
     assert lines[1].startswith(". is secure, key ") and all(tag in lines[1] for tag in tags)
     assert lines[2].startswith("example. is secure, key ")
     assert lines[3] == "un.example. is insecure, for 300 s more"
     world.validator.negative_anchors.add(sub)
-    assert "negative trust anchor un.example." in world.validator.explain(sub, NOW_S)
-    assert tree(validates=False).validator.explain(sub, NOW_S) == ("validation is off",)
+    assert "negative trust anchor un.example." in map(str, world.validator.explain(sub, NOW_S))
+    (line,) = tree(validates=False).validator.explain(sub, NOW_S)
+    assert line.text == "validation is off"
 
 
 def test_the_proof_of_an_insecure_delegation_beside_an_alias_is_remembered():

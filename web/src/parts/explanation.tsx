@@ -10,10 +10,6 @@ import { Contents, Problems, useAction, useLoad } from "./loading";
 /** A worker needs a moment to load a changed list. */
 const EFFECT_MS = 10_000;
 const CHECK_AGAIN_MS = 400;
-/** Block lists apply only to names that are resolved. */
-const BY_RESOLVER = /^cost: /;
-/** This line has words for what is not a list, such as a bedtime. */
-const BLOCKED_BY = "blocked by ";
 
 /** *client* is an address, or the name of a view.  *device* goes before it.  *view* is the one that its query had. */
 type Asked = { name: string; type?: string; client?: string; device?: string | null | undefined; view?: string | null | undefined };
@@ -66,10 +62,10 @@ function Steps(asked: Asked) {
   if (first.problems.length) return <Problems of={first.problems} />;
   return (
     <Contents of={later ? { ...first, value: later } : first}>
-      {({ lines, view, blocked_by: list, failure, cure }) => (
+      {({ lines, view, blocked_by: list, block_reason: reason, is_resolved: isResolved, failure, cure }) => (
         <>
           {told && <p role="status">{told}</p>}
-          {list && <p class="warning">{lines.find((line) => line.startsWith(BLOCKED_BY))?.replace(/^b(.*)/, "B$1.") ?? t.views.blockedBy(list)}</p>}
+          {list && <p class="warning">{t.views.blockedBy(reason ?? list)}</p>}
           {failure && <p class="failure"><b class="warning">{failure}</b> {cure}</p>}
           {may("settings") && list && (
             <div class="tools">
@@ -79,7 +75,7 @@ function Steps(asked: Asked) {
               {allowing(view ? t.queries.allowAll : t.queries.allow, 0, t.queries.allowed(name))}
             </div>
           )}
-          {may("settings") && !list && lines.some((line) => BY_RESOLVER.test(line)) && (
+          {may("settings") && !list && isResolved && (
             <div class="tools">
               {view && blocking(t.views.block(scope(view)), view)}
               {blocking(t.queries.block)}
