@@ -1,19 +1,9 @@
 """The two wordings of an alarm: for the console and the log, and for the web page."""
 
-import re
-from typing import Final, Self
+from typing import Self
 
-_LABEL: Final = re.compile(r"^[A-Z]{2,}( [A-Z]+)*(?=[:,])")
-"""A label in capitals, such as ``NO MAJORITY``, which makes an alarm stand out in a log."""
-_COMMAND: Final = (
-    r"(?:(?:LOAD|RELOAD|DROP|RETRANSFER|UNDO|REPLACE|POOL|STATUS|MEMBERS?|ZONE remove)"
-    r"(?![^\s.,:;)])"
-    r"|DNSSEC \S*\. (?=[a-z]))"
-)
-"""The beginning of a console command that an error message may recommend."""
-_NAMES_COMMAND: Final = re.compile(rf"(?<![^\s(]){_COMMAND}")
-_COMMAND_IN_PARENTHESES: Final = re.compile(rf" \({_COMMAND}[^()]*\)")
-_BEFORE_CLAUSE: Final = re.compile(r"(?=; |\. [A-Z])")
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 
 
 class AlarmText(str):
@@ -37,23 +27,41 @@ class AlarmText(str):
         console and the log, and *page* in the summary for the web page."""
         return cls(f"{facts} {console}", f"{facts} {page}".rstrip())
 
+    @classmethod
+    def labelled(cls, label: str, text: str) -> Self:
+        """Return *text* after *label*, whose capitals make the alarm stand out in a log."""
+        return cls.of(Hint(label, page=label.lower()), ": ", text)
+
+    @classmethod
+    def of(cls, *parts: str | Hint | Problem | BaseException, separator: str = "") -> Self:
+        """Join *parts* in both wordings. An f-string would lose the wording for the page."""
+        return cls(separator.join(map(str, parts)), separator.join(map(_for_page, parts)))
+
+    def without_stop(self) -> Self:
+        """Return both wordings without a final full stop, for use inside a sentence."""
+        return type(self)(self.removesuffix("."), self.summary.removesuffix("."))
+
+    def as_hint(self) -> Hint:
+        """Return both wordings as a value that can be sent to another process."""
+        return Hint(str(self), self.summary)
+
 
 def summary_of(text: str) -> str:
     """Return the alarm *text* as whole sentences for the web page."""
-    summary = text.summary if isinstance(text, AlarmText) else text
-    summary = _without_commands(_LABEL.sub(lambda label: label[0].lower(), summary.strip()))
+    summary = _for_page(text).strip()
     return summary[:1].upper() + summary[1:] + ("" if summary.endswith((".", "?", "!")) else ".")
 
 
-def _without_commands(text: str) -> str:
-    """Remove console commands from the error messages that *text* quotes.
-
-    These messages arrive as plain text from other processes and other members.  A command in
-    parentheses is removed alone; any other command is removed with its whole clause.  The first
-    clause states the problem and is always kept.
-    """
-    result, *clauses = _BEFORE_CLAUSE.split(_COMMAND_IN_PARENTHESES.sub("", text))
-    for clause in clauses:
-        if not _NAMES_COMMAND.search(clause):
-            result += clause.removeprefix(".") if result.endswith(".") else clause
-    return result
+def _for_page(part: object) -> str:
+    match part:
+        case AlarmText():
+            return part.summary
+        case Hint():
+            return part.page
+        case Problem():
+            return f"{part.where}: {part.for_page()}" if part.where else part.for_page()
+        case InputError():
+            return " ".join(map(_for_page, part.problems))
+        case BaseException(args=[AlarmText() | Hint() as text]):
+            return _for_page(text)
+    return str(part)

@@ -13,8 +13,9 @@ from typing import Any, Final, Literal, Self, TypeVar
 from msgspec import Struct
 
 from dns_node.cluster.event import Event
-from dns_node.diagnostics.alarm_text import summary_of
+from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
+from dns_node.service.changes.answer import Refused, Unknown
 from dns_node.service.features import Features, Function, declare
 
 PlaceKind = Literal[
@@ -122,6 +123,13 @@ def failure_of(
     return AlarmKind(_FAILURE_PREFIX + work, audience, place)
 
 
+def refusal_text(answer: Refused | Unknown) -> AlarmText:
+    """Return why a change was not confirmed, for an alarm or for the error that a task raises."""
+    if isinstance(answer, Unknown):
+        return AlarmText(answer.why)
+    return AlarmText.of(*answer.problems, separator=" ")
+
+
 REMOVAL: Final = AlarmKind("removal", place=Place("cluster")).about()
 KEYS_LOST: Final = AlarmKind(
     "keys",
@@ -204,8 +212,9 @@ class Alarms:
             return  # The alarm about the disk names the cause.
         if subject not in self._alarms and not isinstance(error, DnsNodeError):
             _log.error("internal error", exc_info=error)
-        why = str(error) or repr(error)
-        self.note(subject, f"{task} fails: {why} Retrying; see the log if this persists.")
+        why = AlarmText.of(error) or repr(error)
+        retrying = " Retrying; see the log if this persists."
+        self.note(subject, AlarmText.of(f"{task} fails: ", why, retrying))
 
     async def watch(self, subject: Subject, work: Awaitable[Result]) -> Result:
         """Return the result of *work*, which handles an event, and clear the alarm *subject*. An

@@ -7,6 +7,8 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
+from dns_node.diagnostics.alarm_text import AlarmText
+
 ERROR_CHARACTERS_MAX = 300
 BEHIND_S_MAX = 900
 """An alarm is raised when a backend has been out of date for this long."""
@@ -37,6 +39,8 @@ class BackendState(Struct, frozen=True):
     written: _Number = 0
     repaired: _Number = 0
     rate: Annotated[float, Meta(ge=0, le=2**53)] = 0.0
+    error_summary: _Text = ""
+    """*last_error* as worded for the web page."""
 
     def lag_s(self, now_ms: int) -> int:
         """Return the number of seconds for which the backend has been out of date; 0 if it is
@@ -51,9 +55,12 @@ def describe_delay(state: BackendState, now_ms: int) -> str:
     lag_s = state.lag_s(now_ms)
     if lag_s < BEHIND_S_MAX:
         return ""
-    why = state.last_error or "the backend applies changes too slowly."
+    error = AlarmText(state.last_error, state.error_summary)
+    why = error or "the backend applies changes too slowly."
     how_many = "perhaps all" if state.pending is None else state.pending
-    return (
+    return AlarmText.of(
         f"the backend {state.name} is {lag_s // 60} minutes behind, {how_many} zones are not "
-        f"up to date: {why} It will catch up as soon as it accepts updates."
+        "up to date: ",
+        why,
+        " It will catch up as soon as it accepts updates.",
     )

@@ -9,7 +9,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.stored_messages import parse_stored
-from dns_node.resolver.trace import trace_line
+from dns_node.resolver.trace import BLOCKED, COST, trace_line
 from dns_node.service.access.rules import known_rules
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
@@ -130,6 +130,23 @@ def test_why_does_not_follow_an_alias_into_unreadable_records(node, denied, is_s
     rules = f"deny read {denied}; allow read, resolver"
     reply = told(node, rules, "GET", "/v1/resolver/explain?name=pay.example.net")
     assert ("payroll" in reply, "10.0.0.5" in reply) == (is_shown, is_shown)
+
+
+@pytest.mark.parametrize(("rules", "count"), [(TENANT, 0), ("allow read", 3)])
+def test_why_hides_other_names_in_steps_and_extended_errors(node, rules, count):
+    secret = "payroll.corp.example."
+    lines = [trace_line("{name:found}", name) for name in (secret, "www.shop.example.")]
+    lines.append(trace_line("bogus: {why}", f"<{secret}>"))
+    node.workers.replies = {0: {"lines": lines, "failure": ["SERVFAIL", [[6, secret]]]}}
+    reply = told(node, f"{rules}; allow resolver", "GET", "/v1/resolver/explain?name=a.test")
+    assert reply.count(secret) == count and "www.shop.example." in reply and "SERVFAIL" in reply
+
+
+@pytest.mark.parametrize(("code", "fields"), [(BLOCKED, ("bedtime", False)), (COST, (None, True))])
+def test_why_says_in_fields_what_blocks_a_name_and_whether_it_was_resolved(node, code, fields):
+    node.workers.replies = {0: {"lines": [trace_line("{what:public}", "bedtime", code=code)]}}
+    found = json.loads(told(node, "allow resolver", "GET", "/v1/resolver/explain?name=a.test"))
+    assert (found["block_reason"], found["is_resolved"]) == fields
 
 
 def for_tenant(node, message):

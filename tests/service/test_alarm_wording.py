@@ -4,6 +4,9 @@ import msgspec
 import pytest
 
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
+from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.alarms.shared_alarms import merge
@@ -11,9 +14,18 @@ from dns_node.features.members.health_rules import MEMBER, ClusterState, find_co
 from dns_node.features.pools.alarms import DOWN
 from dns_node.features.settings.agreement import DIFFERING, describe_differences
 from dns_node.features.statistics.readings import add_readings, compose_readings, parse_readings
+from dns_node.features.transfers.processes.copy_list import CopyReport, RefreshStatus
+from dns_node.features.transfers.processes.refresh_schedule import (
+    FAILURES_MIN,
+    RefreshSchedule,
+    ZoneProgress,
+)
 from dns_node.features.transfers.processes.signed_copies import TransferError, number
 from dns_node.features.transfers.secondary_zone_list import CATALOG
-from dns_node.service.alarms import Alarms, Place, recognize
+from dns_node.features.zone_files.report import Findings
+from dns_node.service.alarms import Alarms, Place, failure_of, recognize, refusal_text
+from dns_node.service.changes.answer import Refused
+from dns_node.system.typed_messages import parse_message
 from dns_node.wire.rdata import spell_rdata
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import SOA
@@ -50,7 +62,7 @@ def test_summaries_reach_other_members():
 @pytest.mark.parametrize(
     ("text", "summary"),
     [
-        ("DISK LOW: 3 MiB are free", "Disk low: 3 MiB are free."),
+        (AlarmText.labelled("DISK LOW", "3 MiB are free"), "Disk low: 3 MiB are free."),
         ("DNS over TLS fails.", "DNS over TLS fails."),
         (AlarmText.with_hints("it is down.", console="See POOL"), "It is down."),
     ],
@@ -59,35 +71,43 @@ def test_a_summary_is_a_sentence(text, summary):
     assert summary_of(text) == summary
 
 
+HINT = Hint("Say FROB.", page="Press the button.")
+PROBLEM = Problem("a.zone", "it is gone.", HINT)
+REFUSAL = Refused.because(Code.CONFLICT, Message.error("gone", "it is gone.", HINT))
+
+
 @pytest.mark.parametrize(
-    ("text", "summary"),
-    [
-        ("a.test. was dropped; say LOAD a.zone to bring it back.", "A.test. was dropped."),
-        ("it exists (ZONE remove a.test.); see MEMBER list.", "It exists."),
-        (
-            "it is gone. Say DROP a.test. to end it. It expires soon.",
-            "It is gone. It expires soon.",
-        ),
-        (
-            "it failed. Nothing was dropped; RELOAD force drops them.",
-            "It failed. Nothing was dropped.",
-        ),
-        (
-            "it is signed. Stop signing (DNSSEC a.test. off). Soon.",
-            "It is signed. Stop signing. Soon.",
-        ),
-        ("one: take it (RETRANSFER a.test.); two: no reply", "One: take it; two: no reply."),
-        ("it failed; STATUS says why; it is tried again", "It failed; it is tried again."),
-        (
-            'it failed; /zones/DROP has the type "LOAD"',
-            'It failed; /zones/DROP has the type "LOAD".',
-        ),
-        ("it failed. DNSSEC validation is off.", "It failed. DNSSEC validation is off."),
-    ],
+    "error", [InputError([PROBLEM, PROBLEM]), StoreError(HINT), StoreError(refusal_text(REFUSAL))]
 )
-def test_a_summary_leaves_out_the_commands_in_a_quoted_cause(text, summary):
-    assert summary_of(text) == summary
-    assert summary_of(AlarmText("for the console", text)) == summary
+def test_the_alarm_of_a_task_has_the_hint_for_each_interface(error):
+    alarms = Alarms()
+    alarms.note_failure(failure_of("work").about(), error)
+    (alarm,) = alarms.listed()
+    assert str(error) in alarm.text and HINT.console in alarm.text
+    assert HINT.page in alarm.summary and HINT.console not in alarm.summary
+    assert msgspec.json.encode([alarm.text, alarm.summary, str(error)])
+
+
+def test_a_summary_keeps_facts_that_look_like_commands():
+    text = "SOA: it failed; the file DROP is unreadable."
+    assert summary_of(text) == text
+
+
+def test_the_refusal_of_a_zone_file_keeps_the_hint_for_the_page():
+    findings = Findings()
+    findings.add_refusal("a.zone", REFUSAL)
+    assert findings.files["a.zone"] == str(findings.problems[0])
+    assert summary_of(findings.files["a.zone"]).endswith(HINT.page)
+
+
+def test_both_wordings_come_back_from_the_transfer_process():
+    schedule = RefreshSchedule({b"\0": (zone := ZoneProgress(None, (), 0.0))})
+    for _ in range(FAILURES_MIN):
+        schedule.end(zone, "primary", AlarmText.of(PROBLEM), 1.0, 0.0)
+    sent = RefreshStatus({name: text.as_hint() for name, text in schedule.alarms(2.0)}, None)
+    text = AlarmText.of(parse_message(msgspec.to_builtins(sent), CopyReport).alarms["."])
+    assert text.endswith(HINT.console) and text.summary.endswith(HINT.page)
+    assert msgspec.json.encode(list(schedule.states(2.0, 0)))
 
 
 def test_the_summary_of_a_refused_transfer_keeps_the_remedy():
@@ -96,7 +116,7 @@ def test_the_summary_of_a_refused_transfer_keeps_the_remedy():
     soa = RRset(SOA, 60, (spell_rdata(SOA, "a. b. 2 1 1 1 1"),), (b"signature",))
     with pytest.raises(TransferError, match="RETRANSFER") as refusal:
         number(header, soa, is_signed_here=False)
-    summary = summary_of(f"the zone a.test. is not kept up to date: {refusal.value}")
+    summary = summary_of(AlarmText.of(refusal.value))
     assert "RETRANSFER" not in summary and "transfer" in summary
 
 

@@ -30,6 +30,7 @@ from dns_node.cluster.replication.raft_messages import (
     RequestVote,
     TimeoutNow,
 )
+from dns_node.diagnostics.alarm_text import AlarmText
 
 START_S = 1.0
 SHOWN_S = 3600.0
@@ -322,8 +323,9 @@ def describe_losses(node: str, losses: tuple[LostRevisions, ...]) -> str:
     """Return the alarm text that lists the lost revisions and their backup files on *node*."""
     revisions = ", ".join(f"{each.first} to {each.last}" for each in losses)
     files = ", ".join(each.file for each in losses)
-    return (
-        f"CHANGES LOST: node {node} had revisions {revisions}, which the other nodes lost when a "
-        f"disk went back in time. They are in the backup {files} on node {node}. Make them again "
-        "where they are still wanted, then delete that file."
+    return AlarmText.labelled(
+        "CHANGES LOST",
+        f"node {node} had revisions {revisions}, which the other nodes lost when a disk went back "
+        f"in time. They are in the backup {files} on node {node}. Make them again where they are "
+        "still wanted, then delete that file.",
     )

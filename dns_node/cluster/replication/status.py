@@ -10,6 +10,7 @@ from dns_node.cluster.replication.member_progress import ProgressTracker
 from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_permissions import PeerPermissions
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.store.layout import STORE_SCHEMA
 
 NEAR_ENTRIES: Final = 64
@@ -208,9 +209,10 @@ def describe_fork(node: str, leader: str) -> dict[str, str]:
 def describe_shortage(index: int) -> dict[str, str]:
     """Return the alarm that there is no leader because no connected voter has the changes up to
     entry *index*, which were acknowledged."""
-    text = (
-        "CHANGES ARE MISSING: no connected voter has all changes that were acknowledged (up to "
-        f"entry {index}), so none can lead. Start the nodes that are not connected. If "
-        "they are gone for good, the changes are lost: see dns-node recover."
+    text = AlarmText.labelled(
+        "CHANGES ARE MISSING",
+        f"no connected voter has all changes that were acknowledged (up to entry {index}), so none "
+        "can lead. Start the nodes that are not connected. If they are gone for good, the changes "
+        "are lost: see dns-node recover.",
     )
     return {"missing changes": text}

@@ -10,6 +10,7 @@ from publicsuffixlist import PublicSuffixList
 
 from dns_node.config.new_zone_names import parse_mailbox
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.wire.names import ParseError, from_labels, labels, name_text, parse_name
 from dns_node.wire.rdata import make_rrset
@@ -102,7 +103,10 @@ def _without_wildcard(owner: WireName, parts: tuple[bytes, ...]) -> WireName:
 
 
 def _refusal(owner: WireName, what: str) -> InputError:
-    hint = "Write the whole name with its zone, or create the zone with ZONE add or LOAD file."
+    hint = Hint(
+        "Write the whole name with its zone, or create the zone with ZONE add or LOAD file.",
+        page="Write the whole name with its zone, or create the zone.",
+    )
     why = f"{what}; no zone encloses it, and none is created automatically"
     return InputError([Problem("", f"{name_text(owner)} {why}.", hint)])
 

@@ -12,6 +12,7 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import RRsetIs
 from dns_node.cluster.operations.derived import MarkDerived
 from dns_node.cluster.operations.derived_marks import FIELD_SINCE, find_source
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.aliases.addresses import (
     ADDRESS_TYPES,
     REFRESH_INTERFACE,
@@ -20,7 +21,7 @@ from dns_node.features.aliases.addresses import (
     target_of,
 )
 from dns_node.features.aliases.alias_records import AliasIndex
-from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check, refusal_text
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Actor, Edits
@@ -181,8 +182,8 @@ class AliasRefresher:
                     await self._store(dict(items[::2]))
                     await self._store(dict(items[1::2]))
                     return
-                why = " ".join(answer.reasons) if isinstance(answer, Refused) else "no reply"
-                failure = f"its addresses can't be stored ({why})"
+                why = refusal_text(answer) if isinstance(answer, Refused) else "no reply"
+                failure = AlarmText.of("its addresses can't be stored (", why, ")")
         for name, found in results.items():
             self._schedules[name].note(self._seconds(), found.ttl_s, found.problem or failure)
 
@@ -229,9 +230,10 @@ class AliasRefresher:
         """Return alarms, by subject, for records that could not be followed for over `ALARM_S`."""
         now_s = self._seconds()
         return {
-            NOT_FOLLOWED.about(name_text(name.owner)): (
-                f"the ALIAS record at {name_text(name.owner)} can't be followed: "
-                f"{schedule.problem}. Its addresses may be outdated or missing."
+            NOT_FOLLOWED.about(name_text(name.owner)): AlarmText.of(
+                f"the ALIAS record at {name_text(name.owner)} can't be followed: ",
+                schedule.problem,
+                ". Its addresses may be outdated or missing.",
             )
             for name, schedule in self._schedules.items()
             if schedule.failing_s(now_s) > ALARM_S

@@ -8,7 +8,8 @@ from typing import Final
 
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.features.dnssec.awaited_zones import is_awaited
-from dns_node.service.changes.answer import Answer, Done, Refused
+from dns_node.service.alarms import refusal_text
+from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.service.changes.zone_signing import find_signed_zones
@@ -186,4 +187,4 @@ def require_done(answer: Answer) -> Done:
     """Return *answer* if its change was definitely applied; otherwise raise StoreError."""
     if isinstance(answer, Done):
         return answer
-    raise StoreError(" ".join(answer.reasons) if isinstance(answer, Refused) else answer.why)
+    raise StoreError(refusal_text(answer))

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
+from dns_node.service.alarms import refusal_text
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
@@ -44,5 +45,5 @@ class AbsentEdges:
         actor = Actor.of_node("upkeep", self._api.node_id)
         answer = await self._api.remove_member(absent[0], actor)
         if isinstance(answer, Refused):
-            raise StoreError(" ".join(answer.reasons))
+            raise StoreError(refusal_text(answer))
         return isinstance(answer, Done) and len(absent) > 1

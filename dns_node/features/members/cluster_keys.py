@@ -9,15 +9,17 @@ from collections.abc import Callable, Mapping
 
 from dns_node.cluster.members.key_exchange import KeyExchange
 from dns_node.cluster.operations.keyring import Rewrite, key_for, open_keyring, was_voter_removed
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.members.key_renewal import KeyRenewal
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.store.rows import Keyring
 
-LOST = (
-    "CLUSTER KEY MISSING: no member can decrypt the cluster's secrets. Import the exported key: "
-    "dns-node key import FILE"
+LOST = AlarmText.labelled(
+    "CLUSTER KEY MISSING",
+    "no member can decrypt the cluster's secrets. Import the exported key: dns-node key import "
+    "FILE",
 )
 
 _log = logging.getLogger("dns_node.keys")

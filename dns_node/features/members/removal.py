@@ -8,12 +8,14 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.service.alarms import REMOVAL, Alarms
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.store.private_files import save_file
 
 FILE_NAME: Final = "removed"
+SUMMARY: Final = "This node was removed from its cluster. Stop it: it answers DNS with old records."
 
 
 class Removal:
@@ -27,11 +29,11 @@ class Removal:
     def recall(self) -> None:
         """Raise the alarm again if a previous run saved it."""
         with suppress(OSError, UnicodeDecodeError):
-            self._alarms.note(REMOVAL, self._path.read_text(encoding="utf-8"))
+            self._alarms.note(REMOVAL, AlarmText(self._path.read_text("utf-8"), SUMMARY))
 
     def begin(self, text: str) -> None:
         """Raise the removal alarm with the message *text*, and save it to disk."""
-        self._alarms.note(REMOVAL, text)
+        self._alarms.note(REMOVAL, AlarmText(text, SUMMARY))
         with suppress(DnsNodeError):  # The disk alarm reports this failure.
             save_file(self._path, text.encode())
 

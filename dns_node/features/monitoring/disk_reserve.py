@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from dns_node.cluster.replication.replica import Replica
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -49,19 +50,21 @@ def find_alarm(space: Space, path: str, reserve_mib: int, is_alarmed: bool) -> s
     # The log and snapshots can't use the store's deleted pages.
     if space.free + space.reusable >= needed and space.free >= needed / 2:
         return ""
-    return (
-        f"DISK LOW: {space.free >> 20} MiB are free at {path}, the reserve is {reserve >> 20} MiB "
+    return AlarmText.labelled(
+        "DISK LOW",
+        f"{space.free >> 20} MiB are free at {path}, the reserve is {reserve >> 20} MiB "
         f"(limits.disk_reserve_mib {reserve_mib}, at most a tenth of {space.total >> 20} MiB). "
-        "Free some space: until then this node accepts no changes."
+        "Free some space: until then this node accepts no changes.",
     )
 
 
 def describe_full(space: Space, path: str) -> str:
     """Return the alarm of a node whose replication has stopped on a full disk."""
-    return (
-        f"DISK LOW: the disk is full ({space.free >> 10} KiB are free at {path}), so replication "
-        "has stopped. Free some space: until then this node accepts no changes, and answers from "
-        "the data that it has."
+    return AlarmText.labelled(
+        "DISK LOW",
+        f"the disk is full ({space.free >> 10} KiB are free at {path}), so replication has "
+        "stopped. Free some space: until then this node accepts no changes, and answers from the "
+        "data that it has.",
     )
 
 
@@ -99,10 +102,12 @@ class DiskReserve:
         had_stopped = self.has_stopped_replication
         self.has_stopped_replication = is_full and bool(replica.failure)
         if self.has_stopped_replication:
-            self.alarm = replica.proposer.stopped = describe_full(space, self._path)
+            self.alarm = describe_full(space, self._path)
+            replica.proposer.stopped = str(self.alarm)
             if not had_stopped:
                 _log.warning("replication waits for space on the disk: %s", replica.failure)
-        replica.progress.disk_alarm = replica.proposer.reserve = self.alarm
+        replica.progress.disk_alarm = self.alarm
+        replica.proposer.reserve = str(self.alarm)
         if self.alarm and replica.status().role == "leader":
             successors = replica.progress.find_successors()
             if successors and replica.transfer_leadership(successors[0]):

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.messages import Hint
 from dns_node.features.pools.stored import StoredPool
 from dns_node.features.pools.votes import Opinion, Verdict, find_dead_families, key_of, verdicts_on
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency
@@ -42,10 +43,12 @@ def find_alarms(
     the last address update was rejected, or is ''."""
     name, pool = stored.name, stored.pool
     if why := stored.obstacle or failure:
-        what = (
-            f"the pool {name} can't publish its addresses: {why} Correct that, or remove the pool"
+        what = f"the pool {name} can't publish its addresses: "
+        hint = Hint(f": POOL remove {name}")
+        yield (
+            RECORDS.about(name),
+            AlarmText.of(what, why, " Correct that, or remove the pool", hint),
         )
-        yield RECORDS.about(name), AlarmText(f"{what}: POOL remove {name}", what)
     evaluated = verdicts_on(name, pool, verdicts)
     if down := _listed(
         (a, verdict.reason) for a, verdict in evaluated.items() if not verdict.is_up

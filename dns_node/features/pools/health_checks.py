@@ -43,7 +43,15 @@ from dns_node.features.pools.votes import (
     target_of,
     verdicts_on,
 )
-from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency, alarm_check
+from dns_node.service.alarms import (
+    AlarmKind,
+    Audience,
+    Place,
+    Subject,
+    Urgency,
+    alarm_check,
+    refusal_text,
+)
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.lifecycle import NodeEvent, on
@@ -306,7 +314,7 @@ class PoolMonitor:
             with self._api.store.snapshot() as snapshot:
                 is_outdated = any(each.rejection_reason(snapshot) for each in edits.preconditions)
             if not is_outdated:
-                self._failures[stored.name] = self._reactor.seconds(), " ".join(answer.reasons)
+                self._failures[stored.name] = self._reactor.seconds(), refusal_text(answer)
 
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[Subject, str]:

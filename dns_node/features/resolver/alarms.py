@@ -232,4 +232,6 @@ class ResolverWatch:
             "Put its current keys into the file recursion.trust_anchors."
             for zone in self._revoked
         )
-        return found | ({ANCHORS: f"NOT VALIDATED: {' '.join(texts)}"} if texts else {})
+        if texts:
+            found[ANCHORS] = AlarmText.labelled("NOT VALIDATED", " ".join(texts))
+        return found

@@ -14,6 +14,7 @@ from dns_node.features.reverse.hosts import audiences
 from dns_node.features.reverse.names import is_reverse
 from dns_node.features.reverse.plan import Pending, Plan
 from dns_node.features.reverse.switches import SETTING
+from dns_node.service.alarms import refusal_text
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.resources import Resource
@@ -102,7 +103,7 @@ class ReverseRepair:
         actor = Actor.of_node(INTERFACE, self._api.node_id)
         answer = await self._api.store.change_as_planned(actor, [Resource.setting(SETTING)], edits)
         if isinstance(answer, Refused):
-            raise StoreError(" ".join(answer.reasons))
+            raise StoreError(refusal_text(answer))
         if not isinstance(answer, Done):
             raise StoreError("the cluster did not confirm a change of PTR records in time.")
         return answer.has_changed

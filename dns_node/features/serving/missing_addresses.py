@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.missing_addresses import is_unreachable, missing_addresses
 from dns_node.service.node import NodeApi
@@ -24,9 +25,10 @@ class MissingAddresses:
         if not is_unreachable(self._node):
             return {}
         missing = ", ".join(map(str, missing_addresses(self._node)))
-        text = (
-            f"NO ADDRESS: this machine does not have {missing}, so other machines get no answers. "
-            "The node answers there as soon as the address is added. Check query_loc; beside a "
-            "floating address, list the machine's own too."
+        text = AlarmText.labelled(
+            "NO ADDRESS",
+            f"this machine does not have {missing}, so other machines get no answers. The node "
+            "answers there as soon as the address is added. Check query_loc; beside a floating "
+            "address, list the machine's own too.",
         )
         return {ALARM: text}

@@ -140,7 +140,8 @@ class SettingsManager:
         text = ""
         if found:
             more = f" ({len(found) - 1} more in the log)" if len(found) > 1 else ""
-            text = printable(f"a setting has no effect: {found[0]}{more}")
+            both = AlarmText.of("a setting has no effect: ", found[0], more)
+            text = AlarmText(printable(str(both)), printable(both.summary))
         is_logged_as_alarm = not self._warnings
         for warning in found[is_logged_as_alarm:]:
             if warning not in self._warnings:

@@ -77,11 +77,10 @@ def _render_retransfer(done: Transferred, call: Call) -> list[str]:
 
 
 def _explain_retransfer(error: Exception, call: Call) -> VerbReply | None:
-    """Return the REFUSED reply for a failed RETRANSFER, or None if *error* is not an ActionError. A
-    double full stop after a domain name in the reason is reduced to one."""
+    """Return the REFUSED reply for a failed RETRANSFER, or None for an unexpected *error*."""
     if not isinstance(error, ActionError):
         return None
-    return refused(f"RETRANSFER {call.path['zone']}", error.problems[0].detail.replace("..", "."))
+    return refused(f"RETRANSFER {call.path['zone']}", error.problems[0].detail)
 
 
 RETRANSFER: Final = Verb(
@@ -137,7 +136,7 @@ class SecondaryZoneActions:
             if all(parse_name(each.name) != apex for each in self._zones.states()):
                 raise ActionError.of(Code.CONFLICT, f"{name_text(apex)} is not a secondary zone.")
         elif why := await self._zones.retransfer(apex):
-            raise ActionError.of(Code.CONFLICT, f"{why[0].upper()}{why[1:]}.")
+            raise ActionError.of(Code.CONFLICT, f"{why[0].upper()}{why[1:].removesuffix('.')}.")
         with call.api.store.snapshot() as snapshot:
             zone = snapshot.zone(apex)
         return Transferred(name_text(apex), zone.serial if zone else None)

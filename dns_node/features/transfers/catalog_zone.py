@@ -18,7 +18,8 @@ from dns_node.dns.zone.owner import OwnCatalog, compose_owner
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.transfers.processes.current_views import views_in_force
-from dns_node.service.changes.answer import Done, Refused
+from dns_node.service.alarms import refusal_text
+from dns_node.service.changes.answer import Done
 from dns_node.service.changes.compose import zone_template
 from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.name_servers import choose_name_servers
@@ -148,9 +149,7 @@ class CatalogUpdater:
         edits = Edits(operations, conditions, "zones came or went", NO_LOSS)
         answer = await self._api.store.change(Actor.of_node("catalog", self._api.node_id), edits)
         if not isinstance(answer, Done):
-            raise StoreError(
-                " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
-            )
+            raise StoreError(refusal_text(answer))
         return answer.has_changed
 
 

@@ -20,6 +20,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import RELEASED, Owner, Secondary, is_listed_as, owner_of
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.transfers.processes.handover import OUTDATED, Handover, read_handover
+from dns_node.service.alarms import refusal_text
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Actor, Edits
@@ -70,7 +71,7 @@ class SecondaryZoneWriter:
                 zone = snapshot.zone(apex)
             now = None if zone is None else (zone.zone_id, zone.serial)
             is_ours = zone is None or is_listed_as(zone, _listing(handover))
-            return OUTDATED if now != base and is_ours else " ".join(answer.reasons)
+            return OUTDATED if now != base and is_ours else refusal_text(answer)
         return "" if isinstance(answer, Done) else answer.why
 
     async def _publish(
@@ -132,8 +133,7 @@ class SecondaryZoneWriter:
             conditions = tuple(ZoneIsFrom.of(apex, old) for apex, (old, _) in some)
             answer = await self._change(operations, conditions)
             if not isinstance(answer, Done):
-                reasons = answer.reasons if isinstance(answer, Refused) else (answer.why,)
-                raise StoreError(" ".join(reasons))
+                raise StoreError(refusal_text(answer))
 
     async def _change(
         self, operations: tuple[Any, ...], conditions: tuple[Precondition, ...] = ()

@@ -13,6 +13,7 @@ from twisted.internet.task import deferLater
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.secondary_section import SecondarySection
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.messages import Hint
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.statistics.cluster_statistics import MemberReadings
 from dns_node.features.statistics.readings import Readings
@@ -70,7 +71,7 @@ class SecondaryZones:
         self._reactor, self._api, self._member = reactor, api, member
         self._processes = ChannelProcesses(reactor, _MODULE, "copies", self._take)
         self._sent_state: Any = None
-        self._alarms: Mapping[str, str] = {}
+        self._alarms: Mapping[str, Hint] = {}
         self._polled_s = float("-inf")
         self._is_leading = False
         self._log = SecondaryZoneWriter(api)
@@ -156,7 +157,7 @@ class SecondaryZones:
         match parse_message(message, CopyReport):
             case Transferred(number, path):
                 done = ensureDeferred(self._api.alarms.watch(STORING, self._log.take(Path(path))))
-                done.addErrback(lambda failure: str(failure.value) or "internal error")
+                done.addErrback(lambda failure: AlarmText.of(failure.value) or "internal error")
                 done.addCallback(lambda why: self._answer(number, why))
             case RefreshStatus(alarms, stale):
                 self._alarms = alarms
@@ -166,7 +167,7 @@ class SecondaryZones:
                     asked.callback(why)
 
     def _answer(self, number: int, why: str) -> None:
-        self._send(Taken(number, why[:1000]))
+        self._send(Taken(number, Hint(why[:1000], AlarmText.of(why).summary[:1000])))
 
     def _send(self, command: RefreshCommand) -> None:
         self._processes.tell(SUBJECT, msgspec.to_builtins(command))
@@ -244,11 +245,9 @@ class SecondaryZones:
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[Subject, str]:
         """Return the alarms about secondary zones, by subject."""
-        found = {NOT_REFRESHED.about(name): text for name, text in self._alarms.items()}
-        for state in self.states() if found else ():
-            if state.is_lower and (subject := NOT_REFRESHED.about(state.name)) in found:
-                summary = f"The secondary zone {state.name} is not updated: {state.problem}"
-                found[subject] = AlarmText(found[subject], summary)
+        found: dict[Subject, str] = {
+            NOT_REFRESHED.about(name): AlarmText.of(text) for name, text in self._alarms.items()
+        }
         found |= self._find_missing_keys() | self._lists.problems
         if self._processes.failing():
             text = "secondary zones are not refreshed: their helper process keeps exiting"

@@ -9,7 +9,8 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.transfers.exchange import TransferServer
-from dns_node.service.changes.answer import Done, Refused
+from dns_node.service.alarms import refusal_text
+from dns_node.service.changes.answer import Done
 from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.zone_signing import next_soa
@@ -82,8 +83,7 @@ class ViewSerials:
         edits = Edits(tuple(operations), tuple(conditions), REASON, NO_LOSS)
         answer = await self._api.store.change(Actor.of_node(INTERFACE, self._api.node_id), edits)
         if not isinstance(answer, Done):
-            why = " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
-            raise StoreError(why)
+            raise StoreError(refusal_text(answer))
 
 
 async def _zones_with_views(snapshot: LmdbReader) -> set[WireName]:

@@ -9,6 +9,7 @@ from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.errors import NeedsReplace, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.dnssec.signing import name_of
 from dns_node.dns.zone.chunks import clear_in_steps
 from dns_node.dns.zone.node_row import (
@@ -117,7 +118,7 @@ def _warn_of_keys(
     if more := lost[_LISTED_MAX:]:
         listed += f" and {len(more)} more"
     what = f"{name} is signed here, so key records of the file are left out: {listed}."
-    return Problem(key.path, what, f"DNSSEC {name} add-key publishes another signer's key.")
+    return Problem(key.path, what, Hint(f"DNSSEC {name} add-key publishes another signer's key."))
 
 
 def _keeps_signatures(
@@ -146,7 +147,17 @@ def _choose_import(
     ):
         if mode == "merge":
             what = "a signed zone is taken whole; nothing was loaded."
-            return ImportPlan(None, Problem(key.path, what, f"Run LOAD {key.path} replace."))
+            return ImportPlan(
+                None,
+                Problem(
+                    key.path,
+                    what,
+                    Hint(
+                        f"Run LOAD {key.path} replace.",
+                        page="Replace the zone with the file instead.",
+                    ),
+                ),
+            )
         if known is not None and known.digest != digest:
             mode = "replace"
     if mode is not None:
@@ -158,12 +169,17 @@ def _choose_import(
         if is_asked:
             return _whole(key, contents, digest, "new", may_stage)
         what = f"the zone {name} was dropped, so its file is not loaded."
-        hint = f"Run LOAD {key.path} to bring it back."
+        hint = Hint(
+            f"Run LOAD {key.path} to bring it back.", page="Import the file to bring it back."
+        )
         return ImportPlan(None, warning=Problem(key.path, what, hint))
     if known is not None:
         if is_undone and not is_asked:
             what = f"the zone {name} differs from this file since a change of it was undone."
-            hint = f"Correct the file, or run LOAD {key.path} to load it as it is."
+            hint = Hint(
+                f"Correct the file, or run LOAD {key.path} to load it as it is.",
+                page="Correct the file.",
+            )
             return ImportPlan(None, Problem(key.path, what, hint))
         return _plan_update(snapshot, key, known, contents, digest, is_listed, may_stage)
     if is_same(snapshot, zone, key.origin, contents, digest) or (
@@ -192,8 +208,11 @@ def _conflict(path: str, zone: str, owner: str) -> Problem:
         path,
         f"the zone {zone} exists already with other contents; nothing was loaded. It belongs to "
         f"{owner}.",
-        f"LOAD {path} replace makes the zone exactly this file; LOAD {path} merge adds these "
-        "records and keeps all others (with dry-run, both only show what would change).",
+        Hint(
+            f"LOAD {path} replace makes the zone exactly this file; LOAD {path} merge adds these "
+            "records and keeps all others (with dry-run, both only show what would change).",
+            page="Make the file and the zone agree, or delete the zone.",
+        ),
     )
 
 

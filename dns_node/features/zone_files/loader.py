@@ -24,6 +24,7 @@ from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.nodes import ZoneFile
 from dns_node.diagnostics.errors import NeedsForce, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.apex import template
 from dns_node.features.zone_files.found_files import WaitingFile, find_files
@@ -216,7 +217,9 @@ class Loader:
             answer = await propose(Edits(operations, reason="no longer in zone_files", loss=loss))
             if isinstance(answer, Refused) and answer.code is Code.NEEDS_FORCE:
                 what = f"files were taken out: {answer.problems[0].what}"
-                hint = "Nothing was dropped; RELOAD force drops them."
+                hint = Hint(
+                    "Nothing was dropped; RELOAD force drops them.", page="Nothing was dropped."
+                )
                 report.add_problems("zone_files", Problem("zone_files", what, hint))
                 return
             report.add_answer("zone_files", answer)
@@ -313,8 +316,7 @@ class Loader:
                     again = await self._in_thread(self.reader.plan_again, read, load)
                 if again is None or (again.plan, again.conditions) == (read.plan, read.conditions):
                     if isinstance(answer, Refused):
-                        report.refusal = answer
-                        report.add_problems(path, *_with_path(read, answer))
+                        report.add_refusal(path, answer)
                     else:
                         report.add_answer(path, answer)
                     return
@@ -350,29 +352,20 @@ def _comments_of(read: ReadZone) -> tuple[PutComments, ...]:
     return (PutComments(comments, read.key.origin, is_of_file=True),) if comments else ()
 
 
-def _with_path(read: ReadZone, refused: Refused) -> list[Problem]:
-    """Return the reasons in *refused* as problems, adding the file's path where it is missing."""
-    path = read.key.path
-    return [
-        Problem("" if path in reason else path, reason) for reason in refused.reasons
-    ]  # fmt: skip
-
-
 def _with_force_hint(read: ReadZone, operation: Import, problem: Problem) -> Problem:
     """Return *problem*, a refusal that the option ``force`` would override, with a hint that gives
     the command to load the file with that option."""
     path = read.key.path
+    advice = "Nothing was loaded"
     match operation.mode:
         case "new":
-            hint = (
-                "Nothing was loaded. If the file is for another zone, correct $ORIGIN or the name "
-                f"before SOA; LOAD {path} force loads it as it is."
-            )
+            advice += ". If the file is for another zone, correct $ORIGIN or the name before SOA"
+            command = f"LOAD {path} force loads it as it is."
         case "replace":
-            hint = f"Nothing was loaded; LOAD {path} replace force loads it."
+            command = f"LOAD {path} replace force loads it."
         case _:
-            hint = f"Nothing was loaded; RELOAD {path} force loads it."
-    return NeedsForce(path, problem.what, hint)
+            command = f"RELOAD {path} force loads it."
+    return NeedsForce(path, problem.what, Hint(f"{advice}; {command}", page=f"{advice}."))
 
 
 async def _stage_rows(

@@ -218,12 +218,12 @@ class ManagedFiles:
         self._unloaded = {path: why for path, why in files.items() if why}
         text = ""
         if self._unloaded:
-            why = next(reversed(self._unloaded.values()))
+            why = AlarmText.of(next(reversed(self._unloaded.values()))).without_stop()
             count = counted(len(self._unloaded), "file")
-            facts = f"are not all loaded: {why.removesuffix('.')}. Correct {count}"
+            facts = AlarmText.of("are not all loaded: ", why, f". Correct {count}")
             text = AlarmText(
                 f"ZONE FILES {facts}, then RELOAD, which lists all failures.",
-                f"The zone files {facts} on the node's machine, then reload the node.",
+                f"The zone files {facts.summary} on the node's machine, then reload the node.",
             )
         self._alarms.note(NOT_LOADED, text, "all zone files are loaded")
 

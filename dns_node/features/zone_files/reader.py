@@ -16,6 +16,7 @@ from dns_node.cluster.operations.operation import RECORDS_MIN
 from dns_node.cluster.operations.settings import zone_limits
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.errors import InputError, NeedsForce, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.dns.zone.chunks import encode
@@ -362,10 +363,14 @@ class ZoneFileReader:
             return None
         what = f"nothing was loaded. {belonging(key.origin, owner_of(zone))}"
         if is_secondary(zone):
-            hint = "To make it a zone of this cluster, take it out of that list first."
+            goal = "To make it a zone of this cluster"
+            hint = Hint(f"{goal}, take it out of that list first.", f"{goal}, stop copying it.")
             return Problem(key.path, what, hint)
         how = "add force" if load.mode else f"run LOAD {key.path} replace force"
-        hint = f"To take it over, {how}, or run ZONE remove {name_text(key.origin)} first."
+        hint = Hint(
+            f"To take it over, {how}, or run ZONE remove {name_text(key.origin)} first.",
+            page="To take it over, delete the zone first.",
+        )
         return None if load.is_forced else NeedsForce(key.path, what, hint)
 
     def _unchanged_condition(self, apex: WireName) -> ZoneIs:

@@ -5,7 +5,9 @@ from dataclasses import dataclass, field
 
 from msgspec import structs
 
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import Problem
+from dns_node.service.alarms import refusal_text
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.consequences import Consequence, NewMistake, RecordsUnanswered
 from dns_node.service.changes.extent import Extent
@@ -60,7 +62,15 @@ class Findings:
     def add_problems(self, path: str, *problems: Problem) -> None:
         """Add *problems* that keep the file at *path* from being loaded."""
         self.problems += problems
-        self.files[path] = str(problems[-1])
+        self.files[path] = AlarmText.of(problems[-1])
+
+    def add_refusal(self, path: str, refusal: Refused) -> None:
+        """Add the reasons of *refusal* as problems, with the file's *path* where it is missing."""
+        self.refusal = refusal
+        for problem in refusal.problems:
+            where = "" if path in str(problem) else path
+            self.problems.append(Problem(where, str(problem)))
+            self.files[path] = AlarmText.of(where and f"{where}: ", problem)
 
     def add_answer(self, path: str, answer: Answer) -> None:
         """Add the *answer* to a change proposed for the file at *path*."""
@@ -71,10 +81,8 @@ class Findings:
         self.loaded += isinstance(answer, Done)
         if isinstance(answer, Done):
             self.add_extent(answer)
-        if isinstance(answer, Refused):
-            self.files[path] = " ".join(answer.reasons)
-        elif not isinstance(answer, Done):
-            self.files[path] = answer.why
+        else:
+            self.files[path] = refusal_text(answer)
 
     def add_extent(self, answer: Done) -> None:
         """Add the size of the change in *answer* to the total for this load."""

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from dns_node.cluster.operations.zone_files import ForgetSource, sources_of_members
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.owner import is_foreign, owner_of
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.zone_files.listing import Listing
@@ -72,7 +73,10 @@ def plan_withdrawal(
             if key.origin in loaded:
                 gone.append(key)  # The file has moved, or was one of two.
             elif key.origin not in waiting:
-                hint = f"Restore the file, or run ZONE remove {name_text(key.origin)}"
+                hint = Hint(
+                    f"Restore the file, or run ZONE remove {name_text(key.origin)}",
+                    page="Restore the file, or delete the zone.",
+                )
                 missing[key.path] = Problem("", f"{key.path} is missing; {still_served}.", hint)
         elif unread:
             what = f"{still_served} until {unread} can be read, which may be its new file."

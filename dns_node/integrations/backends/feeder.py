@@ -5,6 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.printable import counted
 from dns_node.integrations.backends.last_known import LastKnown
 from dns_node.integrations.backends.ledger import UNKNOWN, Ledger, Work
@@ -174,7 +175,8 @@ class Feeder:
         )  # fmt: skip
 
     def _find_refusal(self) -> str:
-        return next((f"{name} {one.why}" for name, one in self.ledger.failures.items()), "")
+        failures = self.ledger.failures.items()
+        return next((AlarmText.of(f"{name} ", one.why) for name, one in failures), "")
 
     def _fail(self, error: TargetError) -> None:
         self._close()
@@ -207,6 +209,7 @@ class Feeder:
             self._behind_since_s = self._seconds()
         refusals = self.ledger.failures.values()
         retry = self._failure or min(refusals, key=lambda one: one.next_s, default=None)
+        why = AlarmText.of(self._failure.why if self._failure else self._find_refusal())
         state = BackendState(
             self._about.name,
             self._about.type,
@@ -215,11 +218,12 @@ class Feeder:
             self.ledger.pending if self._is_known else None,
             len(refusals),
             self._unix_ms(self._behind_since_s),
-            (self._failure.why if self._failure else self._find_refusal())[:ERROR_CHARACTERS_MAX],
+            why[:ERROR_CHARACTERS_MAX],
             None if retry is None else self._unix_ms(retry.next_s),
             self._written,
             self._repaired,
             self._rate,
+            why.summary[:ERROR_CHARACTERS_MAX],
         )
         if state != self.state or not self._has_reported:
             self.state, self._has_reported = state, True

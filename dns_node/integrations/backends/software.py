@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.messages import Hint
 from dns_node.integrations.backends.zone_copy import ZoneCopy
 from dns_node.integrations.backends.zone_directory import file_name
 
@@ -96,7 +98,10 @@ def check_coredns_support(copy: ZoneCopy) -> str:
     """Return why CoreDNS can't serve a zone, '' if it can."""
     if any(record.type == "NSEC3PARAM" for record in copy.records):
         plain = copy.name.removesuffix(".")
-        return f"is signed with NSEC3, which CoreDNS can't serve; DNSSEC {plain} nsec changes that."
+        hint = Hint(f"DNSSEC {plain} nsec", page="switching it to NSEC")
+        return AlarmText.of(
+            "is signed with NSEC3, which CoreDNS can't serve; ", hint, " changes that."
+        )
     if file_name(copy.name) != f"{copy.name.lower()}zone":
         return "has characters in its name that CoreDNS can't read from the name of a file."
     return ""

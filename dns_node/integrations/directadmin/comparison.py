@@ -15,13 +15,14 @@ from twisted.internet.defer import ensureDeferred, gatherResults
 from dns_node.cluster.operations.conditions import ZoneIs, ZoneIsFrom
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.directadmin_section import DirectAdminServer
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.owner import DIRECTADMIN, Panel, owner_of
 from dns_node.integrations.directadmin.domain_list import ListError
 from dns_node.integrations.directadmin.reconciliation import Finding, Memory, Owned, compare
-from dns_node.service.alarms import AlarmKind, Audience, Place
-from dns_node.service.changes.answer import Done, Refused
+from dns_node.service.alarms import AlarmKind, Audience, Place, refusal_text
+from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.node import NodeApi
@@ -93,11 +94,11 @@ class PanelComparison:
         try:
             text = await self._compare(server, watched)
         except Exception as error:
-            text = str(error)
+            text = AlarmText.of(error)
             if not isinstance(error, DnsNodeError):
                 _log.exception("internal error")
         about = f"the zones of {server.hostname} can't be compared with its domains"
-        text = text and f"{about}: {text}. Nothing is removed."
+        text = text and AlarmText.of(f"{about}: ", text, ". Nothing is removed.")
         self._api.alarms.note(
             NOT_COMPARED.about(server.hostname), text, f"{server.hostname} lists its domains again"
         )
@@ -158,7 +159,7 @@ class PanelComparison:
             what = counted(len(found.remove), "zone")
             _log.warning("%s: %s removed: %s", panel.hostname, what, _names(found.remove))
             return ""
-        return " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
+        return refusal_text(answer)
 
 
 def _names(apexes: Iterable[WireName]) -> str:

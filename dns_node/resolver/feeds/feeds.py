@@ -14,8 +14,11 @@ from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import BinaryIO, Final, cast
 
+import msgspec
+
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.resolver.feeds.list_sources import temporary_file
-from dns_node.resolver.feeds.policy_tables import open_table, problem_path, table_path
+from dns_node.resolver.feeds.policy_tables import FeedProblem, open_table, problem_path, table_path
 from dns_node.resolver.policy.ad_filters import without_wide
 from dns_node.resolver.policy.list_text import BlockListError, read_pieces
 from dns_node.resolver.policy.name_lists import ListRules, make_soa
@@ -146,17 +149,19 @@ class Feed(ABC):
         _warn(left_out, subject)
         return count
 
-    def _report_problem(self, text: str) -> None:
-        """Report why the zone is not being updated, by writing *text* to a file. The node raises an
-        alarm for as long as that file exists."""
-        if text != self._reported:
-            problem = f"the policy zone {self.name} is not updated: {text}"
+    def _report_problem(self, cause: str | Exception, url: str = "") -> None:
+        """Report why the zone is not being updated, by writing *cause* to a file. The node raises
+        an alarm for as long as that file exists."""
+        problem = FeedProblem(self.name, AlarmText.of(cause).as_hint(), url)
+        if str(problem) != self._reported:
             try:
                 self.directory.mkdir(mode=0o700, exist_ok=True)
-                problem_path(self.directory, self.apex).write_text(problem)
-                self._reported = text
+                problem_path(self.directory, self.apex).write_bytes(msgspec.json.encode(problem))
+                self._reported = str(problem)
             except OSError as error:  # Retried on the next refresh.
-                _log.warning("%s (%s)", problem, error)
+                _log.warning(
+                    "the policy zone %s is not updated: %s (%s)", self.name, problem, error
+                )
 
     def _clear_problem(self) -> None:
         """End the alarm about this zone, if there is one, by removing the file that reports it."""

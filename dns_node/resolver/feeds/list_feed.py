@@ -11,6 +11,8 @@ from typing import Any, BinaryIO, Final, cast
 import msgspec
 
 from dns_node.config.list_passwords import has_password
+from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.messages import Hint
 from dns_node.resolver.feeds.feeds import FILE_CHECK_S, READING, Feed, last_table, new_table
 from dns_node.resolver.feeds.list_sources import (
     Validators,
@@ -86,7 +88,7 @@ class ListFeed(Feed):
         try:
             (self._check_file if self._is_local else self._check_server)(self._last_check())
         except (OSError, ValueError) as error:
-            self._report_problem(f"{self.url}: {getattr(error, 'strerror', '') or error}")
+            self._report_problem(getattr(error, "strerror", "") or error, self.url)
             return FILE_CHECK_S if self._is_local else min(self.refresh_s, LIST_RETRY_S)
         return FILE_CHECK_S if self._is_local else self.refresh_s
 
@@ -172,7 +174,6 @@ class ListFeed(Feed):
         before = 0 if last is None or last.header.edition != EDITION else len(last)
         lost = before - rules
         if lost >= LOST_RULES_MIN and lost * 100 > self._loss_percent * before:
-            raise ValueError(
-                f"it has only {rules} rules now, and the last {before} stay in force. To accept "
-                "it, take it out of every setting that has it, and add it again"
-            )
+            what = f"it has only {rules} rules now, and the last {before} stay in force."
+            how = Hint("take it out of every setting that has it", "remove the list everywhere")
+            raise ValueError(AlarmText.of(what, " To accept it, ", how, ", and add it again"))

@@ -1,6 +1,5 @@
 """Starts the process that loads policy zones (`policy_feed`), and restarts it when it ends."""
 
-import contextlib
 import json
 import logging
 import subprocess
@@ -9,15 +8,14 @@ from typing import Any, Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.resolver.feeds.policy_tables import (
+    FeedProblem,
     policy_directory,
-    problem_path,
-    read_state,
+    read_problem,
     remove_unused_tables,
 )
 from dns_node.system.memory_file import create_memory_file
 from dns_node.system.process import exit_reason, start_helper
 from dns_node.transports.source_addresses import Sources
-from dns_node.wire.names import parse_name
 
 LOOK_S: Final = 1.0
 """How often to check whether the process still runs: the reactor gets no signal when it ends."""
@@ -64,22 +62,21 @@ class PolicyProcess:
         found = {"policy": self._failure} if self._failure else {}
         directory = policy_directory(self._data_directory)
         for path in directory.glob("*.problem"):
-            with contextlib.suppress(FileNotFoundError):  # The problem has just been resolved.
-                found[f"policy {path.stem}"] = AlarmText(path.read_text(), self._summarize(path))
+            if problem := read_problem(path):
+                text = f"the policy zone {problem.zone} is not updated: {problem}"
+                summary = f"{self._headline(problem)}: {problem.cause.page}"
+                found[f"policy {path.stem}"] = AlarmText(text, summary)
         return found
 
-    def _summarize(self, path: Path) -> str:
-        """Return a short alarm text for the problem file at *path*, naming the block list by its
-        URL. Return '' if the file is not about a downloaded list."""
+    def _headline(self, problem: FeedProblem) -> str:
+        """Return what fails, for the page, which knows a downloaded list by its URL."""
         for zone in self._start["zones"]:
-            apex = parse_name(zone["name"])
-            if (url := zone.get("url")) and problem_path(path.parent, apex) == path:
-                cause = (read_state(path.parent, apex)[1] or "").removeprefix(f"{url}: ")
+            if zone["name"] == problem.zone and (url := zone.get("url")):
                 if zone.get("has_services"):
-                    return f"The definitions of services at {url} can't be loaded: {cause}"
+                    return f"The definitions of services at {url} can't be loaded"
                 kind = "allow" if zone.get("is_allow_list") else "block"
-                return f"The {kind} list {url} can't be updated: {cause}"
-        return ""
+                return f"The {kind} list {url} can't be updated"
+        return f"The policy zone {problem.zone} is not updated"
 
     def feed(
         self,

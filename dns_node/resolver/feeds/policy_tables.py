@@ -13,6 +13,9 @@ from collections.abc import Callable, Collection
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import msgspec
+
+from dns_node.diagnostics.messages import Hint
 from dns_node.resolver.policy.rpz_rules import Trigger
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.wire.names import name_text
@@ -22,6 +25,25 @@ if TYPE_CHECKING:  # Slow to load, and the feed process does not need it.
     from dns_node.resolver.policy.rpz_match import PolicyZone
 
 _log = logging.getLogger("dns_node.policy")
+
+
+class FeedProblem(msgspec.Struct, frozen=True):
+    """The contents of a problem file: why the policy *zone* is not updated, perhaps from *url*."""
+
+    zone: str
+    cause: Hint
+    url: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.url}: {self.cause}" if self.url else str(self.cause)
+
+
+def read_problem(path: Path) -> FeedProblem | None:
+    """Return the problem in the file *path*, or None if that is missing or incomplete."""
+    try:
+        return msgspec.json.decode(path.read_bytes(), type=FeedProblem)
+    except (OSError, ValueError, msgspec.DecodeError):
+        return None
 
 
 def policy_directory(data_directory: Path) -> Path:
@@ -55,13 +77,11 @@ def table_path(directory: Path, apex: WireName) -> Path:
 def read_state(directory: Path, apex: WireName) -> tuple[float | None, str | None]:
     """Return two values for the policy zone *apex*: when its table was last written (Unix time,
     None if never), and why it is not being updated (None if there is no problem)."""
-    written_s = problem = None
+    written_s = None
     with contextlib.suppress(OSError):
         written_s = table_path(directory, apex).stat().st_mtime
-    with contextlib.suppress(OSError):
-        text = problem_path(directory, apex).read_text(errors="replace")
-        problem = text.split(" is not updated: ", 1)[-1]
-    return written_s, problem or None
+    problem = read_problem(problem_path(directory, apex))
+    return written_s, str(problem) if problem else None
 
 
 def remove_unused_tables(directory: Path, kept: Collection[Path] = ()) -> None:

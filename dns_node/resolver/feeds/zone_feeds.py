@@ -12,7 +12,9 @@ from typing import Any, BinaryIO, Final
 
 import msgspec
 
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError, InputError
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.contents import read_text
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.node_row import parse_node
@@ -144,15 +146,14 @@ class StoreFeed(Feed):
             with gc_pauses.without_collection():
                 exists = self._read()
         except (DnsNodeError, OSError) as error:
-            self._report_problem(str(error))
+            self._report_problem(error)
             return STORE_CHECK_S
         if exists:
             self._clear_problem()
         else:
-            self._report_problem(
-                "the cluster has no such zone, and it has neither file nor primaries. Create it, "
-                f"or take it out of {self._listed_in}"
-            )
+            what = "the cluster has no such zone, and it has neither file nor primaries."
+            how = Hint(f"take it out of {self._listed_in}", "remove it from the block lists")
+            self._report_problem(AlarmText.of(what, " Create it, or ", how))
         return STORE_CHECK_S
 
     def _read(self) -> bool:

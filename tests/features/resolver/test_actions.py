@@ -3,9 +3,11 @@
 from pathlib import Path
 
 import pytest
+from msgspec.json import encode
 
+from dns_node.diagnostics.messages import Hint
 from dns_node.features.resolver.upstream_trials import SERVERS_MAX
-from dns_node.resolver.feeds.policy_tables import policy_directory, problem_path
+from dns_node.resolver.feeds.policy_tables import FeedProblem, policy_directory, problem_path
 from dns_node.wire.names import parse_name
 from tests.interfaces.http.conftest import Client
 
@@ -43,7 +45,9 @@ def test_a_list_that_is_not_updated_says_why(client):
     client.node.workers.replies = {0: {"zones": [row]}}
     directory = policy_directory(Path(client.node.launch.node.data_dir))
     directory.mkdir(parents=True)
-    problem_path(directory, parse_name("ads.rpz")).write_text("x is not updated: 404")
+    problem_path(directory, parse_name("ads.rpz")).write_bytes(
+        encode(FeedProblem("x", Hint("404")))
+    )
     (zone,) = client.ask("GET", "/v1/resolver/policy")[1]["zones"]
     assert (zone["problem"], zone["loaded"]) == ("404", None)
 

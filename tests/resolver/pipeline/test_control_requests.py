@@ -12,6 +12,9 @@ import pytest
 from msgspec import convert
 
 from dns_node.features.resolver.readable_trace import Trace
+from dns_node.service.access.message_filter import MessageFilter
+from dns_node.service.access.rules import known_rules
+from dns_node.service.changes.request import Actor
 from dns_node.system import pipe
 from dns_node.wire.rrtypes import AAAA, A
 from tests.dns.answer.dict_view import zone_from_text
@@ -117,6 +120,15 @@ def test_why_tells_the_way_of_a_question_and_what_it_costs(pair):
     assert "in the cache" in again
     fresh = "\n".join(why(worker, name="web.example.", type=A, is_fresh=True))
     assert f"{server.port}" in fresh
+
+
+@pytest.mark.parametrize(("name", "rrtype"), [("away.ours.", A), ("away.ours.", 5), ("ours.", 6)])
+def test_why_passes_every_name_after_the_question_to_the_read_filter(pair, name, rrtype):
+    trace = convert(run(pair[1], "why", name=name, type=rrtype, is_fresh=False), Trace)
+    shown = Actor("http", "x", known_rules(("allow resolver",))).read_filter(0)
+    without_names = MessageFilter(shown, None)
+    told = " ".join(without_names.filter(line).text for line in trace.lines[1:])
+    assert "NOERROR" in told and "ours." not in told and "example." not in told
 
 
 def test_why_tells_what_our_own_zones_lack(pair):

@@ -7,10 +7,13 @@ import pytest
 from twisted.internet.task import Clock
 
 from dns_node.resolver.feeds.policy_process import LOOK_S, RESTART_S, STEADY_S, PolicyProcess
-from dns_node.resolver.feeds.policy_tables import policy_directory, table_path
+from dns_node.resolver.feeds.policy_tables import policy_directory, read_state, table_path
 from dns_node.wire.names import from_labels, parse_name
+from tests.dns.answer.dict_view import zone_from_text
 from tests.end_to_end.waiting import eventually
+from tests.resolver.pipeline.conftest import OURS
 from tests.resolver.pipeline.test_policy_feed import APEX, write
+from tests.transports.worker_process import fill
 
 
 @pytest.fixture(scope="module")
@@ -87,3 +90,13 @@ def test_every_name_of_a_zone_makes_a_file_name(tmp_path):
     for path in paths:
         assert path.parent == tmp_path and len(path.name) < 200
         path.write_bytes(b"")
+
+
+def test_the_page_is_not_told_to_edit_a_key_of_the_configuration(process, tmp_path):
+    fill(tmp_path, zone_from_text("ours.", OURS, 1))
+    process.feed([zones("")[0] | {"file": None}], "error", "text")
+    eventually(process.problems, 30)
+    (text,) = process.problems().values()
+    assert "recursion.policy" in text and "recursion.policy" not in text.summary
+    assert "rpz.example" in text.summary
+    assert text.endswith(read_state(policy_directory(tmp_path), APEX)[1])

@@ -8,6 +8,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.owner import Secondary, parse_owner
 from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
 from dns_node.store.private_files import make_directory, new_file
@@ -120,10 +121,10 @@ class StaleZones(msgspec.Struct, frozen=True, tag_field="do", tag="hear"):
 
 class Taken(msgspec.Struct, frozen=True, tag_field="do", tag="taken"):
     """Tells the transfer process the result of committing the zone that it sent as request
-    *number*. *why* is an error message, or '' on success."""
+    *number*. *why* is an error message, which is empty on success."""
 
     number: int
-    why: str
+    why: Hint
 
 
 RefreshCommand = Follow | CheckZone | StaleZones | Taken
@@ -140,7 +141,7 @@ class RefreshStatus(msgspec.Struct, frozen=True):
     """The transfer process's status message to the node: the *alarms* by zone name, and the *stale*
     zones (as in `StaleZones`), or None if they are unknown."""
 
-    alarms: dict[str, str]
+    alarms: dict[str, Hint]
     stale: dict[str, float] | None
 
 

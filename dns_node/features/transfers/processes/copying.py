@@ -28,6 +28,7 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.diagnostics import logs
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.owner import is_listed_as, primary_serial
 from dns_node.features.transfers.processes.copy_list import (
@@ -134,7 +135,10 @@ class ZoneRefresher:
             self._reported_s = now_s
             stale = self._copies.stale(now_s)
             names = None if stale is None else {name_text(apex): s for apex, s in stale.items()}
-            alarms = dict(islice(self._copies.alarms(now_s), ALARMS_MAX))
+            alarms = {
+                name: text.as_hint()
+                for name, text in islice(self._copies.alarms(now_s), ALARMS_MAX)
+            }
             send_message(self._channel, RefreshStatus(alarms, names))
         if now_s - self._written_s >= WRITE_S + len(self._copies.zones) / ZONES_PER_WRITE_S:
             self._written_s = now_s
@@ -188,21 +192,22 @@ class ZoneRefresher:
             try:
                 outcome = await self._refresh_with_retries(copy, primary, is_forced)
             except ForeignZone as error:
-                problems = [str(error)]
+                problems = [AlarmText.of(error)]
                 break
             except Exception as error:
                 if not isinstance(error, TransferError | InputError | OSError):
                     _log.exception("internal error")
-                problems.append(f"{primary}: {str(error) or type(error).__name__}")
+                why = AlarmText.of(error) or type(error).__name__
+                problems.append(AlarmText.of(f"{primary}: ", why))
                 continue
             if not outcome:
                 self._end(copy, primary_text, "")
                 return ""
             lower = outcome
         copy.is_forced |= is_forced
-        problem = "; ".join([*problems, lower] if lower else problems)
+        problem = AlarmText.of(*filter(None, [*problems, lower]), separator="; ")
         self._end(copy, primary_text, problem, is_lower=bool(lower) and not problems)
-        return problem
+        return str(problem)
 
     def _end(
         self, copy: ZoneProgress, primary: str, problem: str, *, is_lower: bool = False
@@ -300,7 +305,7 @@ class ZoneRefresher:
             case Taken(number, why):
                 future = self._committing.get(number)
                 if future is not None and not future.done():
-                    future.set_result(why)
+                    future.set_result(AlarmText.of(why))
 
 
 def main() -> int:

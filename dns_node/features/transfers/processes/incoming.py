@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.dns.zone.contents import Problems, ZoneBuilder, ZoneContents
 from dns_node.dns.zone.nodes import ZoneNodes
@@ -121,8 +122,8 @@ class Fetcher:
             header = snapshot.zone(wanted.apex)
         if header is not None and not is_listed_as(header, wanted.owner):
             name, owner = name_text(wanted.apex), describe_owner(owner_of(header))
-            hint = f"To make it a secondary zone, delete the zone here first (ZONE remove {name})"
-            raise ForeignZone(f"it belongs to {owner}. {hint}")
+            what = f"it belongs to {owner}. To make it a secondary zone, delete the zone here first"
+            raise ForeignZone(AlarmText.with_hints(what, console=f"(ZONE remove {name})"))
         serial = soa_serial(fetch_soa(wanted.apex, primary, wanted.key, CHECK_LIMITS).rdata)
         return compare_serials(serial, None if header is None else primary_serial(header)), serial
 

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
 from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import wait_s
@@ -181,7 +182,7 @@ class RefreshSchedule:
         """Return the zones that are too old to be served."""
         return [apex for apex, copy in self.zones.items() if now_s >= copy.expires_s]
 
-    def alarms(self, now_s: float) -> Iterator[tuple[str, str]]:
+    def alarms(self, now_s: float) -> Iterator[tuple[str, AlarmText]]:
         """Yield (zone name, alarm message) for each zone that needs an operator's attention."""
         for apex, copy in self.zones.items():
             name = name_text(apex)
@@ -190,15 +191,13 @@ class RefreshSchedule:
             # Another node may have reached the primaries.
             is_failing = copy.failures >= FAILURES_MIN and age_s > (timers.retry_s if timers else 0)
             if copy.is_lower:
-                yield (
-                    name,
-                    (
-                        f"the zone {name}: {copy.problem}. To accept the lower serial: RETRANSFER "
-                        f"{name}"
-                    ),
-                )
+                hint = f"To accept the lower serial: RETRANSFER {name}"
+                summary = f"The secondary zone {name} is not updated: {copy.problem}"
+                yield name, AlarmText(f"the zone {name}: {copy.problem}. {hint}", summary)
             elif is_failing or is_old:
-                yield name, f"the zone {name} is not kept up to date: {_describe(copy, now_s)}"
+                what = f"the zone {name} is not kept up to date: "
+                why = AlarmText.of(copy.problem or "no refresh has succeeded for a long time")
+                yield name, AlarmText.of(what, why.without_stop(), ".", _expiry(copy, now_s))
 
     def states(self, now_s: float, now_ms: int) -> Iterator[CopyState]:
         """Yield the state of each zone; *now_ms* is Unix time."""
@@ -207,16 +206,15 @@ class RefreshSchedule:
             yield CopyState(
                 name_text(apex), copy.serial, now_ms - int((now_s - copy.good_s) * 1000),
                 now_ms + int((copy.next_s - now_s) * 1000) if is_due else 0,
-                copy.primary, copy.problem, copy.is_lower, now_s >= copy.expires_s,
+                copy.primary, str(copy.problem), copy.is_lower, now_s >= copy.expires_s,
             )  # fmt: skip
 
 
-def _describe(copy: ZoneProgress, now_s: float) -> str:
-    why = copy.problem.rstrip(".") or "no refresh has succeeded for a long time"
+def _expiry(copy: ZoneProgress, now_s: float) -> str:
     left_s = copy.expires_s - now_s
     if copy.timers is None:
-        return f"{why}."
+        return ""
     if left_s <= 0:
-        return f"{why}. It has EXPIRED: queries for it get SERVFAIL."
+        return " It has EXPIRED: queries for it get SERVFAIL."
     left = f"{left_s / 86_400:.1f} days" if left_s > 86_400 else f"{left_s / 3600:.1f} hours"
-    return f"{why}. It expires in {left}."
+    return f" It expires in {left}."

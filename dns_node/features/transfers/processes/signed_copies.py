@@ -12,6 +12,8 @@ from collections.abc import Iterable
 import msgspec
 
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
+from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.nodes import ZoneNodes
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
 from dns_node.dns.zone.owner import Secondary, has_own_serials, owner_of, primary_serial
@@ -75,10 +77,9 @@ def compare_whole(
     is_replaced = snapshot.value(signing_key(apex)) == REPLACING or _share_key(stored, nodes[apex])
     if is_signed(nodes[apex]) and not is_replaced:
         name = name_text(apex)
-        raise TransferError(
-            f"{name} is signed there now, and here too. Have it sent without signatures, or stop "
-            f"signing it here (DNSSEC {name} off)"
-        )
+        what = f"{name} is signed there now, and here too. "
+        hint = "Have it sent without signatures, or stop signing it here"
+        raise TransferError(AlarmText.of(what, hint, Hint(f" (DNSSEC {name} off)")))
     new: dict[WireName, dict[int, RRset]] = {}
     for owner, rrset in nodes.rrsets():
         if rrset.rrtype not in OF_SIGNER:
@@ -109,9 +110,10 @@ def number(header: ZoneHeader, soa: RRset, *, is_signed_here: bool) -> tuple[Sec
     if not has_own_serials(owner) or (own == there and not is_signed_here):
         return owner.with_primary_serial(None), soa
     if soa.signatures:
-        raise TransferError(
+        what = (
             f"serial {there} at the primary is lower than the local serial {header.serial}, and "
             "can't be raised because the zone is signed. To accept it, transfer the whole zone "
-            "again (RETRANSFER)"
+            "again"
         )
+        raise TransferError(AlarmText.with_hints(what, console="(RETRANSFER)"))
     return owner.with_primary_serial(there), with_serial(soa, own)
