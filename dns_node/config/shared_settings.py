@@ -15,6 +15,7 @@ from dns_node.config.cluster_settings import LARGE, PRIVATE, QUIET, SETTINGS, Cl
 from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.schema import General, Settings
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
 
@@ -156,7 +157,7 @@ def _read_text(setting: ClusterSetting, text: str) -> tuple[Any, str]:
         value = _read_json(setting, raw, reading)
         if value is UNREADABLE:
             value = _read_json(setting, _keep_valid_items(setting, raw), ParseContext("/"))
-        why = " ".join(map(str, reading.problems))
+        why: str = AlarmText.of(*reading.problems, separator=" ")
     except Exception as error:
         value, why = UNREADABLE, f"{type(error).__name__}: {error}."
     return _default(setting.name) if value is UNREADABLE else value, why

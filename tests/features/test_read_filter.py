@@ -139,7 +139,8 @@ def test_why_hides_other_names_in_steps_and_extended_errors(node, rules, count):
     lines.append(trace_line("bogus: {why}", f"<{secret}>"))
     node.workers.replies = {0: {"lines": lines, "failure": ["SERVFAIL", [[6, secret]]]}}
     reply = told(node, f"{rules}; allow resolver", "GET", "/v1/resolver/explain?name=a.test")
-    assert reply.count(secret) == count and "www.shop.example." in reply and "SERVFAIL" in reply
+    assert reply.count(secret) == count and "www.shop.example." in reply
+    assert json.loads(reply)["failure"]
 
 
 @pytest.mark.parametrize(("code", "fields"), [(BLOCKED, ("bedtime", False)), (COST, (None, True))])

@@ -17,7 +17,7 @@ from dns_node.config.shared_settings import (
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError, Problem
-from dns_node.diagnostics.messages import warning_line
+from dns_node.diagnostics.messages import Hint, warning_line
 from dns_node.diagnostics.printable import printable
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.resolver.orders import ResolverOrders
@@ -109,11 +109,12 @@ class SettingsManager:
         for name in LIVE:
             text = ""
             if name in found:
-                text = AlarmText.with_hints(
+                text = AlarmText.of(
                     f"the setting {name} can't be used as it is, and this node ignores what is "
-                    f"wrong: {printable(found[name])} All other settings are in force.",
-                    console=f"Set it again: SETTINGS {name} VALUE",
-                    page="Set it again.",
+                    "wrong: ",
+                    _printable(found[name]),
+                    " All other settings are in force. Set it again",
+                    Hint(f": SETTINGS {name} VALUE"),
                 )
             self._api.alarms.note(UNREADABLE.about(name), text, f"the setting {name} is in force")
 
@@ -140,8 +141,7 @@ class SettingsManager:
         text = ""
         if found:
             more = f" ({len(found) - 1} more in the log)" if len(found) > 1 else ""
-            both = AlarmText.of("a setting has no effect: ", found[0], more)
-            text = AlarmText(printable(str(both)), printable(both.summary))
+            text = AlarmText.of("a setting has no effect: ", _printable(found[0]), more)
         is_logged_as_alarm = not self._warnings
         for warning in found[is_logged_as_alarm:]:
             if warning not in self._warnings:
@@ -160,3 +160,7 @@ class SettingsManager:
         self._note_misuse()
         self._note_ineffective()
         return left
+
+
+def _printable(cause: str | Problem) -> AlarmText:
+    return AlarmText(printable(str(cause)), printable(AlarmText.of(cause).summary))

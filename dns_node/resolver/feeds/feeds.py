@@ -159,9 +159,7 @@ class Feed(ABC):
                 problem_path(self.directory, self.apex).write_bytes(msgspec.json.encode(problem))
                 self._reported = str(problem)
             except OSError as error:  # Retried on the next refresh.
-                _log.warning(
-                    "the policy zone %s is not updated: %s (%s)", self.name, problem, error
-                )
+                _log.warning("%s (%s)", problem.alarm, error)
 
     def _clear_problem(self) -> None:
         """End the alarm about this zone, if there is one, by removing the file that reports it."""

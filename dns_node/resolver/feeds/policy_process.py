@@ -63,9 +63,8 @@ class PolicyProcess:
         directory = policy_directory(self._data_directory)
         for path in directory.glob("*.problem"):
             if problem := read_problem(path):
-                text = f"the policy zone {problem.zone} is not updated: {problem}"
                 summary = f"{self._headline(problem)}: {problem.cause.page}"
-                found[f"policy {path.stem}"] = AlarmText(text, summary)
+                found[f"policy {path.stem}"] = AlarmText(problem.alarm, summary)
         return found
 
     def _headline(self, problem: FeedProblem) -> str:

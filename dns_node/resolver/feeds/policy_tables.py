@@ -37,6 +37,11 @@ class FeedProblem(msgspec.Struct, frozen=True):
     def __str__(self) -> str:
         return f"{self.url}: {self.cause}" if self.url else str(self.cause)
 
+    @property
+    def alarm(self) -> str:
+        """The text for the console and the log."""
+        return f"the policy zone {self.zone} is not updated: {self}"
+
 
 def read_problem(path: Path) -> FeedProblem | None:
     """Return the problem in the file *path*, or None if that is missing or incomplete."""

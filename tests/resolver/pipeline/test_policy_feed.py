@@ -15,7 +15,12 @@ from msgspec import structs
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.resolver.feeds.list_feed import LIST_RETRY_S, ListFeed
 from dns_node.resolver.feeds.policy_settings import list_name
-from dns_node.resolver.feeds.policy_tables import PolicyTables, problem_path, table_path
+from dns_node.resolver.feeds.policy_tables import (
+    PolicyTables,
+    problem_path,
+    read_problem,
+    table_path,
+)
 from dns_node.resolver.feeds.zone_feeds import FileFeed, StoreFeed, TransferFeed
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind
@@ -66,7 +71,7 @@ def table_in(directory):
 def problem_of(feed):
     """Return what the node raises an alarm about, '' for nothing."""
     path = problem_path(feed.directory, feed.apex)
-    return path.read_text() if path.exists() else ""
+    return read_problem(path).alarm if path.exists() else ""
 
 
 def test_a_file_is_read_and_read_again_when_it_changes(tmp_path):
