@@ -76,10 +76,7 @@ def find_unknown_ignored_clients(
                 f"there is no device {item}, so no queries are left out for it.",
                 did_you_mean(item, (each.name for each in sections))
                 or Hint(
-                    Hint(
-                        "Give the device this name with DEVICE add, or list its address.",
-                        page="Give the device this name, or list its address.",
-                    ),
+                    "Give the device this name with DEVICE add, or list its address.",
                     page="Give the device this name, or list its address.",
                 ),
             )

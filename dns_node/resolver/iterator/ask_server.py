@@ -8,6 +8,7 @@ when a server may not have understood the query (`capabilities`).
 
 from typing import Final
 
+from dns_node.diagnostics import messages
 from dns_node.diagnostics.errors import WireError
 from dns_node.resolver.iterator.handover import Exchange
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
@@ -392,7 +393,7 @@ def explain_unusable(
         state.step("{host:found} gave no usable response: {why}", address, classified.reason)
 
 
-def _failure_line(event: Failed) -> Message:
+def _failure_line(event: Failed) -> messages.Message:
     if not event.is_timeout:
         return trace_line(": {why}", event.description or "can't be asked")
     if event.near_misses:
@@ -400,7 +401,7 @@ def _failure_line(event: Failed) -> Message:
     return trace_line(": no reply in time")
 
 
-def _server_line(verb: str, name_server: NameServer, attempt: Attempt) -> Message:
+def _server_line(verb: str, name_server: NameServer, attempt: Attempt) -> messages.Message:
     server, transport = name_server.server, attempt.transport.name
     if isinstance(server, UrlServer):
         return trace_line(verb + "{url} ({transport:word})", server.url, transport)

@@ -135,8 +135,9 @@ def test_a_new_source_that_differs_proposes_nothing_and_says_how_to_go_on(known,
         assert plan.operation.mode == "adopt"
     else:
         assert plan.operation is None
-        assert f"LOAD {KEY.path} merge" in plan.problem.hint
-        assert f"LOAD {KEY.path} replace" in plan.problem.hint
+        assert f"LOAD {KEY.path} merge" in str(plan.problem.hint)
+        assert f"LOAD {KEY.path} replace" in str(plan.problem.hint)
+        assert "LOAD" not in plan.problem.for_page()
 
 
 @given(contents, st.sampled_from(["merge", "replace"]))
