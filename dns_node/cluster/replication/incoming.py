@@ -143,6 +143,9 @@ class Incoming:
         if self._permissions.is_voter(node):
             self._faults.counts["unconfirmed_frames"] += 1  # most voters have sent no roster yet
             return
+        if not self._permissions.table:
+            self._faults.counts["unconfirmed_frames"] += 1  # This founder awaits its welcome.
+            return
         role = self._role(node)
         if (role, kind) == ("learner", "roster"):
             return  # Learners send rosters too, but only those of voters count.

@@ -14,9 +14,9 @@ TEXT_SIZE_MAX = 500
 class PeerFaults:
     """Counts faults by name in `counts`, and logs each name within the limits of `LineLimit`."""
 
-    log = Logger(namespace="dns_node.members.peer_links")
-
     def __init__(self, reactor: Any) -> None:
+        # As a class attribute, the logger would take the name of the class.
+        self.log = Logger(namespace="dns_node.members.peer_links")
         self.counts: Counter[str] = Counter()
         self._reactor = reactor
         self._limits: defaultdict[str, LineLimit] = defaultdict(LineLimit)
