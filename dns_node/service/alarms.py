@@ -159,15 +159,17 @@ class Alarms:
 
     def __init__(self) -> None:
         self._alarms: dict[Subject, Alarm] = {}
+        self._announced: set[Subject] = set()
         self.raised: Event[[Alarm]] = Event()
         self.cleared: Event[[Alarm, str]] = Event()
         """Emitted with a cleared alarm and its recovery message."""
 
-    def note(self, subject: Subject, text: str, ended: str = "") -> None:
+    def note(self, subject: Subject, text: str, ended: str = "", *, is_quiet: bool = False) -> None:
         """Raise or update the alarm *subject* with *text*, or clear it if *text* is empty. *ended*
         is an optional recovery message.
 
-        Callers may repeat this at every check; only raising and clearing are logged.
+        Callers may repeat this at every check; only raising and clearing are logged. While a
+        new alarm *is_quiet*, it is listed, but neither logged nor emitted.
         """
         before = self._alarms.pop(subject, None)
         if text:
@@ -175,10 +177,12 @@ class Alarms:
             self._alarms[subject] = Alarm(
                 str(subject), str(text), since_ms, summary_of(text), subject.kind, subject.place
             )
-        if text and before is None:
+        if text and not is_quiet and subject not in self._announced:
+            self._announced.add(subject)
             _log.warning("ALARM: %s", text)
             self.raised.emit(self._alarms[subject])
-        elif before is not None and not text:
+        elif before is not None and not text and subject in self._announced:
+            self._announced.remove(subject)
             ended = ended or subject.kind.ended.replace("{}", subject.detail)
             ended = ended or f"{subject}: recovered"
             _log.info("%s", ended)

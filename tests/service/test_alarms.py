@@ -66,3 +66,17 @@ def test_a_duty_that_fails_is_told_once_and_a_fault_has_its_traceback(caplog):
     ]
     alarms.note_failure(failure_of("watching the disk").about(), ZeroDivisionError("by chance"))
     assert "ZeroDivisionError" in caplog.text and len(alarms.texts()) == 1
+
+
+def test_a_quiet_alarm_is_listed_and_is_announced_only_when_it_stops_being_quiet():
+    alarms = Alarms()
+    subject = AlarmKind("member 2").about()
+    events = []
+    alarms.raised.add_listener(lambda _: events.append("raised"))
+    alarms.cleared.add_listener(lambda *_: events.append("cleared"))
+    for text in ("absent", "", "absent"):
+        alarms.note(subject, text, is_quiet=True)
+    assert alarms.is_on(subject) and not events
+    alarms.note(subject, "absent")
+    alarms.note(subject, "", is_quiet=True)
+    assert events == ["raised", "cleared"]

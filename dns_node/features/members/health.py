@@ -5,9 +5,11 @@ from contextlib import suppress
 from typing import Any, Final
 
 from dns_node.cluster.members.local_member import LocalMember
+from dns_node.cluster.replication.status import ReplicaStatus
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.members.health_rules import (
     LAG,
+    Arrivals,
     ClusterState,
     HealthRules,
     describe_end,
@@ -29,6 +31,7 @@ from dns_node.service.alarms import (
     recognize,
 )
 from dns_node.service.features import Features
+from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.scheduler import task
 from dns_node.service.status import describe_lag
 
@@ -97,6 +100,7 @@ class HealthMonitor:
         self._reactor, self._member = reactor, member
         self._alarms, self._checks, self._disk = alarms, AlarmChecks(features), disk
         self._rules = HealthRules()
+        self._arrivals = Arrivals()
         self._is_voter = False
         self._due_index = 0
         """The cluster's last log index at the previous check."""
@@ -122,24 +126,16 @@ class HealthMonitor:
         is_waiting_for_space = self._is_waiting_for_space()
         status = replica.status()
         self._is_voter = status.role in ("leader", "follower")
-        state = ClusterState(
-            replica.node,
-            status.voters,
-            status.reachable,
-            status.leader,
-            {node: role for node, (_, role) in replica.members.items()},
-            self._member.missing(),
-        )
+        state = self._cluster_state(status)
+        expected = self._arrivals.observe(state, now_s)
         found = {recognize(subject, _OF_REPLICA): text for subject, text in status.alarms.items()}
         before = self._rules.conditions
         if status.role in ("stopped", "waiting"):
             told = {subject: each.text for subject, each in before.items() if each.is_told}
             found |= {subject: text for subject, text in told.items() if is_remote(subject)}
-        else:
+        elif state.members or not expected:  # Voters can't be counted while they found a cluster.
             found |= find_conditions(state)
-            self._rules, news = follow_leader(self._rules, state, now_s)
-            if news:
-                _log.info("%s", news)
+            self._follow_leader(state)
         # A busy follower always lacks some entries, but none that is a second old.
         if status.lag and status.applied_index < self._due_index:
             found[LAG] = describe_lag(status.lag)
@@ -158,7 +154,31 @@ class HealthMonitor:
         for subject in before.keys() | after.keys():
             condition = after.get(subject)
             text = condition.text if condition is not None and condition.is_told else ""
-            self._alarms.note(subject, text, describe_end(subject, state))
+            is_quiet = subject in expected or subject not in found
+            self._alarms.note(subject, text, describe_end(subject, state), is_quiet=is_quiet)
+
+    @on(NodeEvent.CAUGHT_UP)
+    def announce_leader(self) -> None:
+        """Log the leader now, so that this line does not follow the last line of the start."""
+        state = self._cluster_state(self._member.replica.status())
+        self._arrivals.observe(state, self._reactor.seconds())
+        self._follow_leader(state)
+
+    def _follow_leader(self, state: ClusterState) -> None:
+        self._rules, news = follow_leader(self._rules, state, self._reactor.seconds())
+        if news:
+            _log.info("%s", news)
+
+    def _cluster_state(self, status: ReplicaStatus) -> ClusterState:
+        replica = self._member.replica
+        return ClusterState(
+            replica.node,
+            status.voters,
+            status.reachable,
+            status.leader,
+            {node: role for node, (_, role) in replica.members.items()},
+            self._member.missing(),
+        )
 
     @alarm_check()
     def problems(self) -> dict[Subject, str]:

@@ -29,6 +29,8 @@ STARTING_S: Final = 60.0
 """Time allowed for workers to start, which can be slow on a busy machine."""
 BACK_S: Final = 1.0
 """Time for which a condition must be absent before its alarm is cleared."""
+ARRIVAL_S: Final = 120.0
+"""Time allowed for starting the next node, when nodes are started one after the other."""
 
 ANSWERS: Final = "DNS is answered from this node's store."
 
@@ -80,6 +82,34 @@ class HealthRules:
     conditions: Mapping[Subject, Condition] = field(default_factory=dict)
     leader: str | None = None
     leaderless_s: float | None = None
+
+
+class Arrivals:
+    """Tells a cluster that is still being started from one that has lost nodes."""
+
+    def __init__(self) -> None:
+        self._awaited: set[str] | None = None
+        """The members that have not been connected since this node started."""
+        self._has_had_leader = False
+        self._deadline_s = 0.0
+
+    def observe(self, state: ClusterState, now_s: float) -> set[Subject]:
+        """Record *state*, and return the conditions that are normal at this stage of the start.
+        There are none once `ARRIVAL_S` has passed without a further member arriving."""
+        awaited = set(state.missing)
+        if self._awaited is not None:
+            awaited &= self._awaited
+        if awaited != self._awaited:
+            self._awaited = awaited
+            self._deadline_s = now_s + ARRIVAL_S
+        if state.leader is not None:
+            self._has_had_leader = True
+        if now_s >= self._deadline_s:
+            return set()
+        expected = {MEMBER.about(node) for node in awaited}
+        if not self._has_had_leader:
+            expected |= {MAJORITY, LEADER}
+        return expected
 
 
 def find_conditions(state: ClusterState) -> dict[Subject, str]:

@@ -6,10 +6,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.features.members.health_rules import (
+    ARRIVAL_S,
     BACK_S,
     MAJORITY,
     MEMBER,
     STARTING_S,
+    Arrivals,
     ClusterState,
     HealthRules,
     describe_absent,
@@ -132,3 +134,31 @@ def test_each_leader_and_its_loss_are_told_once():
         "this node leads the cluster: changes are accepted",
     ]
     assert follow([None] * 9) == []
+
+
+ALONE = replace(WELL, reachable=1, leader=None, missing={"1": AT, "2": AT})
+TWO = replace(WELL, reachable=2, missing={"2": AT})
+
+
+def unexpected(arrivals, state, now_s):
+    """Return the conditions of *state* that a start does not explain."""
+    return find_conditions(state).keys() - arrivals.observe(state, now_s)
+
+
+def test_each_arrival_leaves_time_to_start_the_next_node():
+    arrivals = Arrivals()
+    for state, now_s in ((ALONE, 0), (ALONE, 90), (TWO, 100), (TWO, 190)):
+        assert not unexpected(arrivals, state, now_s)
+    assert unexpected(arrivals, TWO, 100 + ARRIVAL_S) == {"member 2"}
+
+
+def test_a_majority_that_never_arrives_is_a_fault():
+    arrivals = Arrivals()
+    arrivals.observe(ALONE, 0)
+    assert unexpected(arrivals, ALONE, ARRIVAL_S) == {"majority", "member 1", "member 2"}
+
+
+def test_a_node_that_is_lost_during_the_start_is_a_fault_at_once():
+    arrivals = Arrivals()
+    arrivals.observe(TWO, 0)
+    assert unexpected(arrivals, ALONE, 1) == {"majority", "member 1"}
