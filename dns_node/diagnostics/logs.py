@@ -14,7 +14,7 @@ from datetime import UTC, datetime, tzinfo
 from math import inf
 from typing import Any, TextIO
 
-from dns_node.diagnostics.printable import printable
+from dns_node.diagnostics.printable import fit_to_terminal, printable
 
 LEVELS = {
     "debug": logging.DEBUG,
@@ -92,12 +92,19 @@ class _LossyHandler(logging.StreamHandler[TextIO]):
     """Ignores errors: a full or closed standard error must neither end the process nor fill it with
     tracebacks."""
 
+    def format(self, record: logging.LogRecord) -> str:
+        """Return the text of *record*. On a terminal it is wrapped, unless it is JSON."""
+        text = super().format(record)
+        if isinstance(self.formatter, JsonFormatter):
+            return text
+        return fit_to_terminal(text, self.stream)
+
     def emit(self, record: logging.LogRecord) -> None:
         """Hand *record* to the console, which prints it above its prompt, or else write it."""
         if path := os.environ.get(CONSOLE_VARIABLE):
             with contextlib.suppress(Exception):
                 if self.stream.isatty():
-                    _send_to_console(path, self.format(record))
+                    send_to_console(path, self.format(record))
                     return
         super().emit(record)
 
@@ -105,7 +112,7 @@ class _LossyHandler(logging.StreamHandler[TextIO]):
         return
 
 
-def _send_to_console(path: str, text: str) -> None:
+def send_to_console(path: str, text: str) -> None:
     """Send *text* without blocking; raises OSError if the console does not take it."""
     place = os.open(path, os.O_PATH | os.O_NOFOLLOW)  # The path may not fit a socket address.
     try:

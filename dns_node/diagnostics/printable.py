@@ -11,6 +11,7 @@ import json
 import os
 import re
 import sys
+import textwrap
 from collections.abc import Iterator
 from typing import Final, TextIO
 
@@ -68,6 +69,23 @@ def printable(text: str) -> str:
 def printable_lines(text: str) -> str:
     """Like `printable`, but keep the line breaks."""
     return "\n".join(map(printable, text.split("\n")))
+
+
+def fit_to_terminal(text: str, stream: TextIO) -> str:
+    """Return *text* broken at spaces to the width of *stream*; unchanged if that is not a terminal.
+    Indented lines, such as commands to copy, stay whole."""
+    try:
+        columns = os.get_terminal_size(stream.fileno()).columns
+    except (OSError, ValueError):
+        return text
+    wrapper = textwrap.TextWrapper(
+        columns, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
+    )
+    lines = text.split("\n")
+    for number, line in enumerate(lines):
+        if 0 < columns < len(line) and not line[0].isspace():
+            lines[number] = wrapper.fill(line)
+    return "\n".join(lines)
 
 
 def say(text: object, stream: TextIO | None = None) -> None:
