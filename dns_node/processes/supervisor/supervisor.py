@@ -30,6 +30,7 @@ __all__ = ["EXIT_CONFIGURATION", "SupervisedNode", "run"]
 
 _STOPPING = (signal.SIGTERM, signal.SIGINT)
 _HANDLED = (*_STOPPING, signal.SIGHUP, signal.SIGUSR2, signal.SIGCHLD)
+_TERMINAL_CLOSED = "its terminal was closed. To prevent that, start it with nohup or as a service"
 
 
 def run(launch: SupervisedNode) -> int:
@@ -97,6 +98,8 @@ class Supervisor:
         try:
             for advice in self._launch.advice:
                 self._notes.say("warning", advice)
+            if self._terminal.take_recorded_loss(self._launch.data_dir):
+                self._notes.say("info", f"this node last stopped because {_TERMINAL_CLOSED}")
             self._start_workers(time.monotonic())
             self._await_first_worker(wake_read)
             self._predecessors.retire(self._workers, self._launch.stop_workers_s)
@@ -350,11 +353,17 @@ class Supervisor:
             elif number == signal.SIGHUP and self._terminal.is_lost():
                 # SIGHUP means "reload", but also "the terminal window was closed", and a node must
                 # not outlive its window.
-                self._begin_stop(time.monotonic())
+                self._on_terminal_closed()
             elif number == signal.SIGHUP and self._node.child is not None:
                 self._node.child.send_signal(number)
             elif number == signal.SIGUSR2 and not self._stop_stage:
                 self._begin_upgrade(time.monotonic())
+
+    def _on_terminal_closed(self) -> None:
+        if not self._stop_stage:
+            self._notes.say("warning", f"this node stops because {_TERMINAL_CLOSED}")
+            self._terminal.record_loss(self._launch.data_dir)
+            self._begin_stop(time.monotonic())
 
     # ---- upgrading
 

@@ -3,16 +3,18 @@
 import contextlib
 import os
 import termios
+from pathlib import Path
 from typing import Any
 
 from dns_node.diagnostics.logs import CONSOLE_VARIABLE
 
 _LEAVE_EDITOR = b"\x1b[?2004l\x1b[?7h\x1b[?25h\r\n"
 """Turns bracketed paste off, and line wrapping and the cursor on."""
+_LOSS_NAME = "terminal-closed"
 
 
 class Terminal:
-    """Standard input, if it is a terminal; without one, the methods do nothing."""
+    """Standard input, if it is a terminal."""
 
     def __init__(self) -> None:
         self._state: list[Any] | None = None
@@ -34,6 +36,19 @@ class Terminal:
         except OSError:
             return True
         return False
+
+    def record_loss(self, data_dir: str) -> None:
+        """Leave a mark for the next start, because nobody can read the log of a closed window."""
+        with contextlib.suppress(OSError):
+            Path(data_dir, _LOSS_NAME).touch(exist_ok=False)
+
+    def take_recorded_loss(self, data_dir: str) -> bool:
+        """Remove the mark of `record_loss`; return whether there was one."""
+        try:
+            Path(data_dir, _LOSS_NAME).unlink()
+        except OSError:
+            return False
+        return True
 
     def restore(self) -> None:
         """Restore the settings that the terminal had at the start.

@@ -6,6 +6,7 @@ import signal
 import sys
 import termios
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -129,9 +130,13 @@ def test_ctrl_d_ends_the_console_and_not_the_node(terminal: Terminal) -> None:
     assert terminal.popen.poll() is None
 
 
-def test_a_closed_window_ends_the_node(terminal: Terminal) -> None:
+def test_a_closed_window_ends_the_node_and_the_next_start_says_so(
+    terminal: Terminal, tmp_path: Path
+) -> None:
     terminal.hang_up()
     terminal.popen.wait(15)
+    with closing(Terminal(tmp_path)) as again:
+        again.wait_for("nohup", 60)
 
 
 def test_a_killed_node_leaves_the_terminal_with_its_echo(terminal: Terminal) -> None:
