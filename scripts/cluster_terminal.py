@@ -10,7 +10,7 @@ import threading
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 
-from dns_node.diagnostics.printable import printable
+from dns_node.diagnostics.printable import fit_to_terminal, printable
 from dns_node.diagnostics.printable import say as say_lines
 from dns_node.interfaces.console.ctl import SENT_CHARACTERS_MAX
 from dns_node.interfaces.console.line_reader import STILL_RUNNING, Completer, open_reader
@@ -23,6 +23,16 @@ _ROUTINE = re.compile(
     r"Serving \d+ zones? from the store|OK "
 )
 _SAME_ON_ALL = re.compile("Other names are resolved for |data path: ")
+_LOG = re.compile(r"\d{4}-\S+ (?:debug|info|warning|error) ")
+
+
+def labelled(node_id: str, line: str) -> str:
+    """Return a node's *line* after its id. The node fits its replies to the terminal itself, but
+    sends the lines that `OutputFilter` reads whole, so those are wrapped here."""
+    text = f"[{node_id}] {line}"
+    if _LOG.match(line) or _SAME_ON_ALL.match(line):
+        return fit_to_terminal(text, sys.stdout)
+    return text
 
 
 class OutputFilter:

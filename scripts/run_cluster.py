@@ -19,11 +19,12 @@ from typing import NoReturn
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
-from cluster_terminal import OutputFilter, Terminal  # noqa: E402
+from cluster_terminal import OutputFilter, Terminal, labelled  # noqa: E402
 
 from dns_node.config.load import load  # noqa: E402
 from dns_node.config.schema import Settings  # noqa: E402
 from dns_node.diagnostics.errors import DnsNodeError  # noqa: E402
+from dns_node.diagnostics.printable import fit_to_terminal  # noqa: E402
 from dns_node.interfaces.console.ctl import completions  # noqa: E402
 from dns_node.interfaces.console.line_reader import prompt_for  # noqa: E402
 from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, share_terminal  # noqa: E402
@@ -50,7 +51,9 @@ class RunningNode:
     def __init__(self, node_id: str, words: list[str], cluster: "RunningCluster"):
         self.node_id = node_id
         self._cluster = cluster
-        shared = share_terminal(len(f"[{node_id}] ")) if cluster.terminal.is_interactive else {}
+        shared = share_terminal(
+            len(f"[{node_id}] "), is_interactive=cluster.terminal.is_interactive
+        )
         self.process = subprocess.Popen(
             words,
             stdin=subprocess.PIPE,
@@ -71,7 +74,7 @@ class RunningNode:
             if line.startswith(PROGRESS_MARK):
                 self._cluster.terminal.show_progress(self.node_id, line[1:])
             elif self._cluster.output.is_shown(self.node_id, line):
-                self._cluster.say(f"[{self.node_id}] {line}")
+                self._cluster.say(labelled(self.node_id, line))
             if READY_LINE in line:
                 self._cluster.on_ready(self.node_id)
         self._cluster.terminal.show_progress(self.node_id, "")
@@ -131,8 +134,8 @@ class RunningCluster:
                 f"{node_id} on {entry.query_loc[0]}"
                 for node_id, entry in self._settings.nodes.items()
             )
-            self.say(f"ready: all nodes are serving ({addresses}). Type SETUP, HELP, or for "
-                "example ADD: www.example.com A 192.0.2.1")  # fmt: skip
+            self.say(fit_to_terminal(f"ready: all nodes are serving ({addresses}).", sys.stdout))
+            self.say("Type SETUP, HELP, or for example ADD: www.example.com A 192.0.2.1")
             if self.terminal.is_interactive and self._settings.node(node_id).http_loc:
                 self.nodes[node_id].type_line("LOGIN")
 

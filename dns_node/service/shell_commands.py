@@ -1,9 +1,10 @@
-"""Builds ready-to-paste shell commands for exporting keys, restoring backups and adding nodes."""
+"""Builds ready-to-paste shell commands for exporting keys, restoring backups and starting nodes."""
 
 import os
 import socket
 import sys
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import count, islice
 from pathlib import Path
@@ -58,6 +59,34 @@ def restore_commands(launch: Launch, backup: Path) -> Restoring:
         f"{program} ctl {options} SETTINGS quiet false &&\n"
         + export_command(launch, f"cluster-key-after-{backup.stem}.json"),
     )
+
+
+def ctl_command(launch: Launch, line: str) -> str:
+    """Return the command that runs the console *line* on this node."""
+    return f"{_program()} ctl --data-dir {quote(launch.node.data_dir)} {line}"
+
+
+def start_command(launch: Launch, node: str) -> str:
+    """Return the command that starts *node* of the same configuration file, on this machine and in
+    the working directory."""
+    program = _program()
+    config = config_path(launch)
+    with suppress(OSError):  # The working directory may have been deleted.
+        if program == quote(os.path.abspath("dns-node")):
+            program = "./dns-node"
+        config = config.removeprefix(os.getcwd() + "/")
+    words = ["-n", node, "-c", config]
+    if launch.arguments.data_dir or "DNS_NODE_DATA_DIR" in launch.arguments.environment:
+        words += ["--data-dir", _data_dir_like_own(launch, node)]
+    return f"{program} {join(words)}"
+
+
+def _data_dir_like_own(launch: Launch, node: str) -> str:
+    """Return a data directory beside this node's, because founders share a secret in its parent."""
+    own = launch.node
+    if own.data_dir.endswith(own.id):
+        return own.data_dir.removesuffix(own.id) + node
+    return _data_dir_beside(launch, node)
 
 
 def find_free_id(launch: Launch, members: Iterable[Member], promised: int) -> str:

@@ -240,10 +240,17 @@ class LocalMember:
 
     def missing_voters(self) -> dict[str, str]:
         """Return the voters that are not connected, and their raft addresses."""
+        here = {self._node, *self.links.peers()}
+        return {node: at for node, at in self._voters().items() if node not in here}
+
+    def is_majority_connected(self) -> bool:
+        """Return whether enough voters are connected to elect a leader."""
+        return len(self.missing_voters()) * 2 < len(self._voters())
+
+    def _voters(self) -> dict[str, str]:
         members = self.log.members().values()
         voters = {each.node: each.raft_loc for each in members if each.role == "voter"}
-        here = {self._node, *self.links.peers()}
-        return {n: at for n, at in (voters or self._founders).items() if n not in here}
+        return voters or self._founders
 
     def missing(self) -> dict[str, tuple[str, ...]]:
         """Return the members that should be connected but are not, each mapped to the addresses

@@ -1,20 +1,16 @@
 """Recognizes a cluster that has not been given a purpose yet."""
 
-import logging
 import re
 from typing import Final
 
 from dns_node.config.shared_settings import in_force
 from dns_node.config.worker_settings import Access
 from dns_node.dns.zone.owner import File, owner_of
-from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 
 _SAMPLE_FILE: Final = re.compile(r"/zone-files/zf[0-2]\.txt$")
 _IN_IMAGE: Final = ("127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
 """The value of `access.recursion` that the container image comes with."""
-
-_log = logging.getLogger("dns_node")
 
 
 def is_first_run(api: NodeApi) -> bool:
@@ -33,17 +29,3 @@ def is_first_run(api: NodeApi) -> bool:
         and not (recursion.upstreams or recursion.routes or settings.views)
         and not (policy.block_lists or policy.blocked_names or policy.zones)
     )
-
-
-class FirstRun:
-    """Points new users to SETUP."""
-
-    def __init__(self, api: NodeApi):
-        self._api = api
-
-    @on(NodeEvent.CAUGHT_UP)
-    def announce(self) -> None:
-        """Log how to begin, on a single node that has no purpose yet."""
-        api = self._api
-        if not api.launch.is_silent and len(api.members()) == 1 and is_first_run(api):
-            _log.info("to block ads, host zones or import a server, begin with: dns-node ctl SETUP")

@@ -37,6 +37,10 @@ from dns_node.service.actions.replies import STALE, VerbReply
 
 BACKGROUND_POLL_S = 1.0
 COMPLETION_S = 1.0
+CLOSED = (
+    "The console is closed; the node keeps running until you press Ctrl-C or close",
+    "this terminal. A node that is started with nohup outlives its terminal.",
+)
 
 Answering = Callable[[], Coroutine[Any, Any, VerbReply]]
 
@@ -88,7 +92,7 @@ class Console:
                 self._terminal_state = termios.tcgetattr(self._descriptor)
             if path := os.environ.get(CONSOLE_VARIABLE):
                 with contextlib.suppress(OSError):  # Each process then prints its own lines.
-                    self._logs = LogListener(path, self.say)
+                    self._logs = LogListener(path, self._show)
         # Use a daemon thread: a thread blocked in read() cannot be stopped, and must not delay the
         # exit.
         self._thread = threading.Thread(target=self._run, name="console", daemon=True)
@@ -110,6 +114,12 @@ class Console:
 
     def say(self, text: str) -> None:
         """Print a message from the node. On a terminal, it appears above the line being typed."""
+        if self._logs is not None:
+            self._logs.enqueue(printable_lines(text))
+        else:
+            self._show(text)
+
+    def _show(self, text: str) -> None:
         text = printable_lines(text)
         if self._reader is not None:
             self._reader.say(text)
@@ -152,7 +162,7 @@ class Console:
         if self._session.talk.transaction is not None:
             self._print((self._ask(self._session.end) or VerbReply()).lines)
         if self._is_terminal and not self._session.talk.is_silent:
-            self._print(("", "The console is closed, the node keeps running; ctrl-C stops it."))
+            self._print(("", *CLOSED))
 
     def _is_idle(self) -> bool:
         """Return whether no further input is pending, which indicates that no script is running."""
@@ -170,7 +180,7 @@ class Console:
             return self._replies.get(timeout=SHOWN_EVERY_S)
         while True:
             if self._reader is not None and self._reader.poll_interrupt():
-                self.say(STILL_RUNNING)
+                self._show(STILL_RUNNING)
             self._show_progress(self._session.talk.progress.describe())
             with contextlib.suppress(queue.Empty):
                 reply = self._replies.get(timeout=SHOWN_EVERY_S)

@@ -10,6 +10,7 @@ import threading
 from collections.abc import Callable
 from typing import Final
 
+from dns_node.diagnostics.logs import send_to_console
 from dns_node.system.unix_socket import bind_privately
 
 MESSAGE_OCTETS_MAX: Final = 1 << 18
@@ -29,6 +30,13 @@ class LogListener:
         self._socket.listen(socket.SOMAXCONN)
         self._thread = threading.Thread(target=self._run, name="console log", daemon=True)
         self._thread.start()
+
+    def enqueue(self, text: str) -> None:
+        """Print *text* after the records that have arrived, or at once if it can't be queued."""
+        try:
+            send_to_console(self._path, text)
+        except OSError:
+            self._say(text)
 
     def stop(self) -> None:
         """Print the records that have arrived, and stop listening."""

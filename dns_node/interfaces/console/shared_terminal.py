@@ -1,6 +1,7 @@
 """Tells the nodes of ``scripts/cluster``, which write to pipes, about the terminal behind them."""
 
 import os
+from contextlib import suppress
 from typing import Final
 
 from dns_node.interfaces.console.line_reader import terminal_columns
@@ -10,12 +11,17 @@ PROGRESS_MARK: Final = "\x1e"
 """Begins an output line that replaces the progress line. Replies never contain this character."""
 
 
-def share_terminal(label_columns: int) -> dict[str, str]:
+def share_terminal(label_columns: int, *, is_interactive: bool) -> dict[str, str]:
     """Return the environment variables for a node whose lines this process prints after a label."""
-    try:
-        return {_VARIABLE: f"{label_columns}:{os.ttyname(1)}"}
-    except OSError:
-        return {}
+    if is_interactive:
+        with suppress(OSError):
+            return {_VARIABLE: f"{label_columns}:{os.ttyname(1)}"}
+    return {_VARIABLE: ""}
+
+
+def is_run_by_cluster_script() -> bool:
+    """Return whether ``scripts/cluster`` has started this node, with or without a terminal."""
+    return _VARIABLE in os.environ
 
 
 def shared_columns() -> int | None:

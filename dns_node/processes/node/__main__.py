@@ -38,7 +38,7 @@ from dns_node.config.child_arguments import launch_from
 from dns_node.config.launch import Launch
 from dns_node.diagnostics import logs, sd_notify
 from dns_node.diagnostics.errors import DnsNodeError
-from dns_node.diagnostics.printable import counted, say
+from dns_node.diagnostics.printable import counted, fit_to_terminal, say
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
@@ -47,11 +47,20 @@ from dns_node.interfaces.console import history_file
 from dns_node.interfaces.console.console import Console
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.ctl_listener import ControlListener
+from dns_node.interfaces.console.plain_reader import is_background
 from dns_node.interfaces.console.session import Session
+from dns_node.interfaces.console.shared_terminal import is_run_by_cluster_script
+from dns_node.processes.node import next_steps
 from dns_node.processes.node.features import FEATURES
 from dns_node.processes.node.interfaces import Listeners
 from dns_node.processes.node.siblings import Siblings, is_any_in_cluster
-from dns_node.processes.node.startup import STARTING, WAITING_S, Startup, waiting_text
+from dns_node.processes.node.startup import (
+    STARTING,
+    WAITING_AT_TERMINAL_S,
+    WAITING_S,
+    Startup,
+    waiting_text,
+)
 from dns_node.service.changes.answer import Refused, Unknown
 from dns_node.service.changes.host import read_host
 from dns_node.service.changes.request import Actor
@@ -201,7 +210,9 @@ class NodeProcess:
         self._startup.start()
         self._member.replica.settings_changed.add_listener(self._follow_cluster)
         await self._member.start()
-        reactor.callLater(WAITING_S, self._print_waiting_status)
+        is_watched = os.isatty(0) and not self._launch.is_silent
+        delay_s = WAITING_AT_TERMINAL_S if is_watched else WAITING_S
+        reactor.callLater(delay_s, self._print_waiting_status)
         self._open_listeners()
         self._scheduler.start()
         self._hooks.run(NodeEvent.STARTED)
@@ -233,6 +244,15 @@ class NodeProcess:
         if text and not self._startup.has_begun and not self._is_stopping:
             self._print(text, is_always=True)
             sd_notify.notify(f"READY=1\nSTATUS={text}")
+            if not self._member.is_majority_connected():
+                if not self._api.is_answering():
+                    self._print(next_steps.NO_ANSWERS_YET)
+                self._print_start_hint()
+
+    def _print_start_hint(self) -> None:
+        hint = next_steps.start_hint(self._launch, self._member.missing_voters())
+        if hint and not is_run_by_cluster_script():
+            self._print(hint)
 
     def _waiting_status(self) -> str:
         """Return a message saying what this node is waiting for; '' once it is serving."""
@@ -247,7 +267,7 @@ class NodeProcess:
         if status.leader is not None:
             is_late = status.revision and status.lag
             return describe_lag(status.lag) if is_late else "Copying the records of the cluster."
-        missing = member.missing_voters()
+        missing = {} if member.is_majority_connected() else member.missing_voters()
         return waiting_text(str(node.raft_loc), missing, member.founding_file, node.data_dir)
 
     async def _begin_serving(self) -> None:
@@ -256,6 +276,8 @@ class NodeProcess:
         for coroutine in background:
             self._watch(ensureDeferred(coroutine))
         self._print("Loading zonefile...")
+        if not self._launch.node.zone_files and not is_run_by_cluster_script():
+            self._print(next_steps.NO_ZONE_FILE)
         await self._reload()
         self._hooks.run(NodeEvent.SERVE)
         await self._workers.answering
@@ -266,6 +288,18 @@ class NodeProcess:
         clients = ", ".join((*settings.access.recursion, *views)) or "nobody"
         self._print(f"Other names are resolved for {clients}. To change that, set access.recursion "
                   "in the configuration, or DNS_NODE_ACCESS_RECURSION.")  # fmt: skip
+        if not self._launch.is_silent and not is_run_by_cluster_script():
+            self._print_next_steps()
+
+    def _print_next_steps(self) -> None:
+        self._print_start_hint()
+        if not os.isatty(0):
+            _log.info("ready; try: %s", next_steps.first_command(self._api))
+        elif is_background():
+            self._print(next_steps.IN_BACKGROUND)
+            self._print(f"Ready. Try:\n    {next_steps.first_command(self._api)}")
+        else:
+            self._print(next_steps.console_hint(self._api))
 
     def stop(self, by: int = signal.SIGTERM) -> None:
         """Begin an orderly shutdown; later calls do nothing. SIGUSR2 means a restart for an
@@ -340,6 +374,7 @@ class NodeProcess:
     def _print(self, text: str, *, is_always: bool = False) -> None:
         if self._launch.is_silent and not is_always:
             return
+        text = fit_to_terminal(text, sys.stdout)
         if self._console is not None:
             self._console.say(text)
             return

@@ -9,6 +9,8 @@ from dns_node.cluster.replication.status import NEAR_ENTRIES
 
 WAITING_S = 5.0
 """Delay before the waiting message is printed; nodes on one machine have connected by then."""
+WAITING_AT_TERMINAL_S = 2.0
+"""The same delay while a person watches."""
 
 STARTING = "The workers are starting: DNS queries are not answered yet."
 LOOK_S: Final = 0.25
