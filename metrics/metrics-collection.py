@@ -1,15 +1,16 @@
 #!/usr/bin/env python3
-"""Measures a running cluster: queries per second, latency, and how fast a change is everywhere.
+"""Measures a running cluster: queries per second, latency, and changes.
 
-Test 1 asks the local node for a record of one zone, test 2 for one of a second zone, and test 3
-asks each node in turn. With --chart, each node is also measured with fewer queries in flight.
+Test 1 asks the local node for a record of one zone, test 2 for one of a second
+zone, and test 3 asks each running node in turn. With --chart, each node is
+also measured with fewer queries in flight.
 
-It also CHANGES ONE OF YOUR ZONES: to time changes, it adds temporary records and removes them
-again. Each round makes two revisions and raises the zone's serial. Choose the zone with --zone,
-or change nothing with --rounds 0.
+It also CHANGES ONE OF YOUR ZONES: to time changes, it adds temporary records
+and removes them again. Each round makes two revisions and raises the zone's
+serial. Choose the zone with --zone, or change nothing with --rounds 0.
 
-The local node is found as by "dns-node ctl", with the same DNS_NODE_* variables. Whatever is not
-measured is reported with the reason. The exit status is 1 if a node is missing.
+The DNS_NODE_* variables of "dns-node ctl" apply. Whatever is not measured is
+reported with the reason. The exit status is 1 if a node is missing.
 """
 
 from __future__ import annotations
@@ -39,6 +40,7 @@ sys.path[:0] = [HERE, ROOT]
 
 _SECONDS = 2.0
 _ROUNDS = 20
+_TEMPORARY_ZONE = "metrics.example"
 _TIMING = "the timing of changes"
 
 
@@ -47,7 +49,10 @@ def main() -> int:
     was not there, 130 after Ctrl-C."""
     options = _options()
     _need_environment(options.chart is not None)
+    from propagation import NotAcknowledged
+
     from dns_node.diagnostics.errors import DnsNodeError
+    from dns_node.diagnostics.printable import fit_to_terminal
 
     def stop(*_: object) -> NoReturn:
         for number in (signal.SIGINT, signal.SIGTERM):
@@ -58,8 +63,8 @@ def main() -> int:
         signal.signal(number, stop)
     try:
         return _measure(options)
-    except DnsNodeError as error:
-        print(f"metrics-collection: {error}", file=sys.stderr)
+    except (DnsNodeError, NotAcknowledged) as error:
+        print(fit_to_terminal(f"metrics-collection: {error}", sys.stderr), file=sys.stderr)
         return 1
     except KeyboardInterrupt:
         print("\nmetrics-collection: stopped; the temporary records are removed.", file=sys.stderr)
@@ -82,7 +87,7 @@ def _options() -> argparse.Namespace:
         "--node",
         default=os.environ.get("DNS_NODE_ID") or None,
         metavar="ID",
-        help="the local node (default: DNS_NODE_ID, or else the first node)",
+        help="the local node (default: DNS_NODE_ID, or else the first that runs here)",
     )
     parser.add_argument("--data-dir", metavar="DIR", help="overrides data_dir")
     parser.add_argument(
@@ -118,12 +123,12 @@ def _options() -> argparse.Namespace:
         type=int,
         default=64,
         metavar="W",
-        help="questions in flight at a time (default 64; 1: the latency without any queue)",
+        help="queries in flight at a time (default 64; 1: the latency without any queue)",
     )
     parser.add_argument(
         "--chart",
         metavar="FILE",
-        help="draw rate against latency, and the time until a change is everywhere, into FILE "
+        help="draw rate, latency and the time until a change is everywhere, into FILE "
         "(.svg, .png or .pdf)",
     )
     options = parser.parse_args()
@@ -165,37 +170,52 @@ def _has_packages(python: str, has_chart: bool) -> bool:
 
 
 def _measure(options: argparse.Namespace) -> int:
-    import report
+    from propagation import temporary_zone
     from running_cluster import RunningCluster, find_config
 
     from dns_node.diagnostics.printable import say
 
     config = find_config(options.config)
     cluster = RunningCluster(config, options.node, options.data_dir, options.member)
+    with contextlib.ExitStack() as cleanup:
+        control = cleanup.enter_context(contextlib.closing(cluster.control()))
+        cluster.check_members(control.members())
+        if options.rounds and options.zone is None and not control.zones():
+            cleanup.enter_context(temporary_zone(control, _TEMPORARY_ZONE))
+            notice = f"The cluster has no zone, so {_TEMPORARY_ZONE} is added until the end."
+            say(notice, stream=sys.stderr if options.json else sys.stdout)
+        _run_tests(cluster, control, options)
+    return 0 if cluster.is_complete else 1
+
+
+def _run_tests(cluster: RunningCluster, control: NodeControl, options: argparse.Namespace) -> None:
+    """Measure, print the results, and draw the chart."""
+    import report
+
+    from dns_node.diagnostics.printable import say
+
     progress = report.Progress()
     tests: list[report.LoadTest] = []
     found = None
-    with contextlib.closing(cluster.control()) as control:
-        cluster.check_members(control.members())
-        zones = control.zones()
-        first, second = cluster.questions(zones, options.zone)
-        left_out = _left_out(cluster, second, zones[first.name], options.rounds)
-        is_changing = _TIMING not in left_out
-        if is_changing:
-            say(
-                f"This changes the zone {first.name.rstrip('.') or '.'}: {options.rounds} "
-                f"temporary records are added and removed, which makes {2 * options.rounds} "
-                "revisions and raises its serial.\n"
-                "--zone ZONE chooses another zone, and --rounds 0 changes nothing.\n",
-                stream=sys.stderr if options.json else sys.stdout,
-            )
-        for test in _load_tests(cluster, first, second, options, progress):
-            tests.append(test)
-            if not options.json:
-                say(f"Test {test.number}: {test.label}, {test.question} at node {test.node}")
-                say(report.rate_line(test.result))
-        if is_changing:
-            found = _propagation(control, cluster, first.name, options.rounds, progress)
+    zones = control.zones()
+    first, second = cluster.questions(zones, options.zone)
+    left_out = _left_out(cluster, second, zones[first.name], options.rounds)
+    is_changing = _TIMING not in left_out
+    if is_changing:
+        notice = report.paragraph(
+            f"This changes the zone {first.name.rstrip('.') or '.'}: {options.rounds} "
+            f"temporary records are added and removed, which makes {2 * options.rounds} "
+            "revisions and raises its serial. "
+            "--zone ZONE chooses another zone, and --rounds 0 changes nothing."
+        )
+        say(f"{notice}\n", stream=sys.stderr if options.json else sys.stdout)
+    for test in _load_tests(cluster, first, second, options, progress):
+        tests.append(test)
+        if not options.json:
+            say(f"Test {test.number}: {test.label}, {test.question} at node {test.node}")
+            say(report.rate_line(test.result))
+    if is_changing:
+        found = _propagation(control, cluster, first.name, options.rounds, progress)
     if limited := dict.fromkeys(test.node for test in tests if test.result.truncated):
         left_out["the full rate"] = (
             f"is unknown for node {', '.join(limited)}: replies were truncated, as by the response "
@@ -205,21 +225,20 @@ def _measure(options: argparse.Namespace) -> int:
     if options.json:
         say(json.dumps(report.as_json(cluster.node, tests, found, first.name, left_out), indent=2))
     else:
-        say(f"\nLatency with {options.in_flight} questions in flight:")
+        say(f"\nLatency with {options.in_flight} queries in flight:")
         say(report.load_table(tests))
         if found:
             say(f"\nChanges of the zone {first.name}")
             say(report.propagation_table(cluster.node, found))
     if left_out:
-        lines = "".join(f"\n  {what} {why}" for what, why in left_out.items())
-        say(f"\nNot measured:{lines}", stream=sys.stderr)
+        lines = [report.paragraph(f"{what} {why}", "  ") for what, why in left_out.items()]
+        say("\n".join(["", "Not measured:", *lines]), stream=sys.stderr)
     if options.chart:
         _draw(cluster, first, tests, found, left_out, options, progress)
     if not options.json:
         say(
             f"\nThe chart is in {options.chart}." if options.chart else "\n--chart FILE draws this."
         )
-    return 0 if cluster.is_complete else 1
 
 
 def _left_out(
@@ -322,10 +341,8 @@ def _draw(
 def _propagation(
     control: NodeControl, cluster: RunningCluster, zone: str, rounds: int, progress: Progress
 ) -> Propagation:
-    """Return the times of *rounds* temporary records; raises InputError when one is refused."""
-    from propagation import NotAcknowledged, measure_propagation
-
-    from dns_node.diagnostics.errors import InputError, Problem
+    """Return the times of *rounds* temporary records; raises NotAcknowledged if one is refused."""
+    from propagation import measure_propagation
 
     others = {node: place for node, place in cluster.addresses.items() if node != cluster.node}
     tag = f"metrics-{secrets.token_hex(6)}"
@@ -333,8 +350,6 @@ def _propagation(
         return measure_propagation(
             control, others, zone, rounds, tag, lambda share: progress.show("propagation", share)
         )
-    except NotAcknowledged as error:
-        raise InputError([Problem("", str(error))]) from None
     finally:
         progress.clear()
 

@@ -110,6 +110,20 @@ def measure_propagation(
 
 
 @contextlib.contextmanager
+def temporary_zone(control: Control, zone: str) -> Iterator[None]:
+    """Serve the new *zone* for the duration of the block; it ends with its only record. Raises
+    NotAcknowledged when the node refuses a change."""
+    name = f"www.{zone}"
+    with contextlib.ExitStack() as cleanup:
+        with _undisturbed():
+            status, text = control.run(f"ADD: {name} 60 A {ADDRESS} wait=all")
+            if status:
+                raise NotAcknowledged(text.strip())
+            cleanup.callback(_remove, control, name)
+        yield
+
+
+@contextlib.contextmanager
 def _undisturbed() -> Iterator[None]:
     """Let Ctrl-C wait for the end of a round: in the middle of one it could lose a reply, and with
     it the knowledge of what is still there."""

@@ -3,12 +3,15 @@ on a terminal."""
 
 import statistics
 import sys
+import textwrap
 from dataclasses import dataclass
+from itertools import zip_longest
 from typing import Any, TextIO
 
 from propagation import Propagation
 from query_load import LoadResult
 
+COLUMNS = 80
 _LABELS = {1: "first zone", 2: "second zone", 3: "each node"}
 _JSON_NAMES = {1: "own zone", 2: "another node's zone", 3: "each node"}
 """The released values of the JSON field `what`."""
@@ -34,31 +37,46 @@ def rate_line(result: LoadResult) -> str:
     return f"This test recorded a rate of {int(result.rate)} queries/sec."
 
 
+def paragraph(text: str, indent: str = "") -> str:
+    """Return *text* broken at spaces into lines of at most `COLUMNS`."""
+    return textwrap.fill(
+        text,
+        COLUMNS,
+        initial_indent=indent,
+        subsequent_indent=indent * 2,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+
+
 def table(rows: list[list[str]]) -> str:
-    """Return *rows*, the first one the heading, in columns; those of numbers to the right."""
-    columns = []
-    for heading, *cells in zip(*rows, strict=True):
-        width = max(map(len, (heading, *cells)))
+    """Return *rows*, the first one the heading, in columns; those of numbers to the right. If the
+    table would exceed `COLUMNS`, the cells of its widest column continue on the next line."""
+    columns = list(zip(*rows, strict=True))
+    widths = [max(map(len, column)) for column in columns]
+    excess = sum(widths) + 2 * (len(widths) - 1) - COLUMNS
+    widths[widths.index(max(widths))] -= max(0, excess)
+    fields = []
+    for (_, *cells), width in zip(columns, widths, strict=True):
         is_number = all(cell.replace(".", "", 1).isdigit() or cell == "-" for cell in cells)
-        columns.append([
-            cell.rjust(width) if is_number else cell.ljust(width) for cell in (heading, *cells)
-        ])  # fmt: skip
-    return "\n".join("  ".join(row).rstrip() for row in zip(*columns, strict=True))
+        fields.append(f">{width}" if is_number else f"<{width}")
+    lines = []
+    for row in rows:
+        for parts in zip_longest(*map(textwrap.wrap, row, widths), fillvalue=""):
+            lines.append("  ".join(map(format, parts, fields)).rstrip())
+    return "\n".join(lines)
 
 
 def load_table(tests: list[LoadTest]) -> str:
     """Return the table of all load tests."""
-    rows = [
-        ["test", "question", "node", "queries/s", "p50 ms", "p95 ms", "p99 ms", "lost", "other"]
-    ]
+    rows = [["test", "node", "queries/s", "p50 ms", "p95 ms", "p99 ms", "lost", "other"]]
     for test in tests:
         result = test.result
         rows.append(
             [
                 f"{test.number} {test.label}",
-                test.question,
                 test.node,
-                f"{result.rate:.0f}",
+                str(int(result.rate)),
                 *(f"{result.percentile_ms(percent):.2f}" for percent in (50, 95, 99)),
                 str(result.lost),
                 str(result.negative),
@@ -145,7 +163,8 @@ class Progress:
         if self._is_shown:
             filled = int(self.WIDTH * share)
             bar = "#" * filled + "." * (self.WIDTH - filled)
-            self._out.write(f"\r\x1b[K[{bar}] {share:4.0%}  {label}")
+            line = f"[{bar}] {share:4.0%}  {label}"
+            self._out.write(f"\r\x1b[K{line[: COLUMNS - 1]}")
             self._out.flush()
 
     def clear(self) -> None:

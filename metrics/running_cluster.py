@@ -10,11 +10,12 @@ from query_load import ask_once, encode_question, is_positive
 
 from dns_node.config.address import parse_address
 from dns_node.config.environment import own_variables
-from dns_node.config.launch import Arguments, prepare
+from dns_node.config.launch import Arguments, Launch, prepare
 from dns_node.config.load import load
 from dns_node.config.nodes import NodeEntry
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.system.running_nodes import running_nodes
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 _TYPES = {"MX": 15, "A": 1, "SOA": 6}
@@ -56,22 +57,22 @@ class RunningCluster:
 
     def __init__(self, config: str, node: str | None, data_dir: str | None, members: list[str]):
         """Read *config* and the environment as `dns-node ctl` does. *node* is the local node, by
-        default the first one with a DNS address. *members* are the values of --member.
+        default the first one that serves on this machine. *members* are the values of --member.
 
         Raises InputError when one of them is wrong.
         """
         listed = load(config).nodes
-        serving = (one for one, entry in listed.items() if entry.query_loc)
-        self.node = node if node is not None else next(serving, next(iter(listed)))
+        self._given = dict(map(_parse_member, members))
+        if node is None:
+            serving = [one for one, entry in listed.items() if entry.query_loc] or list(listed)
+            running = (one for one in serving if self._serves_here(_launch(config, one, data_dir)))
+            node = next(running, serving[0])
+        self.node = node
         if self.node not in listed:
             hint = "Name one of them by -n or DNS_NODE_ID."
             what = f"{config} has the nodes {', '.join(listed)}."
             raise InputError([Problem(f"node {self.node}", what, hint)])
-        self._launch = prepare(Arguments(
-            node_id=self.node, config=config, data_dir=data_dir,
-            environment=own_variables(os.environ), home=ROOT,
-        ))  # fmt: skip
-        self._given = dict(map(_parse_member, members))
+        self._launch = _launch(config, self.node, data_dir)
         self.addresses: dict[str, tuple[str, int]] = {}
         self.left_out: dict[str, str] = {}
         self.is_complete = True
@@ -91,7 +92,27 @@ class RunningCluster:
         if not _answers(self.addresses[self.node]):
             what = f"node {self.node} {_describe_silence(self.addresses[self.node])}"
             hint = f"Is the cluster of {config} running? ./scripts/cluster starts it."
+            if others := [one for one, address in self.addresses.items() if _answers(address)]:
+                hint = f"Node {others[0]} does: run this on its machine, with -n {others[0]}."
             raise InputError([Problem("", what, hint)])
+
+    def _serves_here(self, launch: Launch) -> bool:
+        """Return whether the node of *launch* runs on this machine, answers DNS, and is not
+        skipped."""
+        node = launch.node
+        data_dir = os.path.realpath(node.data_dir)
+        is_foreign = any(
+            each.data_dir == data_dir and each.id != node.id for each in running_nodes()
+        )
+        if is_foreign or not node.query_loc:
+            return False
+        try:
+            NodeControl(node.id, data_dir).close()
+        except InputError:
+            return False
+        configured = _reachable(launch.settings.nodes[node.id], is_local=True)
+        address = self._given.get(node.id, configured)
+        return address is not None and _answers(address)
 
     def control(self) -> NodeControl:
         """Return a connection to the console verbs of the measured node; raises InputError."""
@@ -176,6 +197,13 @@ class RunningCluster:
             if reply is not None and is_positive(reply):
                 return question
         return None
+
+
+def _launch(config: str, node: str, data_dir: str | None) -> Launch:
+    variables = own_variables(os.environ)
+    return prepare(
+        Arguments(node_id=node, config=config, data_dir=data_dir, environment=variables, home=ROOT)
+    )
 
 
 def is_managed(source: str) -> bool:

@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 from matplotlib.figure import Figure
 from propagation import Propagation
 from query_load import LoadResult
-from result_chart import draw_latency, draw_propagation, draw_results
+from result_chart import draw_latency, draw_propagation, draw_rate, draw_results
 
 from scripts.benchmarks import curve
 
@@ -19,18 +19,33 @@ def texts(svg: Path) -> str:
 def test_each_node_is_one_line_through_its_runs_with_answers() -> None:
     runs = {1: LoadResult(1.0, [0.001] * 3 + [0.004]), 2: LoadResult(1.0, lost=7),
             4: LoadResult(0.5, [0.002] * 10)}  # fmt: skip
-    for percent, points in ((50, [[4, 1], [20, 2]]), (99, [[4, 4], [20, 2]])):
-        axes = Figure().subplots()
-        draw_latency(axes, {"a": dict(reversed(runs.items())), "b": {4: runs[4]}}, percent, "")
-        first, other = axes.get_lines()
-        assert first.get_xydata().tolist() == points
-        assert first.get_color() != other.get_color()
+    curves = {"a": dict(reversed(runs.items())), "b": {4: runs[4]}}
+    rate, latency = Figure().subplots(1, 2)
+    draw_rate(rate, curves)
+    draw_latency(latency, curves)
+    median, other, slowest, _ = latency.get_lines()
+    assert rate.get_lines()[0].get_xydata().tolist() == [[1, 4], [2, 0], [4, 20]]
+    assert median.get_xydata().tolist() == [[1, 1], [4, 2]]
+    assert slowest.get_xydata().tolist() == [[1, 4], [4, 2]]
+    assert median.get_color() == slowest.get_color() != other.get_color()
+
+
+def test_no_legend_covers_a_panel_or_its_label() -> None:
+    curves = {node: {1: LoadResult(1.0, [0.001])} for node in "abcde"}
+    figure = Figure(figsize=(11, 4), layout="constrained")
+    panels = figure.subplots(1, 3)
+    draw_rate(panels[0], curves)
+    draw_latency(panels[1], curves)
+    draw_propagation(panels[2], "a", Propagation([1.0], {"b": [1.0]}, {"b": 0}, [2.0]))
+    figure.draw_without_rendering()
+    for axes in panels:
+        assert axes.get_legend().get_window_extent().y1 < axes.xaxis.label.get_window_extent().y0
 
 
 def test_the_chart_names_the_loads_the_losses_and_what_is_left_out(tmp_path: Path) -> None:
     runs = {1: LoadResult(1.0, [0.001]), 48: LoadResult(1.0, [0.002], lost=777)}
     draw_results(str(tmp_path / "c.svg"), {"a": runs}, "a", None, ["node far"])
-    assert all(part in texts(tmp_path / "c.svg") for part in ("48 in flight", "777", "node far"))
+    assert all(part in texts(tmp_path / "c.svg") for part in ("\n48\n", "777", "node far"))
 
 
 def test_a_change_that_a_node_missed_is_never_everywhere() -> None:

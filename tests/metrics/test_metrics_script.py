@@ -12,6 +12,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+from query_load import LoadResult
+from report import LoadTest, load_table
 from test_metrics_chart import texts
 from test_metrics_query_load import nameserver, positive
 
@@ -202,3 +204,17 @@ def test_a_rate_limit_is_reported(tmp_path: Path) -> None:
     with two_nodes(tmp_path) as (config, _), nameserver(truncated) as (host, port):
         done = collect(config, "--seconds=0.2", "--rounds=0", f"--member=1={host}:{port}")
     assert "rate_limit.exempt" in done.stderr
+
+
+@pytest.mark.long
+def test_the_default_node_is_the_first_that_runs_on_this_machine(tmp_path: Path) -> None:
+    with two_nodes(tmp_path) as (config, _):
+        (tmp_path / "data" / "node-0").rename(tmp_path / "data" / "node-1")
+        done = collect(config, *QUICK)
+    assert (done.returncode, json.loads(done.stdout)["node"]) == (0, "1")
+
+
+def test_the_table_fits_80_columns_with_the_longest_node_id() -> None:
+    text = load_table([LoadTest(2, "X" * 32, "example.com. MX", LoadResult(1.0, [1.5], 10**6))])
+    assert max(map(len, text.splitlines())) <= 80
+    assert text.count("X") == 32
