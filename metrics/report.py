@@ -62,8 +62,8 @@ def table(rows: list[list[str]]) -> str:
         fields.append(f">{width}" if is_number else f"<{width}")
     lines = []
     for row in rows:
-        for parts in zip_longest(*map(textwrap.wrap, row, widths), fillvalue=""):
-            lines.append("  ".join(map(format, parts, fields)).rstrip())
+        folded = zip_longest(*map(textwrap.wrap, row, widths), fillvalue="")
+        lines.extend("  ".join(map(format, parts, fields)).rstrip() for parts in folded)
     return "\n".join(lines)
 
 

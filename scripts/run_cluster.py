@@ -134,8 +134,11 @@ class RunningCluster:
                 f"{node_id} on {entry.query_loc[0]}"
                 for node_id, entry in self._settings.nodes.items()
             )
-            self.say(fit_to_terminal(f"ready: all nodes are serving ({addresses}).", sys.stdout))
-            self.say("Type SETUP, HELP, or for example ADD: www.example.com A 192.0.2.1")
+            ready = fit_to_terminal(f"ready: all nodes are serving ({addresses}).", sys.stdout)
+            gap = "\n" if self.terminal.is_interactive else " "
+            self.say(
+                f"{ready}{gap}Type SETUP, HELP, or for example ADD: www.example.com A 192.0.2.1"
+            )
             if self.terminal.is_interactive and self._settings.node(node_id).http_loc:
                 self.nodes[node_id].type_line("LOGIN")
 

@@ -78,7 +78,7 @@ class Desktop:
         terminal.wait_for_line(f"{PROMPT} {suggestion}")
         rows = terminal.rows
         assert suggestion and rows[-2].endswith(suggestion), rows
-        assert not re.search("warning|error|ALARM", terminal.seen), rows
+        assert not re.search("warning|error|ALARM", terminal.seen), "\n".join(rows)
         released = [
             "Initializing raft...",
             "Raft initialized!",
