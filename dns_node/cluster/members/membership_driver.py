@@ -58,6 +58,9 @@ REJECTION_HOLD_S = 10.0
 it."""
 DISCOVERY_S = 3.0
 """How long a founder looks for an existing cluster while some founders can't be reached."""
+FAILING_S = 2.0
+"""Time for which a step must keep failing before that is logged. A leader that has just been
+elected often refuses the first attempt."""
 KIND = "welcome"
 
 log = Logger(namespace="dns_node.members.membership")
@@ -127,6 +130,7 @@ class MembershipDriver:
         self._welcome_at_s: dict[str, float] = {}
         self._is_busy = False
         self._failed: MembershipStep | None = None
+        self._warn_at_s = float("inf")
         self.locations: dict[str, tuple[str, ...]] = {}
         """The addresses of the members that this node should be connected to."""
         self.ticker = Ticker(reactor, self.step, self._idle_delay_s, STEP_S, AWAKE_S)
@@ -411,6 +415,8 @@ class MembershipDriver:
             self._failed = None
             log.debug("membership: {change}", change=change)
         elif self._failed != change:
-            # Each step tries again; log it once.
             self._failed = change
+            self._warn_at_s = self._reactor.seconds() + FAILING_S
+        elif self._reactor.seconds() >= self._warn_at_s:
+            self._warn_at_s = float("inf")  # Each step tries again; log it once.
             log.warn("membership: {change} failed, will retry: {why}", change=change, why=result)
