@@ -149,7 +149,7 @@ def test_the_readme_works_in_any_order_of_starting(
     desktop.wait_for_answer(2, ["192.0.2.8"])
 
     desktop.terminals.pop(0).close()
-    desktop.wait_for(2, "ALARM")
+    desktop.wait_for(1, "ALARM: node 0")  # Node 2 may not have met node 0 since its restart.
     desktop.change(2, "REMOVE: www.example.com A")  # The only zone ends with this record.
     script = from_readme("./metrics/")
     done = desktop.run(f"{shlex.quote(sys.executable)} {script} --seconds 0.1 --rounds 2")

@@ -178,6 +178,7 @@ class HealthMonitor:
             status.leader,
             {node: role for node, (_, role) in replica.members.items()},
             self._member.missing(),
+            frozenset(filter(replica.permissions.last_seen, replica.members)),
         )
 
     @alarm_check()

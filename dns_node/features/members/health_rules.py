@@ -41,7 +41,8 @@ class ClusterState:
 
     *voters* is the number of voters and *reachable* the number that are connected. *leader* is None
     if no leader has a majority. *members* maps node ids to roles, and *missing* maps each
-    disconnected member to the addresses being tried.
+    disconnected member to the addresses being tried. *seen* has the members that have been
+    connected since this node started, however briefly.
     """
 
     node: str
@@ -50,6 +51,7 @@ class ClusterState:
     leader: str | None
     members: Mapping[str, str] = field(default_factory=dict)
     missing: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    seen: frozenset[str] = frozenset()
 
     @property
     def has_majority(self) -> bool:
@@ -96,7 +98,7 @@ class Arrivals:
     def observe(self, state: ClusterState, now_s: float) -> set[Subject]:
         """Record *state*, and return the conditions that are normal at this stage of the start.
         There are none once `ARRIVAL_S` has passed without a further member arriving."""
-        awaited = set(state.missing)
+        awaited = set(state.missing) - state.seen
         if self._awaited is not None:
             awaited &= self._awaited
         if awaited != self._awaited:

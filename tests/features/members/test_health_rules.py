@@ -162,3 +162,7 @@ def test_a_node_that_is_lost_during_the_start_is_a_fault_at_once():
     arrivals = Arrivals()
     arrivals.observe(TWO, 0)
     assert unexpected(arrivals, ALONE, 1) == {"majority", "member 1"}
+
+
+def test_a_node_that_came_and_went_between_two_checks_is_lost():
+    assert unexpected(Arrivals(), replace(TWO, seen=frozenset("2")), 0) == {"member 2"}
