@@ -245,6 +245,8 @@ def _look_elsewhere(call: Call[object, Change], edit: Remove) -> Iterator[Detail
             yield Detail(f"note: this name is blocked; BLOCK remove {name} ends that")
         yield from note_local_name(call, snapshot, edit.owner)
         zone = find_shown(snapshot, call.api.settings, Show(edit.owner, rrtype, zone=edit.zone))
+        if zone is None and "." not in name:
+            yield Detail(f"note: no zone holds {name}; write the whole name with its zone")
         for view in zone.find_differing(edit.owner, rrtype) if zone else ():
             yield Detail(f"note: the view {view} differs here; for its records, add view={view}")
 

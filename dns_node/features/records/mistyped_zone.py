@@ -31,6 +31,7 @@ def warn_of_mistyped_zone(call: Call, answer: Done, owner: WireName) -> Iterator
 def _find_meant(snapshot: StoreSnapshot, apex: WireName, owner: WireName) -> str:
     reverse = reverse_name(name_text(owner).removesuffix(".in-addr.arpa."))
     if reverse is None:
-        return find_similar_zone(snapshot, name_text(apex).removesuffix("."))
+        similar = find_similar_zone(snapshot, name_text(apex).removesuffix("."))
+        return similar if similar and parse_name(similar) != apex else ""
     found = snapshot.enclosing_zone(parse_name(reverse))
     return reverse if found and found[0] != apex else ""
