@@ -15,6 +15,7 @@ LEFT_OUT = {
         "GET /v1/secondaries", "GET /v1/certificate", "show_view", "history", "zones",
     ),
     "They are other forms of actions that take part.": (
+        "search_everywhere",
         "list_wanted", "show", "list_shown", "export", "edit_setting", "PUT /v1/accounts/{name}",
     ),
     "They change nothing, and return fixed content, defaults, or the caller's own input.": (
@@ -44,7 +45,7 @@ LEFT_OUT = {
         "POST /v1/setup/ignore",
     ),
     "Only the resolver uses local names; no zone publishes them.": (
-        "GET /v1/local-names", "show_local_name", "POST /v1/local-names",
+        "GET /v1/local-names", "show_local_name", "set_local_name", "POST /v1/local-names",
         "DELETE /v1/local-names/{name}",
     ),
     "Nothing is derived from the key-value store.": (

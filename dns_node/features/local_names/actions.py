@@ -1,4 +1,4 @@
-"""The actions that list, add and remove local names."""
+"""The actions that list, add, replace and remove local names."""
 
 from collections.abc import Collection, Iterator
 from typing import Annotated, Any
@@ -119,6 +119,26 @@ async def add_local_names(call: Call[object, NewLocalNames]) -> Answer:
         draft[LOCAL_NAMES] = list(items.values())
 
     return await edit_settings(call, [LOCAL_NAMES], add)
+
+
+@action(right=Need("settings"))
+async def set_local_name(call: Call[object, NewLocalName]) -> Answer:
+    """Make a record the only one of its type at a local name, in its view."""
+    (new,) = _parse([structs.asdict(call.body)])
+
+    def replace(draft: SettingsDraft) -> None:
+        if new.view:
+            check_view(find_sections(draft.snapshot, draft.settings), new.view)
+        items = {
+            entry.identity: item
+            for entry, item in _stored(draft)
+            if entry.identity == new.identity or entry.identity[:3] != new.identity[:3]
+        }
+        draft.notes += _doubts(new, items)
+        items[new.identity] = new.as_json()
+        draft[LOCAL_NAMES] = list(items.values())
+
+    return await edit_settings(call, [LOCAL_NAMES], replace)
 
 
 @action("DELETE /v1/local-names/{name}", Changed, right=Need("settings"), query=LocalNameRemoval)

@@ -1,4 +1,4 @@
-"""LOCAL: lists, adds and removes local names."""
+"""LOCAL: lists, adds, replaces and removes local names."""
 
 from collections.abc import Iterator, Sequence
 from typing import Annotated, Final
@@ -92,6 +92,18 @@ def add_name(
 ) -> Invocation:  # fmt: skip
     entry = actions.NewLocalName(name, *record, ttl, view, not no_reverse)
     return Invocation(actions.add_local_names, {"name": name}, body=actions.NewLocalNames([entry]))
+
+
+@form(
+    LOCAL, "set NAME RECORD", "make this the name's only value of its type",
+    example="LOCAL set nas.lan 192.168.1.10", writes=NAMES,
+)  # fmt: skip
+def set_name(
+    name: Owner, record: Record, *,
+    view: View | None = None, ttl: Ttl = DEFAULT_TTL_S, no_reverse: bool = False,
+) -> Invocation:  # fmt: skip
+    entry = actions.NewLocalName(name, *record, ttl, view, not no_reverse)
+    return Invocation(actions.set_local_name, {"name": name}, body=entry)
 
 
 @form(

@@ -6,6 +6,7 @@ from dns_node.features.records import (
     changes,
     entries,
     record_verbs,
+    search_verb,
     zone_text,
     zones,
 )
@@ -18,6 +19,7 @@ FEATURE = Feature(
     (
         change_verbs,
         record_verbs,
+        search_verb,
         actions,
         changes,
         entries,

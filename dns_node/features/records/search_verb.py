@@ -1,0 +1,107 @@
+"""SEARCH: finds records in all zones and views, as the web page does."""
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Annotated, Final
+
+from msgspec import structs
+
+from dns_node.features.records.actions import RecordQuery, search_records
+from dns_node.features.records.zone_records import HIDDEN
+from dns_node.service.access.rules import Need
+from dns_node.service.actions.action import action
+from dns_node.service.actions.arguments import Number, View, owner_names
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.grammar import Kind, form
+from dns_node.service.actions.messages import RecordSet, RecordSets
+from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.known_views import find_sections
+
+DEFAULT_LIMIT: Final = 100
+LIMIT_MAX: Final = 10_000
+CHARACTERS_MAX: Final = 1000
+_GENERATED_TYPES: Final = ("NSEC", "NSEC3", "RRSIG")
+
+SEARCH: Final = Verb(
+    "SEARCH",
+    "find records by name, data or comment",
+    "Each word must occur in the name, the data or the comment, in any case. A type in capitals "
+    "matches only that type. All zones and the views' own records are searched; view=NAME searches "
+    f"what that view sees. The default limit is {DEFAULT_LIMIT} record sets.",
+    rank=131,
+    topic=Topic.RECORDS,
+)
+
+
+def _read_word(raw: str) -> str:
+    if re.match(r"[a-z]{3,}=", raw):  # Shorter keys are common in data, as in v=spf1.
+        hint = "Write only the words to find. If this is one, put it in double quotes."
+        raise bad_line(f'"{raw[:40]}" is not an option here.', hint)
+    return raw.strip('"')
+
+
+SearchWord = Annotated[str, Kind("WORD", _read_word, owner_names, is_verbatim=True)]
+
+
+@form(SEARCH, "WORD...", SEARCH.summary, example=("SEARCH 192.0.2.1", "SEARCH example.com MX"))
+def search_for(
+    word: Sequence[SearchWord], *, view: View | None = None, limit: Number = DEFAULT_LIMIT
+) -> Invocation:
+    text = " ".join(word)
+    if len(text) > CHARACTERS_MAX:
+        raise bad_line(f"a search has {CHARACTERS_MAX} characters at most.")
+    if not 1 <= limit <= LIMIT_MAX:
+        raise bad_line(f"the limit must be a number from 1 to {LIMIT_MAX}.")
+    query = RecordQuery(search=text, limit=limit, view=view, disabled=True)
+    return Invocation(search_everywhere, query=query, render=_lines)
+
+
+@action(right=Need("read"))
+async def search_everywhere(call: Call[RecordQuery]) -> RecordSets:
+    """Return the first matches. A view's own records name it in `views`, and `next` is the first
+    name that the limit leaves out."""
+    wanted = call.query
+    queries = [wanted]
+    if wanted.view is None:
+        with call.api.store.snapshot() as snapshot:
+            views = find_sections(snapshot, call.api.settings)
+        queries += (structs.replace(wanted, view=each.name, differences=True) for each in views)
+    found: list[RecordSet] = []
+    while queries:
+        query = queries.pop(0)
+        page = await search_records(structs.replace(call, query=query))
+        for rrset in page.rrsets:
+            if query.view and rrset.state == "own":
+                rrset.views = [query.view]
+            if _is_shown(rrset, wanted.search):
+                found.append(rrset)
+        if len(found) > wanted.limit:
+            return RecordSets(found[: wanted.limit], found[wanted.limit].name)
+        if page.next:
+            queries.insert(0, structs.replace(query, after=page.next))
+    return RecordSets(found)
+
+
+def _is_shown(rrset: RecordSet, search: str) -> bool:
+    if rrset.type in _GENERATED_TYPES:
+        return rrset.type in search.upper().split()
+    return rrset.state != HIDDEN
+
+
+def _lines(found: RecordSets, call: Call[RecordQuery]) -> Iterator[str]:
+    for rrset in found.rrsets:
+        head = f"{rrset.name} {rrset.ttl} IN {rrset.type}"
+        remark = ""
+        if rrset.state == "own" and rrset.views:
+            remark = f" ; view {rrset.views[0]}"
+        elif rrset.comment:
+            remark = f" ; {rrset.comment}"
+        yield from (f"{head} {data}{remark}" for data in rrset.records)
+        yield from (f"; disabled: {head} {data}{remark}" for data in rrset.disabled or ())
+    if found.next:
+        yield "; there are more: add a word, or raise the limit with limit=N"
+    if not found.rrsets:
+        yield "no records in the zones match; LOCAL list and BLOCK list show other names"
+        if "*" in call.query.search:
+            yield "A word matches any part of a name, so leave out the *."
