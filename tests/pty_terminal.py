@@ -39,6 +39,11 @@ class PtyTerminal:
         """Press these keys."""
         os.write(self.master, text.encode())
 
+    def complete(self, text: str, completed: str) -> None:
+        """Type *text* and Tab, and wait until the line ends in *completed*, as a person does."""
+        self.type(f"{text}\t")
+        self.wait_until(lambda: self.rows[-1].endswith(completed))
+
     def paste(self, text: str) -> None:
         """Paste *text*, as terminals mark it."""
         self.type(f"\x1b[200~{text}\x1b[201~")

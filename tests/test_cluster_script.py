@@ -276,10 +276,14 @@ def test_tab_completes_from_the_node_that_the_line_is_for(tmp_path):
     )
     try:
         window.wait_for("ready:", 40)
-        window.type("on\tad\twww.completed.example A 192.0.2.1\n")
+        window.complete("on", "one")
+        window.complete("ad", "ADD")
+        window.type("www.completed.example A 192.0.2.1\n")
         window.wait_for("OK completed.example. serial")
         window.wait_for_line("cluster>")
-        window.type("sho\tww\t\n")
+        window.complete("sho", "SHOW")
+        window.complete("ww", "completed.example")
+        window.type("\n")
         window.wait_for("www.completed.example. 3600 IN A 192.0.2.1")
         window.popen.terminate()
         assert window.popen.wait(20) == 0

@@ -44,13 +44,28 @@ def window(tmp_path: Path) -> Iterator[PtyTerminal]:
 
 
 def test_tab_completes_or_lists_above_a_line_of_several_rows(window: PtyTerminal) -> None:
-    window.type('"tw\tz\t v\t\r')
+    window.complete('"tw', 'words"')
+    window.complete("z", "zones/")
+    window.complete(" v", "view=")
+    window.type("\r")
     window.wait_for("""got '"two words" zones/ view='""")
     window.type("x" * 78 + "y k\t\t")
     window.wait_for("kitchen")
     window.wait_for_line("y ki")
     assert window.rows[-4].startswith("got")
     assert window.rows[-3].split() == ["kids", "kitchen"]
+
+
+def test_a_pasted_tab_never_completes(window: PtyTerminal) -> None:
+    window.type("kid\t\tz\t\r")
+    window.wait_for(r"got 'kid\t\tz\t'")
+
+
+def test_a_typed_record_continues_inside_parentheses(window: PtyTerminal) -> None:
+    window.type("ADD: a MX ( 10\r")
+    window.wait_for_line("(...)>")
+    window.type("b )\r")
+    window.wait_for("got 'ADD: a MX ( 10 b )'")
 
 
 def test_the_history_of_an_earlier_session_is_searched(window: PtyTerminal) -> None:
@@ -89,7 +104,11 @@ def test_a_job_keeps_its_line_while_it_is_in_the_background(tmp_path: Path) -> N
 def test_a_dumb_terminal_works_without_the_library(tmp_path: Path) -> None:
     with contextlib.closing(PtyTerminal(COMMAND, tmp_path, PYTHONPATH=ROOT, TERM="dumb")) as dumb:
         dumb.wait_for_line(">")
-        dumb.type("kid\t\r")
+        dumb.type("kid\tx\r")
+        dumb.wait_for(r"got 'kid\tx'")
+        dumb.wait_for_line(">")
+        dumb.complete("kid", "kids")
+        dumb.type("\r")
         dumb.wait_for("got 'kids ' False")
 
 

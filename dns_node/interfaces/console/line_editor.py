@@ -36,7 +36,13 @@ from dns_node.interfaces.console.plain_reader import (
     is_background,
     terminal_columns,
 )
-from dns_node.interfaces.console.tab_key import last_word, list_candidates, replacements
+from dns_node.interfaces.console.script_reader import has_input
+from dns_node.interfaces.console.tab_key import (
+    PASTE_GAP_MS,
+    last_word,
+    list_candidates,
+    replacements,
+)
 
 JOB_POLL_S: Final = 0.5
 """Interval at which the editor checks whether its job is in the foreground."""
@@ -261,12 +267,17 @@ class LineEditor(LineReader):
             super().say("\n".join(messages))
 
     def _on_tab(self, event: KeyPressEvent) -> None:
-        """Complete the word as far as it is certain, or else list the candidates.
+        """Complete the word as far as it is certain, or else list the candidates. A pasted Tab only
+        separates fields.
 
         The library's completion runs in the background, so it would drop a Tab that more keys
         follow at once, and join the fields of a record.
         """
         buffer = event.current_buffer
+        has_more_keys = any(press.key != Keys.Tab for press in event.key_processor.input_queue)
+        if has_more_keys or has_input(0, PASTE_GAP_MS):
+            buffer.insert_text("\t")
+            return
         line = buffer.document.current_line_before_cursor
         word = last_word(line)
         found = replacements(word, self._complete(line))

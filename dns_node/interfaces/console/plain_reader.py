@@ -7,12 +7,14 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from dns_node.interfaces.console.continued_lines import join_record
 from dns_node.interfaces.console.history_file import append_history, read_history
 from dns_node.interfaces.console.script_reader import has_input, split_lines
-from dns_node.interfaces.console.tab_key import last_word, replacements
+from dns_node.interfaces.console.tab_key import PASTE_GAP_MS, last_word, replacements
 from dns_node.service.actions.progress import ProgressLine
 
 DEFAULT_COLUMNS: Final = 80
+CONTINUATION_PROMPT: Final = "(...)> "
 
 Completer = Callable[[str], Sequence[str]]
 """Returns the replacements for the last word of an unfinished line."""
@@ -48,8 +50,17 @@ class LineReader:
 
     def read(self, prompt: str) -> str:
         """Return the next line; pasted text is returned line by line. Raises EOFError for Ctrl-D,
-        and KeyboardInterrupt for Ctrl-C on an empty line."""
+        and KeyboardInterrupt for Ctrl-C on an empty line. A record in parentheses is one line."""
         self.poll_interrupt()
+        first = self._read_line(prompt)
+        try:
+            line, *later = join_record(first, lambda: self._read_line(CONTINUATION_PROMPT))
+        except KeyboardInterrupt:  # Discard the unfinished record.
+            return ""
+        self._pasted.extendleft(reversed(later))
+        return line
+
+    def _read_line(self, prompt: str) -> str:
         if not self._pasted:
             text = self._read_text(prompt)
             if text.strip():
@@ -95,9 +106,8 @@ class LineReader:
         def candidate(text: str, state: int) -> str | None:
             if state == 0:
                 line = readline.get_line_buffer()[: readline.get_endidx()]
-                found[:] = replacements(
-                    text, self._complete(line) if text == last_word(line) else ()
-                )
+                may_complete = text == last_word(line) and not has_input(0, PASTE_GAP_MS)
+                found[:] = replacements(text, self._complete(line) if may_complete else ())
             return found[state] if state < len(found) else None
 
         self._typed = readline.get_line_buffer

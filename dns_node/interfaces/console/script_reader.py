@@ -10,6 +10,8 @@ import select
 from collections import deque
 from typing import Final
 
+from dns_node.interfaces.console.continued_lines import join_record
+
 READ_OCTETS: Final = 65_536
 _MARKS: Final = (
     (codecs.BOM_UTF32_LE, "utf-32"),  # Check first: it starts with the UTF-16 BOM.
@@ -29,11 +31,11 @@ def split_lines(text: str) -> list[str]:
     return _LINE_END.split(text)
 
 
-def has_input(descriptor: int) -> bool:
-    """Return whether *descriptor* can be read without blocking."""
+def has_input(descriptor: int, timeout_ms: int = 0) -> bool:
+    """Return whether *descriptor* has input now, or gets some within *timeout_ms*."""
     poll = select.poll()
     poll.register(descriptor, select.POLLIN)
-    return bool(poll.poll(0))
+    return bool(poll.poll(timeout_ms))
 
 
 class ScriptDecoder:
@@ -95,10 +97,18 @@ class ScriptReader:
 
     def __next__(self) -> str:
         """Return the next line. A read error raises OSError, and the unfinished line is not
-        returned."""
+        returned. A record in parentheses counts as one line."""
+        first = self._read_line()
+        if first is None:
+            raise StopIteration
+        line, *later = join_record(first, self._read_line)
+        self._lines.extendleft(reversed(later))
+        return line
+
+    def _read_line(self) -> str | None:
         while not self._lines:
             if self._has_ended:
-                raise StopIteration
+                return None
             try:
                 octets = os.read(self._descriptor, READ_OCTETS)
             except BlockingIOError:  # Another process has made the descriptor non-blocking.

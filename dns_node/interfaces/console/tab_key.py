@@ -6,6 +6,8 @@ from typing import Final
 from dns_node.diagnostics.printable import printable
 
 LISTED_ROWS_MAX: Final = 20
+PASTE_GAP_MS: Final = 30
+"""A Tab that more input follows within this time was pasted, and never completes."""
 
 
 def last_word(line: str) -> str:
