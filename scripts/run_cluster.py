@@ -29,6 +29,7 @@ from dns_node.interfaces.console.line_reader import prompt_for  # noqa: E402
 from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, share_terminal  # noqa: E402
 from dns_node.interfaces.console.transaction_lines import (  # noqa: E402
     ends_transaction,
+    fails_transaction,
     is_meant_as_begin,
 )
 from dns_node.interfaces.console.verb_table import verb_table  # noqa: E402
@@ -103,6 +104,7 @@ class RunningCluster:
         self._default = next(iter(settings.nodes))
         self._in_transaction: str | None = None
         """The node that has an open transaction."""
+        self._has_failed_transaction = False
         history = os.path.join(settings.node(self._default).data_dir, "cluster-history")
         self.terminal = Terminal(self._complete, history)
         self.output = OutputFilter(is_brief=self.terminal.is_interactive)
@@ -159,11 +161,15 @@ class RunningCluster:
             # A line for another node keeps its number, so that it fails the transaction.
             line = rest if is_addressed and first == node_id else line
             self._in_transaction = None if ends_transaction(verb_table(FEATURES), line) else node_id
+            self._has_failed_transaction |= fails_transaction(verb_table(FEATURES), line)
             self.nodes[node_id].type_line(line)
             return
         node_id, line = (first, rest.strip()) if is_addressed else (self._default, line)
         if is_meant_as_begin(verb_table(FEATURES), line):
             self._in_transaction = node_id
+            self._has_failed_transaction = fails_transaction(
+                verb_table(FEATURES), line, is_first=True
+            )
             if not self.terminal.is_interactive:
                 self._default = node_id  # Only this node knows whether the transaction fails.
         if is_addressed or self._in_transaction is not None:
@@ -182,7 +188,11 @@ class RunningCluster:
         self.nodes[node_id].type_line(line)
 
     def _prompt(self) -> str:
-        return prompt_for("cluster", is_in_transaction=self._in_transaction is not None)
+        return prompt_for(
+            "cluster",
+            is_in_transaction=self._in_transaction is not None,
+            has_failed=self._has_failed_transaction,
+        )
 
     def _complete(self, line: str) -> list[str]:
         first, blank, rest = line.replace("\t", " ").partition(" ")
@@ -200,8 +210,7 @@ class RunningCluster:
                 for line in self.terminal.lines(self._prompt):
                     if line.strip().upper() in ("QUIT", "EXIT"):
                         break
-                    if line.strip():
-                        self.type_line(line)
+                    self.type_line(line)  # Blank lines count in the node's line numbers.
                 else:
                     reason = "standard input has ended: "
             if not self.terminal.is_interactive:

@@ -174,10 +174,8 @@ def test_words_of_other_tools_get_the_verb_that_is_meant(console: Session) -> No
     dialog(
         console,
         """
-        > delete www.example.com A
-        < … "delete" is not a verb. Did you mean REMOVE? HELP lists the verbs.
         > www.example.com A 192.0.2.1
-        < … "www.example.com" is not a verb. To add a record, write: ADD: www.example.com A…
+        < … Did you mean: ADD: www.example.com A 192.0.2.1
         > ./dns-node ctl STATUS
         < … is not a verb. This is the console already: type the verb alone, for example STATUS.
         > ADD: www.example.com

@@ -183,7 +183,7 @@ def test_one_bad_line_refuses_the_whole_and_says_which(console: Session, node: F
         > ADD: a.example.com 60 A 192.0.2.1
         < Read line into resource record a.example.com. 60 A 192.0.2.1
         > ADD: b.example.com A 999.2.3.4
-        < Some error prevented parsing line: …999.2.3.4… (line 2 of the transaction)
+        < Some error prevented parsing line: …999.2.3.4… (line 2 of the transaction) …ABORT…
         > COMMIT
         < REFUSED the transaction: nothing changed. line 2: …999.2.3.4…
         > COMMIT

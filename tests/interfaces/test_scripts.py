@@ -194,6 +194,11 @@ class CtlTest(InterfaceTest):
         assert (done.returncode, json.loads(done.stdout)["status"]) == (1, 409)
         assert keys(self.node) == {}
 
+    async def test_the_summary_of_a_script_is_not_on_standard_output(self) -> None:
+        lines = [ONE, BAD, *[TWO] * 8]
+        _, out, err = await in_thread(lambda: ctl(self.folder, "-", lines=lines))
+        assert f"2: {BAD}" in err and BAD not in out
+
     async def test_begin_with_an_option_is_refused_as_a_call_of_its_own(self) -> None:
         for words in (["BEGIN", "dry-run"], ["begin;"], ["START", "TRANSACTION"]):
             assert (await in_thread(ctl, self.folder, *words))[0] == 1

@@ -196,6 +196,18 @@ async def list_wanted(call: Call[ShowHistory]) -> messages.Revisions:
     return await list_history(Call(call.api, call.actor, query=query), may_be_name=True)
 
 
+@form(
+    UNDO,
+    "",
+    "reverse the last change made at this console; repeat it to go further back",
+    example="UNDO",
+    writes=(*NAMES, FORCE),
+)
+def undo_last() -> Invocation:
+    """Leave the action to the console session, which knows its changes."""
+    return Invocation()
+
+
 @form(UNDO, "REVISION", "reverse one change", example="UNDO 42", writes=(*NAMES, FORCE))
 def undo_revision(revision: Revision) -> Invocation:
     return Invocation(undo, body=Undo(revision), subject=f"UNDO {revision}")
@@ -214,7 +226,7 @@ def bring_back(zone: PastZone, moment: Moment) -> Invocation:
 
 @form(UNDO, "WORD", writes=(*NAMES, FORCE))
 def undo_other(word: PastZone) -> Invocation:
-    """Explain a line such as ``UNDO last``, which is rarely a zone without its time."""
+    """Explain a line such as ``UNDO all``, which is rarely a zone without its time."""
     raise _not_a_revision(name_text(word).removesuffix("."))
 
 

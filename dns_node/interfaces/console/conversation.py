@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 
+from dns_node.interfaces.console.undo_stack import UndoStack
 from dns_node.service.actions.progress import Progress
 from dns_node.service.actions.results import Change
 from dns_node.service.changes.request import NO_OPTIONS, Actor, Options
@@ -57,3 +58,11 @@ class Conversation:
     """The interface whose verbs are available, if it is not the actor's."""
     terminal: Terminal | None = None
     """None if replies go to a file or a pipe, where they are neither wrapped nor coloured."""
+    reading: str = ""
+    """The most recent line in regular words, if it was written with synonyms."""
+    undo_stack: UndoStack = field(default_factory=UndoStack)
+
+    @property
+    def has_failed_transaction(self) -> bool:
+        """Whether a transaction is open that can no longer be committed."""
+        return self.transaction is not None and bool(self.transaction.problems)

@@ -15,8 +15,8 @@ The protocol is one JSON object per line. Requests:
 - ``"end": true`` marks the end of a script inside a transaction, and returns the resulting error.
 
 The node replies with ``{"text": …}`` for each output line, then ``{"exit": 0|1|2}``, which includes
-``"protocol"``, and ``"transaction": true`` while a transaction is open. If requested,
-``{"progress": …}`` is sent every few seconds until then.
+``"protocol"``, and ``"transaction": true`` while a transaction is open, with ``"failed": true``
+once it has failed. If requested, ``{"progress": …}`` is sent every few seconds until then.
 
 This module imports nothing heavy, so that it starts quickly.
 """
@@ -33,6 +33,7 @@ from typing import Any, NamedTuple, TextIO
 from dns_node.diagnostics.printable import say
 from dns_node.interfaces.console.ctl_output import Output
 from dns_node.interfaces.console.ctl_words import find_flag, join_words, with_options
+from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.system.unix_socket import path_to_connect
 
@@ -54,6 +55,7 @@ class _Outcome(NamedTuple):
     is_in_transaction: bool = False
     is_answered: bool = True
     protocol: int = 1
+    has_failed_transaction: bool = False
 
 
 def run_ctl(
@@ -104,6 +106,7 @@ class _Client:
         self._link, self._replies, self._output = link, replies, output
         self.options = tuple(dict.fromkeys(options))
         self.last = _Outcome(DONE)
+        self._failed = FailedLines()
 
     def run_command(self, words: Sequence[str]) -> int:
         """Run the verb and the shell arguments in *words*; return the exit status."""
@@ -125,12 +128,19 @@ class _Client:
             if request is None:
                 return max(worst, REFUSED)
             worst = max(worst, self._run({**request, "typed": is_typed}))
+            self._failed.note(line, has_failed=self.last.exit_status != DONE)
             if not self.last.is_answered:
                 break
         if self.last.is_in_transaction:
             self._run({"line": "", "end": True})
             worst = max(worst, REFUSED)
+        self.summarize()
         return worst
+
+    def summarize(self) -> None:
+        """Name the lines that have failed since the last summary, on standard error."""
+        for line in self._failed.take_summary():
+            say(line, self._output.err)
 
     def _request_for(self, line: str, arguments: Sequence[str]) -> dict[str, Any] | None:
         """Return the request for a line, or print why the node would misread it and return None."""
@@ -153,7 +163,12 @@ class _Client:
             for reply in _replies(self._link, self._replies, request):
                 if "exit" in reply:
                     is_open, protocol = bool(reply.get("transaction")), reply.get("protocol", 1)
-                    self.last = _Outcome(int(reply["exit"]), is_open, protocol=protocol)
+                    self.last = _Outcome(
+                        int(reply["exit"]),
+                        is_open,
+                        protocol=protocol,
+                        has_failed_transaction=bool(reply.get("failed")),
+                    )
                     break
                 self._output.show(reply)
         except _NoOutcomeError as error:
@@ -172,10 +187,15 @@ def _read_typed_lines(data_dir: str, client: _Client) -> Iterator[tuple[str, boo
     with contextlib.closing(open_reader(partial(completions, data_dir), history)) as reader:
         while True:
             is_typed = reader.is_idle()
+            if is_typed:
+                client.summarize()
+            prompt = prompt_for(
+                name,
+                is_in_transaction=client.last.is_in_transaction,
+                has_failed=client.last.has_failed_transaction,
+            )
             try:
-                line = reader.read(
-                    prompt_for(name, is_in_transaction=client.last.is_in_transaction)
-                )
+                line = reader.read(prompt)
             except KeyboardInterrupt:
                 continue
             except EOFError:

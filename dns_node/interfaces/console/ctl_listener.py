@@ -95,7 +95,11 @@ class ControlProtocol(LineOnlyReceiver):
                 line = self._waiting.pop(0)
                 if len(self._waiting) == QUEUE_MAX // 2:
                     self.transport.resumeProducing()
-                await self._send_in_chunks(await _reply(session, line, self._reporting_progress))
+                reply = await _reply(session, line, self._reporting_progress)
+                if session.talk.reading and session.talk.terminal is None:
+                    self._send_notice(f"# {session.talk.reading}")
+                session.talk.reading = ""
+                await self._send_in_chunks(reply)
         finally:
             self._is_busy = False
 
@@ -118,7 +122,7 @@ class ControlProtocol(LineOnlyReceiver):
         """Send *reply* like `_answer`, but in chunks, so that a long reply does not block the
         reactor."""
         if reply.is_stale:
-            self.transport.write(f"{json.dumps({'text': STALE, 'stderr': True})}\n".encode())
+            self._send_notice(STALE)
         slices, last = Slices(), reply.lines[-LINES_AT_ONCE:]
         for start in range(0, len(reply.lines) - len(last), LINES_AT_ONCE):
             await slices.rest()
@@ -126,10 +130,15 @@ class ControlProtocol(LineOnlyReceiver):
             self.transport.write(_compose_lines(reply.lines[start:end]))
         self._answer(VerbReply(last, reply.exit_status))
 
+    def _send_notice(self, text: str) -> None:
+        self.transport.write(f"{json.dumps({'text': text, 'stderr': True})}\n".encode())
+
     def _answer(self, reply: VerbReply) -> None:
         end: dict[str, Any] = {"exit": reply.exit_status, "protocol": PROTOCOL}
         if self._session is not None and self._session.talk.transaction is not None:
             end["transaction"] = True
+            if self._session.talk.has_failed_transaction:
+                end["failed"] = True
         self.transport.write(_compose_lines(reply.lines) + f"{json.dumps(end)}\n".encode())
 
 

@@ -6,10 +6,21 @@ from itertools import groupby
 from typing import Final
 
 from dns_node.interfaces.console.layout import Heading, wrap
-from dns_node.service.actions.grammar import Form, Keyword, leaves
+from dns_node.service.actions.grammar import Form
 from dns_node.service.actions.verb import Topic, Verb
 
 COLUMNS: Final = 79
+ALL: Final = "all"
+_FIRST_LINES: Final = (
+    ("ADD: www.example.com A 192.0.2.1", "add a record; REMOVE: removes one"),
+    ("SEARCH www", "find records"),
+    ("UNDO", "reverse your last change"),
+    ("SETUP", "block ads, host zones, or import a server"),
+)
+_FOOTER: Final = (
+    "HELP VERB shows forms and examples; HELP WORD searches. Tab completes words.",
+    "Verbs can be in lower case. Add dry-run to a change to see what it would do.",
+)
 _MATCHES_MAX: Final = 12
 _OPTIONS: Final = {
     "dry-run": ("dry-run", "show what would change, and change nothing"),
@@ -23,12 +34,20 @@ _OPTIONS: Final = {
 
 
 def overview(verbs: Collection[Verb]) -> Iterator[str]:
-    """Yield the list of *verbs*, grouped by task."""
+    """Yield some examples and the names of *verbs*, which together fit on one screen."""
+    yield from (Heading("Examples"), *_two_columns(_FIRST_LINES, 34), Heading("Verbs"))
+    for topic in Topic:
+        names = " ".join(verb.spelling for verb in verbs if verb.topic is topic)
+        yield from _two_columns([(topic.name.capitalize(), names)], 10)
+    yield from ("", f"HELP {ALL} says what each verb does.", *_FOOTER)
+
+
+def all_verbs(verbs: Collection[Verb]) -> Iterator[str]:
+    """Yield *verbs* with their summaries, grouped by task."""
     for topic in Topic:
         if rows := [(verb.spelling, verb.summary) for verb in verbs if verb.topic is topic]:
             yield from (Heading(topic.value), *_two_columns(rows, 15), "")
-    yield "HELP VERB shows forms and examples; HELP WORD searches. Tab completes words."
-    yield "Verbs can be in lower case. Add dry-run to a change to see what it would do."
+    yield from _FOOTER
 
 
 def explain(forms: Sequence[Form], words: Collection[str] = ()) -> Iterator[str]:
@@ -36,7 +55,7 @@ def explain(forms: Sequence[Form], words: Collection[str] = ()) -> Iterator[str]
     have them are shown."""
     verb = forms[0].verb
     taught = [form for form in forms if form.summary] or forms
-    shown = [form for form in taught if not _keywords(form).isdisjoint(words)] or taught
+    shown = [form for form in taught if not form.keywords.isdisjoint(words)] or taught
     yield from _usages(shown)
     if verb.details:
         yield from ("", *_paragraphs(verb.details))
@@ -63,11 +82,6 @@ def search(forms: Iterable[Form], word: str) -> list[str]:
     )
     more = wrap(f"See {', '.join(f'HELP {name}' for name in verbs)}.", COLUMNS)
     return [*_usages(found[:_MATCHES_MAX]), *more] if verbs else []
-
-
-def _keywords(form: Form) -> set[str]:
-    keywords = (each for each in leaves(form.patterns[0]) if isinstance(each, Keyword))
-    return {word for keyword in keywords for word in keyword.spellings}
 
 
 def _usages(forms: Iterable[Form]) -> Iterator[str]:

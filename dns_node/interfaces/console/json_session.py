@@ -57,8 +57,9 @@ class JsonSession(Session):
         invocation = request.invocation.for_json or request.invocation
         if invocation.is_text_only:
             return _quote(await super().run(request))
-        call = self.call_of(replace(request, invocation=invocation))
-        result = await self.invoke(invocation, call)
+        request = replace(request, invocation=invocation)
+        call = self.call_of(request)
+        result = await self.invoke_and_remember(request, call)
         document = _quote(result) if isinstance(result, VerbReply) else document_of(result)
         if isinstance(document, Changed):
             document.notes = [

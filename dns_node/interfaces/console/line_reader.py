@@ -38,8 +38,10 @@ def _is_dumb() -> bool:
     return os.environ.get("TERM", "").lower() in ("dumb", "unknown")
 
 
-def prompt_for(name: str, *, is_in_transaction: bool) -> str:
-    """Return the prompt of the program *name*."""
+def prompt_for(name: str, *, is_in_transaction: bool, has_failed: bool = False) -> str:
+    """Return the prompt of the program *name*. *has_failed* refers to the transaction."""
+    if is_in_transaction and has_failed:
+        return f"{name} (failed transaction)> "
     return f"{name} (transaction)> " if is_in_transaction else f"{name}> "
 
 

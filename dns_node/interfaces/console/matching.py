@@ -6,7 +6,7 @@ incomplete ``ACCOUNT add anna`` is an error, and never a line about an account n
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.suggestions import mistyped_keyword
@@ -25,7 +25,6 @@ from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.tokens import Word
 
 Values = Mapping[str, Any]
-_FORMS_SHOWN_MAX: Final = 8
 
 
 class Stop(NamedTuple):
@@ -161,7 +160,7 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
     closest = [each for each in tried if each.words_left == first.words_left]
     taught = [each for each in closest if each.is_taught] or closest
     expected = [stop.expected for each in taught for stop in each.last_stops()]
-    hint = _usage_hint([each.form for each in taught])
+    hint = _usage_hint(taught)
     if not first.words_left:
         missing = dict.fromkeys(str(each.last_stops()[-1].expected).rstrip(".") for each in taught)
         kinds = (each.kind for each in expected if isinstance(each, Argument))
@@ -173,7 +172,7 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
         return errors[0]  # The word may be the value of the option that is missing.
     keywords = [each.spellings[0] for each in expected if isinstance(each, Keyword)]
     if len(word.text) > 2 and (near := mistyped_keyword(word.text, keywords)):
-        hint = f"Did you mean {near}? {hint}"
+        hint = _correction_hint(taught, word, near)
     elif errors := [stop.error for each in closest for stop in each.last_stops() if stop.error]:
         problem = errors[0].problems[0]
         return errors[0] if problem.hint else bad_line(problem.what, hint)
@@ -184,13 +183,32 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
     return bad_line(f'"{word.text[:40]}" is unexpected.', hint)
 
 
-def _usage_hint(forms: Sequence[Form]) -> str:
-    taught = [form for form in dict.fromkeys(forms) if form.summary]
-    if len(taught) == 1:
-        usage = taught[0].usage
-        examples = [each for each in taught[0].examples if not usage.startswith(each)]
-        return f"Usage: {usage}" + (f", as in: {examples[0]}" if examples else "")
-    if taught:
-        short = (re.sub(r" \[\S+=\S+\]", "", form.usage) for form in taught[:_FORMS_SHOWN_MAX])
-        return f"Usage: {'; '.join(short)} (HELP {taught[0].verb.name} shows more)"
-    return f"HELP {forms[0].verb.name} shows the forms."
+def _correction_hint(tried: Sequence[Attempt], wrong: Word, keyword: str) -> str:
+    """Return the form with *keyword*, and suggest the keyword if it makes the line fit."""
+    words = [Word(keyword, keyword) if each is wrong else each for each in tried[0].words]
+    best = attempts((each.form for each in tried), words)[0]
+    usage = _usage_of(best.form)
+    return usage if best.values is None else f"Did you mean {keyword}? {usage}"
+
+
+def _usage_hint(tried: Sequence[Attempt]) -> str:
+    """Return the nearest form or, if only a subcommand can tell them apart, the subcommands."""
+    taught = [each for each in tried if each.form.summary]
+    more = f"HELP {tried[0].form.verb.name} shows the forms."
+    if not taught:
+        return more
+    if len({each.form for each in taught}) == 1:
+        return _usage_of(taught[0].form)
+    expected = [each.last_stops()[-1].expected for each in taught]
+    for attempt, element in zip(taught, expected, strict=True):
+        if isinstance(element, Argument):
+            return f"{_usage_of(attempt.form)} (HELP {attempt.form.verb.name} shows more)"
+    keywords = dict.fromkeys(each.spellings[0] for each in expected if isinstance(each, Keyword))
+    if not keywords or not taught[0].words_left:
+        return _usage_of(taught[0].form)
+    return f"Expected one of: {', '.join(keywords)}. {more}"
+
+
+def _usage_of(form: Form) -> str:
+    examples = [each for each in form.examples if not form.usage.startswith(each)]
+    return f"Usage: {form.usage}" + (f", as in: {examples[0]}" if examples else "")

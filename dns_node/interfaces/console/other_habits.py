@@ -1,57 +1,43 @@
 """Explains invalid lines that follow the habits of other programs."""
 
+import re
 from collections.abc import Sequence
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError
-from dns_node.service.actions.arguments import TYPE_NAMES
+from dns_node.service.actions.foreign_terms import HINTS
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.tokens import Word
 
-_COLLECTIONS: Final = (
-    "ZONE",
-    "VIEW",
-    "DEVICE",
-    "ACCOUNT",
-    "POOL",
-    "ROUTE",
-    "MEMBER",
-    "LIST",
-    "BLOCK",
-    "LOCAL",
-    "SERVICE",
-)
-_ACTIONS: Final = {
-    "ADD": "add",
-    "REMOVE": "remove",
-    "DROP": "remove",
-    "SHOW": "show",
-    "LIST": "list",
-}
 _HINTS: Final = (
-    ("CACHE", "clear flush purge", "To empty the caches, write: FLUSH all"),
-    ("FLUSH", "cache caches", "To empty the caches, write: FLUSH all"),
-    ("UPSTREAMS", "add remove set", "They are a setting; see: HELP recursion.upstreams"),
-    ("ZONE", "slave secondary", "For a secondary zone, see: HELP transfers.secondaries"),
+    ("UPSTREAMS", r"add|remove|set|[\d.]+", "They are a setting; see: HELP recursion.upstreams"),
+    ("ZONE", "slave|secondary", HINTS["secondary"]),
     ("ZONE", "forward", "To forward a domain, see: HELP ROUTE"),
-    ("DNSSEC", "enable sign", "Write: DNSSEC ZONE on"),
-    ("DNSSEC", "disable unsign", "Write: DNSSEC ZONE off"),
-    ("BLOCKING", "disable enable unpause", "Use BLOCKING pause [for TIME], or BLOCKING resume."),
-    ("EXPORT", ">", "To save it, run this in a shell: dns-node ctl EXPORT ZONE > FILE"),
+    ("ZONE", "reload", HINTS["reconfig"]),
+    ("ZONE", "rename|copy|clone", HINTS["copy"]),
+    ("ZONE", "edit", HINTS["edit"]),
+    ("ZONE", "notify", HINTS["notify"]),
+    ("LOCAL", "rename|mv", "Use LOCAL add for the new name, then LOCAL remove for the old one."),
+    ("LIST", "keys?", HINTS["key"]),
+    ("QUERIES", "on|off|enable|disable", "The log is a setting; see: HELP logging.keep_queries"),
+    ("REMOVE", "-rf?", "ZONE remove deletes a whole zone; for records, see HELP REMOVE."),
+    ("WHY", "[@+].+", "Run dig in a shell. Here, WHY NAME [TYPE] shows this node's answer."),
+    ("EXPORT", ">.*", "To save it, run this in a shell: dns-node ctl EXPORT ZONE > FILE"),
 )
-"""A verb, words that it does not take, and what to do instead."""
+"""A verb, a pattern for words that it does not take, and what to do instead."""
+_JOINED_FIELDS: Final = re.compile(r"[\w*.-]+\.[a-z]+\.?[:=,|]\S+", re.IGNORECASE)
 
 
 def explain_habit(verb_name: str, words: Sequence[Word]) -> InputError | None:
     """Return a better error for an invalid line with *words* after its verb, or None."""
-    texts = [word.raw.lower().rstrip(";") for word in words]
-    is_record = any(text.upper() in TYPE_NAMES for text in texts[1:])
-    if texts and verb_name in _ACTIONS and not is_record:
-        noun = texts[0].upper().removesuffix("S")
-        if noun in _COLLECTIONS and noun != verb_name:
-            action = "list" if verb_name == "SHOW" and not texts[1:] else _ACTIONS[verb_name]
-            return bad_line(f'"{texts[0]}" is unexpected.', f"Use: {noun} {action}")
-    for name, foreign, hint in _HINTS:
-        if name == verb_name and (found := [text for text in texts if text in foreign.split()]):
-            return bad_line(f'"{found[0]}" is unexpected.', hint)
+    texts = [word.raw.lower().rstrip(";") for word in words if not word.raw.startswith("--")]
+    is_record = verb_name in ("ADD", "REMOVE", "REPLACE")
+    if is_record and len(texts) == 1 and _JOINED_FIELDS.fullmatch(texts[0]):
+        hint = f"For example: {verb_name}: www.example.com A 192.0.2.1"
+        return bad_line("spaces must separate the name, the type and the data.", hint)
+    if "|" in texts and not is_record:
+        return bad_line("the console has no pipes.", "Use SEARCH, or dns-node ctl in a shell.")
+    for name, pattern, hint in _HINTS:
+        if name == verb_name and (found := [text for text in texts if re.fullmatch(pattern, text)]):
+            return bad_line(f'"{found[0][:40]}" is unexpected.', hint)
     return None

@@ -4,6 +4,7 @@ import inspect
 import logging
 import re
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -15,9 +16,12 @@ from dns_node.cluster.operations.records import Add, Replace
 from dns_node.config.cluster_settings import LARGE_TEXT_MAX
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.history.verbs import undo
+from dns_node.interfaces.console import help
 from dns_node.interfaces.console.conversation import Conversation, Transaction
+from dns_node.interfaces.console.history_file import may_hold_secret
 from dns_node.interfaces.console.layout import lay_out
-from dns_node.interfaces.console.transaction_lines import is_meant_as_begin
+from dns_node.interfaces.console.transaction_lines import change_to_collect, is_meant_as_begin
 from dns_node.interfaces.console.verb_table import SETTINGS, Request, verb_table
 from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.endpoint import Call
@@ -37,7 +41,7 @@ from dns_node.service.actions.replies import (
 from dns_node.service.actions.results import Change, options_of, submit
 from dns_node.service.actions.verb import Invocation
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
-from dns_node.service.changes.request import Edits
+from dns_node.service.changes.request import Edits, Undo
 from dns_node.service.slices import Slices
 
 LINE_SIZE_OCTETS_MAX = 64 * 1024
@@ -49,6 +53,7 @@ TRANSACTION_LINES_MAX = 100_000
 LINES_AT_ONCE = 100
 """Number of reply lines that are formatted before the session may yield to the reactor."""
 _NO_TRANSACTION = "There is no transaction; BEGIN starts one."
+_HAS_FAILED = "The transaction has failed: end it with ABORT, and begin again."
 _log = logging.getLogger("dns_node.control")
 
 
@@ -112,7 +117,7 @@ class Session:
         invocation = request.invocation
         call = self.call_of(request)
         try:
-            result = await self.invoke(invocation, call)
+            result = await self.invoke_and_remember(request, call)
         except Exception as error:
             explain = invocation.explain
             if explain is not None and (reply := explain(error, call)) is not None:
@@ -149,6 +154,27 @@ class Session:
         """Call the action that *invocation* names with *call*, and return its result."""
         assert invocation.action is not None
         return await self.table.bind(invocation.action, self.talk.features)(call)
+
+    async def invoke_and_remember(self, request: Request, call: Call) -> Any:
+        """Like `invoke`, but a change is remembered for UNDO."""
+        invocation = request.invocation
+        is_own = invocation.action in (self._begin, self._abort, self._undo_last, _return_body)
+        if is_own or not request.form.is_write or request.options.is_dry_run:
+            return await self.invoke(invocation, call)
+        before = self._revision()
+        note = partial(self.talk.undo_stack.note, request.verb.name)
+        try:
+            result = await self.invoke(invocation, call)
+        except Exception as error:
+            note(error, has_store_changed=self._revision() != before)
+            raise
+        note(result, has_store_changed=self._revision() != before)
+        return result
+
+    def _revision(self) -> int | None:
+        with suppress(StoreError):
+            return self.talk.api.store.shared_snapshot().revision()
+        return None
 
     async def explain(self, line: str, error: Exception) -> VerbReply:
         """Return the reply to a *line* that ended in *error*."""
@@ -193,7 +219,20 @@ class Session:
                 raise StoreError(" ".join(refusal.reasons))
             if self.talk.api.settings.default_ttl_s != default_ttl_s:
                 request = self._parse(line, arguments) or request
-        return await self._run(request)
+        reply = await self._run(request)
+        if self.talk.is_silent:
+            return reply
+        self.talk.reading = "" if may_hold_secret(request.reading) else request.reading
+        if request.reading and self.talk.terminal is not None:
+            return structs.replace(reply, lines=(f"# {request.reading}", *reply.lines))
+        has_found_nothing = request.verb.name == "SHOW" and reply.exit_status != DONE
+        if (
+            has_found_nothing
+            and not request.reading
+            and (meant := self.table.other_meaning(line, arguments))
+        ):
+            return structs.replace(reply, lines=(*reply.lines, f"Did you mean: {meant}"))
+        return reply
 
     async def _answer_in_transaction(
         self, line: str, arguments: Sequence[str], transaction: Transaction
@@ -210,7 +249,8 @@ class Session:
             reason = _one_line(error) if isinstance(error, DnsNodeError) else "internal error"
             transaction.problems.append(f"line {transaction.lines}: {reason}")
             if isinstance(error, DnsNodeError):
-                raise bad_line(f"{reason} (line {transaction.lines} of the transaction)") from None
+                what = f"{reason} (line {transaction.lines} of the transaction)"
+                raise bad_line(what, _HAS_FAILED) from None
             raise
         return await self._finish(request, transaction)
 
@@ -231,22 +271,13 @@ class Session:
         return reply
 
     async def _collect(self, request: Request, transaction: Transaction) -> VerbReply:
-        verb, change = request.verb, request.invocation.body
-        if verb.name == "BEGIN":
-            raise bad_line("a transaction has begun already.", "COMMIT or ABORT ends it.")
-        if _is_session_dry_run(request):
-            return await self._run(request)
-        if verb.name == "QUIT":
+        if request.verb.name == "QUIT" and not request.options.is_dry_run:
             reply = await self._run(request)
             ended = await self.end()
             return VerbReply((*ended.lines, *reply.lines), ended.exit_status, reply.is_quit)
-        if not verb.is_collected or not isinstance(change, Change):
-            if request.changes_cluster:
-                raise bad_line(f"{verb.name} can't be part of a transaction.",
-                               "End it with ABORT, then repeat this line.")  # fmt: skip
+        change = change_to_collect(request)
+        if change is None:
             return await self._run(request)
-        if request.given:
-            raise bad_line("options apply to the whole transaction; give them at COMMIT or BEGIN.")
         if len(transaction.changes) >= TRANSACTION_LINES_MAX:
             raise bad_line(f"a transaction has {TRANSACTION_LINES_MAX} changes at most.")
         transaction.lines += 1
@@ -255,6 +286,8 @@ class Session:
         if self.talk.is_silent:
             transaction.warnings += warnings
             return VerbReply()
+        if transaction.problems:
+            return VerbReply((f"Skipped. {_HAS_FAILED}",))
         return VerbReply((*self._echo(change), *(f"warning: {each}" for each in warnings)))
 
     def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
@@ -287,6 +320,10 @@ class Session:
                 invocation = self._take_transaction(request)
             case "ABORT":
                 invocation = Invocation(self._abort)
+            case "UNDO" if request.invocation.action is None:
+                invocation = Invocation(
+                    self._undo_last, query=self.talk.undo_stack.last, render=_render_undo
+                )
             case "HELP":
                 invocation = structs.replace(request.invocation, action=self._help)
             case "QUIT":
@@ -344,18 +381,28 @@ class Session:
             (f"OK transaction of {transaction.lines} lines forgotten, nothing changed",)
         )
 
+    async def _undo_last(self, call: Call[int | None, Any]) -> Answer:
+        stack = self.talk.undo_stack
+        if call.query is None:
+            raise stack.refusal()
+        answer = await undo(structs.replace(call, body=Undo(call.query)))
+        if isinstance(answer, Done) and not options_of(call).is_dry_run:
+            stack.pop()
+        return answer
+
     async def _help(self, call: Call[object, tuple[str, ...]]) -> VerbReply:
         """Explain a verb, else a setting, else list the forms that mention the word."""
         name, *words = call.body or ("",)
-        is_foreign = name.lower() in foreign_terms.HINTS
-        if name and not is_foreign and name.rstrip(":").upper() not in self.table.verbs:
+        is_topic = name.lower() in (help.ALL, *foreign_terms.HINTS)
+        if name and not is_topic and name.rstrip(":").upper() not in self.table.verbs:
             try:
                 request = self.table.parse(SETTINGS, arguments=[name])
             except InputError:
                 if re.search(r"\w[._]\w", name):
                     raise
             else:
-                if request and request.verb.name == SETTINGS and not request.form.is_write:
+                is_setting = request and request.verb.name == SETTINGS and not request.reading
+                if request and is_setting and not request.form.is_write:
                     return await Session.run(self, request)
         return VerbReply(tuple(self.table.help_lines(name or None, *words)))
 
@@ -373,6 +420,14 @@ class Session:
         if self.talk.is_silent or not is_made:
             return []
         return [_confirmation(each.edit) for each in changes if each.legacy]
+
+
+def _render_undo(answer: Answer, call: Call[int | None, Any]) -> VerbReply:
+    reply = reply_to(answer, f"UNDO {call.query}", options_of(call))
+    if not isinstance(answer, Done):
+        return reply
+    note = Detail(f"note: this is UNDO {call.query}")
+    return VerbReply((*reply.lines[:-1], note, reply.lines[-1]))
 
 
 def _confirmation(edit: Operation) -> str:

@@ -1,12 +1,15 @@
-"""Recognizes lines that are meant to begin a transaction, and lines that end one."""
+"""Recognizes lines that are meant to begin a transaction, and lines that end or fail one."""
 
 import re
 import unicodedata
+from contextlib import suppress
 from difflib import get_close_matches
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError
-from dns_node.interfaces.console.verb_table import VerbTable
+from dns_node.interfaces.console.verb_table import Request, VerbTable
+from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.results import Change
 
 _OPENERS: Final = ("BEGIN", "TRANSACTION")
 _OTHER_OPENERS: Final = frozenset({"START", "OPEN", "TX", "TXN", "TRAN", "TRX", "MULTI", "ATOMIC",
@@ -24,20 +27,41 @@ def is_meant_as_begin(table: VerbTable, line: str) -> bool:
     Errs towards true: a false positive only holds back some changes, whereas a false negative could
     apply half a transaction.
     """
+    with suppress(InputError):
+        request = table.parse(line)
+        return request is not None and request.verb.name == "BEGIN"
     text = line.strip()[:_CHARACTERS_MAX]
     try:
         verb = table.verb_of(text)
     except InputError:
         return _resembles_begin(text)
-    return verb is not None and verb.name == "BEGIN" and not _asks_for_help(table, line)
+    return verb is not None and verb.name == "BEGIN"
 
 
-def _asks_for_help(table: VerbTable, line: str) -> bool:
+def change_to_collect(request: Request) -> Change | None:
+    """Return the change that *request* adds to a transaction, or None if it runs at once. Raises
+    InputError if it is not allowed in a transaction."""
+    verb, change = request.verb, request.invocation.body
+    if verb.name == "BEGIN":
+        raise bad_line("a transaction has begun already.")
+    if verb.is_collected and isinstance(change, Change):
+        if request.given:
+            raise bad_line("options apply to the whole transaction; give them at COMMIT or BEGIN.")
+        return change
+    if request.changes_cluster and verb.name not in ("COMMIT", "ABORT", "QUIT"):
+        raise bad_line(f"{verb.name} can't be part of a transaction.")
+    return None
+
+
+def fails_transaction(table: VerbTable, line: str, *, is_first: bool = False) -> bool:
+    """Return whether *line* has a mistake that makes its transaction fail."""
     try:
         request = table.parse(line)
+        if request is not None and not is_first:
+            change_to_collect(request)
     except InputError:
-        return False
-    return request is not None and request.verb.name == "HELP"
+        return True
+    return False
 
 
 def ends_transaction(table: VerbTable, line: str) -> bool:

@@ -12,7 +12,7 @@ import msgspec
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.suggestions import mistyped_keyword
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
-from dns_node.interfaces.console import help, session_verbs
+from dns_node.interfaces.console import help, session_verbs, synonyms
 from dns_node.interfaces.console.layout import wrap
 from dns_node.interfaces.console.matching import attempts, usage_error
 from dns_node.interfaces.console.other_habits import explain_habit
@@ -20,7 +20,7 @@ from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.grammar import DEFAULT_TTL, Form
 from dns_node.service.actions.options import DRY_RUN, bad_line, options_from
-from dns_node.service.actions.tokens import Word, shell_words, split_line
+from dns_node.service.actions.tokens import Word, quote, raw_text, shell_words, split_line
 from dns_node.service.actions.verb import Invocation, Verb
 from dns_node.service.changes.request import NO_OPTIONS, Options
 from dns_node.service.features import Feature, Features, declarations
@@ -28,40 +28,23 @@ from dns_node.service.features import Feature, Features, declarations
 SETTINGS: Final = "SETTINGS"
 _SESSION: Final = Feature("console", (session_verbs,))
 _ALIASES = {"?": "HELP", "--HELP": "HELP", "-H": "HELP", "EXIT": "QUIT"}
-_SUGGESTIONS = {
-    "DELETE": "REMOVE", "DEL": "REMOVE", "RM": "REMOVE", "CREATE": "ADD or ZONE add",
-    "INSERT": "ADD", "NEW": "ADD or ZONE add", "SET": "REPLACE or SETTINGS",
-    "CHANGE": "REPLACE", "EDIT": "REPLACE", "LS": "ZONE list", "DOMAIN": "ZONE", "GET": "SHOW",
-    "PRINT": "SHOW", "RECORD": "ADD or SHOW", "DIG": "WHY or SHOW", "LOOKUP": "WHY",
-    "NSLOOKUP": "WHY", "RESOLVE": "WHY", "QUERY": "WHY or QUERIES", "NODE": "MEMBER",
-    "CLUSTER": "MEMBER", "JOIN": "MEMBER add", "REVERT": "UNDO", "RESTORE": "UNDO",
-    "CANCEL": "ABORT", "IMPORT": "LOAD", "LOG": "HISTORY or QUERIES",
-    "INFO": "STATUS", "HEALTH": "STATUS", "VERSION": "STATUS", "CONFIG": "SETTINGS",
-    "USER": "ACCOUNT", "TOKEN": "ACCOUNT", "TSIG": "ACCOUNT", "CLIENT": "DEVICE", "GROUP": "VIEW",
-    "FORWARD": "ROUTE", "FORWARDER": "ROUTE or SETTINGS recursion.upstreams", "SIGN": "DNSSEC",
-    "UNSIGN": "DNSSEC", "UNBLOCK": "BLOCK remove or ALLOW add", "WHITELIST": "ALLOW",
-    "DISALLOW": "ALLOW remove or BLOCK add", "UNALLOW": "ALLOW remove", "DENY": "BLOCK",
-    "BLACKLIST": "BLOCK", "BLOCKLIST": "LIST", "ADLIST": "LIST", "PAUSE": "BLOCKING pause",
-    "RESUME": "BLOCKING resume", "UNHIDE": "REMOVE with view=NAME", "UNLOAD": "ZONE remove",
-    "STOP": "QUIT", "CERT": "CERTIFICATE", "UPDATE": "ADD, REMOVE or REPLACE",
-    "BEDTIME": "BLOCKING schedule", "START": "BEGIN", "TRANSACTION": "BEGIN",
-    "DISABLE": "BLOCKING pause or LIST disable", "ENABLE": "BLOCKING resume or LIST enable",
-    "ROLLBACK": "ABORT (for an open transaction) or UNDO (for an applied change)",
-}  # fmt: skip
-"""Maps verbs familiar from other tools to the equivalent verb here, for suggestions."""
 
 _LINE = re.compile(r"[\s\ufeff\u200b\u2060]*+([^\s:]+)[ \t]*:?(.*)", re.DOTALL)
 """Splits off the verb, skipping invisible characters left by concatenated files or pasted text."""
+_RECORD_VERB = re.compile(r"\W*+(?:add|remove)\s*:", re.IGNORECASE)
+"""With their colon, these verbs announce a record, so they never add or delete anything else."""
 _BLANK = re.compile(r"[\s\ufeff\u200b\u2060]*")
 
 
 class Request(msgspec.Struct, frozen=True):
-    """A parsed console command. *given* names the options that were set explicitly."""
+    """A parsed console command. *given* names the options that were set explicitly.
+    *reading* is the line in regular words, if it was written with synonyms."""
 
     form: Form
     invocation: Invocation
     options: Options = NO_OPTIONS
     given: tuple[str, ...] = ()
+    reading: str = ""
 
     @property
     def verb(self) -> Verb:
@@ -98,43 +81,50 @@ class VerbTable:
         """Return the names of the verbs that work at *interface*."""
         return [name for name, verb in self.verbs.items() if interface in verb.interfaces]
 
+    @functools.cached_property
+    def _keywords(self) -> dict[str, set[str]]:
+        return {
+            name: {word for form in forms for word in form.keywords}
+            for name, forms in self.forms.items()
+        }
+
     def find(self, name: str) -> Verb:
         """Return the verb *name*, ignoring case. Raises InputError with a suggestion if it is
         unknown."""
-        word = name.upper()[:40]
-        verb = self.verbs.get(_ALIASES.get(word, word))
-        if verb is not None:
-            return verb
-        near = self._suggest(word.rstrip(";"))
-        hint = f"Did you mean {near}? " * bool(near) + "HELP lists the verbs."
-        if word in ("CTL", "DNS-NODE", "./DNS-NODE"):
+        verb = self._lookup(name)
+        if verb is None:
+            raise self._unknown_verb([Word(name, name)])
+        return verb
+
+    def _lookup(self, name: str) -> Verb | None:
+        word = name.upper().removesuffix(":")
+        return self.verbs.get(_ALIASES.get(word, word))
+
+    def _unknown_verb(self, words: Sequence[Word]) -> InputError:
+        name = words[0].raw[:40]
+        word = name.upper().rstrip(";")
+        hint = "HELP lists the verbs."
+        if word in ("CTL", "DNS-NODE", "./DNS-NODE", "SUDO"):
             hint = "This is the console already: type the verb alone, for example STATUS."
-        elif word.lower() in foreign_terms.HINTS:
-            hint = foreign_terms.HINTS[word.lower()]
-        elif word.startswith((";", "//", "--", "/*")):
+        elif known := foreign_terms.hint_for(word):
+            return bad_line(f'"{name}" works differently here.', known)
+        elif name.startswith((";", "//", "--", "/*")):
             hint = "A comment begins with #."
-        elif word.rstrip(";") in self.verbs:
-            hint = f"Write {word.rstrip(';')} without a semicolon."
+        elif word in self.verbs:
+            hint = f"Write {word} without a semicolon."
         elif "." in word:
             hint = "To add a record, write: ADD: www.example.com A 192.0.2.1"
-        raise bad_line(f'"{name[:40]}" is not a verb.', hint)
-
-    def _suggest(self, word: str) -> str:
-        if known := _SUGGESTIONS.get(word) or _SUGGESTIONS.get(word.removesuffix("S")):
-            return known
-        return mistyped_keyword(word, self.verbs)
+        elif near := synonyms.verb_for(word):
+            hint = f"See HELP {near}."
+        elif near := mistyped_keyword(word, self.verbs):
+            is_valid = self._is_valid([Word(near, near), *words[1:]])
+            hint = f"Did you mean {near}? {hint}" if is_valid else f"See HELP {near}, or HELP."
+        return bad_line(f'"{name}" is not a verb.', hint)
 
     def verb_of(self, line: str) -> Verb | None:
         """Return the verb of *line*; None for a blank line or a comment.  Raises InputError."""
-        return self._split_verb(line)[0]
-
-    def _split_verb(self, line: str) -> tuple[Verb | None, str]:
-        match = _LINE.match(line)
-        if match is None and not _BLANK.fullmatch(line):
-            raise bad_line(f'"{line.strip()[:40]}" is not a verb.', "HELP lists the verbs.")
-        if match is None or match[1].startswith("#"):
-            return None, ""
-        return self.find(match[1]), match[2]
+        words = _split(line)
+        return self.find(words[0].raw) if words else None
 
     def parse(
         self, line: str, default_ttl_s: int = 3600, arguments: Sequence[str] = ()
@@ -145,21 +135,79 @@ class VerbTable:
         a single problem, if the line is invalid. *arguments* are shell arguments that follow
         *line*.
         """
-        verb, rest = self._split_verb(line)
-        if verb is None:
+        words = _split(line, arguments)
+        if not words:
             return None
-        if not verb.has_data and (why := describe_invalid_utf8(" ".join((line, *arguments)))):
-            raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
-        words = [*split_line(rest), *shell_words(arguments)]
         try:
-            return self._match(verb, words, default_ttl_s)
+            return self._parse_words(words, default_ttl_s)
+        except InputError as raised:
+            error = raised
+        try:
+            request = self._parse_synonyms(words, default_ttl_s)
+        except InputError as raised:
+            request = None
+            error = raised
+        if request is not None:
+            if _RECORD_VERB.match(line) and not request.verb.has_data:
+                raise _uncertain(request.reading)
+            return request
+        text = line.rstrip()
+        if not arguments and text.endswith(";") and self._is_valid(_split(text[:-1])):
+            if meant := self.other_meaning(text[:-1]):
+                raise bad_line('";" is unexpected.', f"Without the final semicolon, write: {meant}")
+            raise bad_line('";" is unexpected.', "Leave out the final semicolon.")
+        if meant := self._valid_guesses(words):
+            raise _uncertain(meant)
+        raise error
+
+    def other_meaning(self, line: str, arguments: Sequence[str] = ()) -> str:
+        """Return what else a valid *line* can mean, or ''. For example, ``SHOW users`` asks for the
+        records of the name ``users``, but may be meant as ``ACCOUNT list``."""
+        words = _split(line, arguments)
+        with suppress(InputError):
+            if request := self._parse_synonyms(words):
+                return request.reading
+        return self._valid_guesses(words)
+
+    def _parse_words(self, words: Sequence[Word], default_ttl_s: int = 3600) -> Request:
+        verb = self._lookup(words[0].raw)
+        if verb is None:
+            raise self._unknown_verb(words)
+        if not verb.has_data and (why := describe_invalid_utf8(raw_text(words))):
+            raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
+        try:
+            return self._match(verb, words[1:], default_ttl_s)
         except InputError as error:
-            better = explain_habit(verb.name, words)
-            if better is None and not arguments and rest.rstrip().endswith(";"):
-                with suppress(InputError):
-                    self._match(verb, [*split_line(rest.rstrip()[:-1])], default_ttl_s)
-                    better = bad_line('";" is unexpected.', "Leave out the final semicolon.")
-            raise better or error from None
+            raise explain_habit(verb.name, words[1:]) or error from None
+
+    def _parse_synonyms(self, words: Sequence[Word], default_ttl_s: int = 3600) -> Request | None:
+        """Return the first valid reading of *words*, or None if they have no synonyms. If no
+        reading is valid, raises the InputError of the first one."""
+        errors = []
+        for reading in synonyms.readings(words, self._keywords):
+            try:
+                request = self._parse_words(reading.words, default_ttl_s)
+            except InputError as error:
+                errors.append(error)
+                continue
+            if reading.may_write or not request.form.is_write:
+                return msgspec.structs.replace(request, reading=_compose(reading.words))
+        if errors:
+            raise errors[0]
+        return None
+
+    def _valid_guesses(self, words: Sequence[Word]) -> str:
+        return ", or ".join(map(_compose, filter(self._is_valid, synonyms.guesses(words))))
+
+    def _is_valid(self, words: Sequence[Word]) -> bool:
+        if not words:
+            return False
+        with suppress(InputError):
+            self._parse_words(words)
+            return True
+        with suppress(InputError):
+            return self._parse_synonyms(words) is not None
+        return False
 
     def _match(self, verb: Verb, words: Sequence[Word], default_ttl_s: int) -> Request:
         tried = attempts(self.forms[verb.name], words)
@@ -184,10 +232,12 @@ class VerbTable:
         of a search for *name*. Raises InputError if nothing is found."""
         if name is None:
             return list(help.overview(self.verbs.values()))
-        if hint := foreign_terms.HINTS.get(name.lower()):
+        if name.lower() == help.ALL:
+            return list(help.all_verbs(self.verbs.values()))
+        if self._lookup(name) is None and (hint := foreign_terms.hint_for(name)):
             return list(wrap(hint, help.COLUMNS))
         try:
-            verb = self.find(name.rstrip(":"))
+            verb = self._lookup(name) or self.find(synonyms.verb_for(name) or name)
         except InputError:
             forms = (form for each in self.verbs for form in self.forms[each])
             if found := help.search(forms, name[:40]):
@@ -196,6 +246,25 @@ class VerbTable:
         if verb.topic is None:  # An older verb, such as ZONES or REMOVE-MEMBER.
             verb = self.verbs.get(verb.name.rpartition("-")[2].removesuffix("S"), verb)
         return list(help.explain(self.forms[verb.name], {word.lower() for word in words}))
+
+
+def _split(line: str, arguments: Sequence[str] = ()) -> list[Word]:
+    """Return the first word of *line* without its colon, and the others; [] if there is nothing to
+    run."""
+    match = _LINE.match(line)
+    if match is None and not _BLANK.fullmatch(line):
+        raise bad_line(f'"{line.strip()[:40]}" is not a verb.', "HELP lists the verbs.")
+    if match is None or match[1].startswith("#"):
+        return []
+    return [Word(match[1], match[1]), *split_line(f" {match[2]}"), *shell_words(arguments)]
+
+
+def _uncertain(meant: str) -> InputError:
+    return bad_line("this line was not run.", f"Did you mean: {meant}")
+
+
+def _compose(words: Sequence[Word]) -> str:
+    return " ".join(quote(word.text) if word.is_from_shell else word.raw for word in words)
 
 
 @functools.cache

@@ -165,6 +165,14 @@ class Form:
         return tuple(tuple(self._elements(each)) for each in parts)
 
     @cached_property
+    def keywords(self) -> frozenset[str]:
+        """The keywords of all patterns, in every spelling."""
+        elements = (each for pattern in self.patterns for each in leaves(pattern))
+        return frozenset(
+            word for each in elements if isinstance(each, Keyword) for word in each.spellings
+        )
+
+    @cached_property
     def options(self) -> dict[str, Option]:
         """The form's own options, by name."""
         return {
