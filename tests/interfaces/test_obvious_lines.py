@@ -67,7 +67,7 @@ def test_a_valid_line_is_not_read_as_a_synonym(line):
 @pytest.mark.parametrize("line", [
     "delete a.example", "rm -rf a.example", "REMOVE: zone a.example", "ADD client 192.0.2.1",
     "ADD block A b.example", "user revoke viewer", "flushall", "update a.example A 192.0.2.1",
-    "drops a.example", "token delete anna",
+    "drops a.example", "token delete anna", "REMOVE node 192.0.2.1", "ADD client A 192.0.2.0/24",
 ])  # fmt: skip
 def test_an_ambiguous_change_is_not_guessed(line):
     with pytest.raises(InputError):
