@@ -109,12 +109,23 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
         setting.shape.read(raw, setting.name, reading)
     if reading.problems:
         raise InputError(reading.problems)
+    if reading.stored_forms:
+        raw = _with_stored_forms(raw, setting.name, reading)
     stored = json.dumps(raw, separators=(",", ":"))
     if len(stored) > LARGE_OCTETS_MAX:
         what = f"the value takes more than {LARGE_OCTETS_MAX >> 20} MiB."
         hint = "Merge networks that are neighbours." if setting.name == VIEWS else ""
         raise InputError([Problem(setting.name, what, hint)])
     return None if raw == setting.default else stored
+
+
+def _with_stored_forms(value: Any, path: str, reading: ParseContext) -> Any:
+    """Return the JSON *value* at *path* with its durations in the form that older members read."""
+    if isinstance(value, dict):
+        return {key: _with_stored_forms(value[key], f"{path}.{key}", reading) for key in value}
+    if isinstance(value, list):
+        return [_with_stored_forms(item, f"{path}.{at}", reading) for at, item in enumerate(value)]
+    return reading.stored_forms.get(path, value)
 
 
 def is_large(name: str, schema: int) -> bool:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
+from dns_node.config.durations import UNITS_MS, parse_duration
 from dns_node.diagnostics.utf8 import escape_non_ascii
 from dns_node.wire.names import name_text, parse_name, reverse_name, split_instance
 
@@ -27,10 +28,7 @@ _NETWORK_WORDS: Final = {
 _HOST_WORDS: Final = {"": "0.0.0.0", "*": "0.0.0.0", "any": "0.0.0.0", "localhost": "127.0.0.1"}
 _YES: Final = ("true", "yes", "on", "1", "enable", "enabled")
 _NO: Final = ("false", "no", "off", "0", "disable", "disabled", "none", "never")
-_SECONDS: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 604_800}
-_TIME_PART: Final = "([0-9]{1,9})((?:seconds?|secs?|minutes?|mins?|hours?|days?|weeks?|[smhdw]))"
 _TIME_WORDS: Final = {"hourly": "1h", "daily": "1d", "weekly": "1w"}
-_TIME_UNITS: Final = {"seconds": 1, "minutes": 60, "hours": 3600, "days": 86_400}
 _SIZE_UNITS: Final = {"octets": 1, "KiB": 1 << 10, "MiB": 1 << 20}
 _DECORATED_NAME: Final = re.compile(
     r"(?:@@)?\|{0,2}(?:[a-z]+://|\[?/)?(?:\*?\.|~)?(?P<name>[^\s|^$*/\[\]:,!@~]+)"
@@ -159,23 +157,21 @@ def _ascii_label(label: str) -> str:
 
 
 def number_hint(text: str, unit: str) -> str:
-    """Return a hint that converts *text*, such as ``1h`` or ``512M``, to a whole number of *unit*;
+    """Return a hint that converts *text*, such as ``daily`` or ``512M``, to a whole number of *unit*;
     '' if that is not possible."""
     text = text.strip().lower()
     if re.fullmatch("[0-9]{1,18}", text):
         return f"Write {int(text)}, without quotes."
-    amount = seconds_in(text) if unit in _TIME_UNITS else _octets_in(text)
-    size = (_TIME_UNITS | _SIZE_UNITS).get(unit)
+    if unit in UNITS_MS:
+        count = parse_duration(guess_duration(text), unit)
+        return f"Write {count}." if count else ""
+    amount, size = _octets_in(text), _SIZE_UNITS.get(unit)
     return f"Write {amount // size}." if amount and size and amount % size == 0 else ""
 
 
-def seconds_in(text: str) -> int:
-    """Return the seconds in a time such as ``90``, ``1h30m`` or ``2 days``; 0 for other text."""
-    text = _TIME_WORDS.get(text.lower(), text.lower().replace(" ", ""))
-    text += "s" if text[-1:].isdigit() else ""
-    if not re.fullmatch(f"(?:{_TIME_PART})+", text):
-        return 0
-    return sum(int(count) * _SECONDS[unit[0]] for count, unit in re.findall(_TIME_PART, text))
+def guess_duration(text: str) -> str:
+    """Return the duration that other servers mean by ``daily`` or by a number, or ''."""
+    return f"{text}s" if text.isdigit() else _TIME_WORDS.get(text.lower(), "")
 
 
 def _octets_in(text: str) -> int:

@@ -18,6 +18,7 @@ from urllib.parse import urlsplit
 
 from dns_node.config import spellings
 from dns_node.config.address import is_host, lacks_interface, parse_address
+from dns_node.config.durations import UNITS_MS, parse_duration
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 
@@ -43,6 +44,8 @@ class ParseContext:
     problems: list[Problem] = dataclasses.field(default_factory=list)
     warnings: list[Problem] = dataclasses.field(default_factory=list)
     schema: int = 1
+    stored_forms: dict[str, int | str] = dataclasses.field(default_factory=dict)
+    """The durations found so far, by JSON path, in the form that every release can read."""
 
     def require_schema(self, schema: int) -> None:
         """Record a value that releases before the store *schema* would ignore. It can only be set
@@ -135,10 +138,16 @@ def refuse_invalid_utf8(value: Any, path: str, reading: ParseContext) -> bool:
 
 
 def whole(least: int, most: int, unit: str = "") -> Shape:
-    """Return the parser for an integer from *least* to *most*, inclusive."""
+    """Return the parser for an integer from *least* to *most*, inclusive. If *unit* is a unit of
+    time, it also reads a duration such as ``1h30m``."""
     expected = f"a whole number{' of ' + unit if unit else ''} from {least} to {most}"
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if isinstance(value, str) and unit in UNITS_MS:
+            count = parse_duration(value, unit)
+            if count is not None and least <= count <= most:
+                reading.stored_forms[path] = count
+                return count
         if isinstance(value, bool) or not isinstance(value, int) or not least <= value <= most:
             hint = spellings.number_hint(value, unit) if isinstance(value, str) else ""
             return _refused(value, expected, path, reading, hint=hint)
@@ -201,30 +210,37 @@ def password() -> Shape:
     return Shape(expected, read, is_literal=True)
 
 
-_UNITS_S = {"m": 60, "h": 3600, "d": 86_400, "w": 604_800}
+_STORED_DURATION = re.compile("[1-9][0-9]{0,3}[mhdw]")
+"""The only form of a `duration` that releases up to 1.1.0 can read."""
 
 
 def duration() -> Shape:
-    """Return the parser for a duration such as ``12h``; the units are m, h, d and w."""
+    """Return the parser for a duration of whole minutes, which it returns as text with one unit."""
     expected = 'a time such as "30m", "12h", "1d" or "2w"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
-        if not isinstance(value, str) or not re.fullmatch("[1-9][0-9]{0,3}[mhdw]", value):
-            return _refused(value, expected, path, reading, hint=_duration_hint(value))
-        return value
+        if stored := _stored_duration(str(value)):
+            reading.stored_forms[path] = stored
+            return stored
+        hint = "It must come to a whole number of minutes, hours, days or weeks, from 1 to 9999."
+        if meant := _stored_duration(spellings.guess_duration(str(value))):
+            hint = f'Write "{meant}".'
+        return _refused(value, expected, path, reading, hint=hint)
 
     return Shape(expected, read)
 
 
-def _duration_hint(value: Any) -> str:
-    seconds = spellings.seconds_in(str(value))
-    fitting = [unit for unit, size in _UNITS_S.items() if seconds and seconds % size == 0]
-    return f'Write "{seconds // _UNITS_S[fitting[-1]]}{fitting[-1]}".' if fitting else ""
+def _stored_duration(text: str) -> str:
+    """Return the duration *text* in the form of `_STORED_DURATION`, or '' if it has none."""
+    converted = (f"{count}{unit}" for unit in "wdhm" if (count := parse_duration(text, unit)))
+    return next(filter(_STORED_DURATION.fullmatch, (text, *converted)), "")
 
 
 def duration_s(text: str) -> int:
     """Convert a validated duration, such as ``12h``, to seconds."""
-    return int(text[:-1]) * _UNITS_S[text[-1]]
+    seconds = parse_duration(text)
+    assert seconds is not None
+    return seconds
 
 
 def host(expected: str = "a host name or an IP address", *, may_be_path: bool = False) -> Shape:

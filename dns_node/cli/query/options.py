@@ -13,6 +13,7 @@ import dns.rdatatype
 import dns.reversename
 
 from dns_node.config.address import parse_address
+from dns_node.config.durations import parse_duration
 from dns_node.wire.edns import UDP_SIZE_OCTETS
 from dns_node.wire.names import dnspython_name
 
@@ -216,9 +217,9 @@ def _seconds(text: str) -> float:
     try:
         found = float(text)
     except ValueError:
-        found = 0.0
+        found = (parse_duration(text, "ms") or 0) / 1000
     if not 0.001 <= found <= 3600:
-        raise UsageError(f"+timeout requires a number of seconds, not {text}")
+        raise UsageError(f"+timeout requires seconds, or a time from 1ms to 1h, not {text}")
     return found
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
+from dns_node.config.durations import parse_duration
 from dns_node.config.spellings import name_hint, reverse_zones
 from dns_node.dns.zone.apex import public_suffix
 from dns_node.dns.zone.record_line import TtlParseError, is_ttl, parse_ttl
@@ -43,10 +44,6 @@ _NOT_IN_HOST: Final = re.compile(r"[:,@?#=<>'\[\]{}|!%&]")
 _ESCAPE: Final = re.compile(r"\\.")
 
 _AUTOMATIC: Final = ("", "auto", "automatic", "default")
-_UNIT: Final = re.compile(
-    r"(?<=\d) ?(?:(s)(?:ec(?:ond)?s?)?|(m)(?:in(?:ute)?s?)?|(h)(?:(?:ou)?rs?)?|(d)(?:ays?)?"
-    r"|(w)(?:eeks?)?)(?![a-z]) ?"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -240,9 +237,11 @@ def _reverse_zone(network: ipaddress.IPv4Network | ipaddress.IPv6Network) -> Wir
 
 
 def _compact_ttl(text: str) -> str:
-    """Return a duration in words, such as ``2 Hours``, in the form of zone files."""
+    """Return a duration in words, such as ``2 Hours``, as a number of seconds. Other text is
+    returned in lower case."""
     words = " ".join(trim(text).lower().split()).replace("1/2 hour", "30m")
-    return _UNIT.sub(lambda unit: "".join(unit.groups("")), words)
+    seconds = parse_duration(words)
+    return words if seconds is None else str(seconds)
 
 
 def is_entered_ttl(text: str) -> bool:

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Annotated, Final
 
+from dns_node.config.durations import parse_duration
 from dns_node.config.schedules import DAYS
 from dns_node.config.views_section import all_block_lists
-from dns_node.dns.zone.record_line import TtlParseError, parse_ttl
 from dns_node.features.blocking.catalog import CATALOG, list_entry, list_label
 from dns_node.features.blocking.requests import DURATION_S_MAX
 from dns_node.features.devices.verbs import device_names
@@ -43,7 +43,7 @@ def _read_names(text: str) -> list[str]:
 
 
 def _hint_for(word: str) -> str:
-    if re.fullmatch(r"([0-9]+[smhdw])+", word):
+    if parse_duration(word) is not None:
         return f"For a time, write: for {word}"
     if word[0].isdigit() or word == "until":
         return "A time is written like: for 2h"
@@ -68,11 +68,8 @@ def _read_duration(text: str) -> int:
         number = text[:9]
         hint = f"Write the time as one word, such as {number}s, {number}m or {number}h."
         raise bad_line(f'"{number}" is not a time.', hint)
-    try:
-        duration_s = parse_ttl(text, DURATION_S_MAX) if text[-1:].isalpha() else 0
-    except TtlParseError:
-        duration_s = 0
-    if not duration_s:
+    duration_s = parse_duration(text)
+    if not duration_s or duration_s > DURATION_S_MAX:
         raise bad_line(f'"{text[:40]}" is not a time like 30s, 5m or 1h30m, of a year at most.')
     return duration_s
 

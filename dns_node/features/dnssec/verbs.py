@@ -1,12 +1,12 @@
 """The DNSSEC console command: signs a zone, or shows its signing status."""
 
-import re
 from collections.abc import Sequence
 from typing import Annotated, Final, Literal
 
 import msgspec
 from msgspec import structs
 
+from dns_node.config.durations import parse_duration
 from dns_node.dns.dnssec.signing import ALGORITHMS, KSK, ZSK
 from dns_node.features.dnssec import actions
 from dns_node.features.dnssec.signing_state import SigningState
@@ -20,7 +20,7 @@ from dns_node.service.actions.verb import Invocation, Topic, Verb, as_parse_erro
 from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.request import FORCE
 from dns_node.service.changes.zone_signing import find_keys
-from dns_node.service.signing.zone_keys import ENDING, time_text
+from dns_node.service.signing.zone_keys import ENDING, LIFETIME_S_MIN, time_text
 from dns_node.wire.names import name_text
 
 DNSSEC: Final = Verb(
@@ -60,16 +60,17 @@ _EFFECTS: Final = {
     "add-key": "publish the key in", "remove-key": "withdraw the key from", "off": "stop signing",
 }  # fmt: skip
 """Describes each order in the reply to a dry run."""
-_UNITS_S: Final = {"s": 1, "h": 3600, "d": 86_400, "w": 7 * 86_400, "y": 365 * 86_400}
-"""The units of a lifetime. There is no ``m``, which could mean minutes or months."""
 
 
 def _read_lifetime_s(text: str) -> int:
     if text.lower() in ("unlimited", "off"):
         return 0
-    if not re.fullmatch("[1-9][0-9]{0,10}[shdwy]", text.lower()):
+    lifetime_s = parse_duration(text)
+    if not lifetime_s:
         raise bad_line(f'"{text[:40]}" is not a lifetime.', "Examples: 90d, 26w, 1y, unlimited.")
-    return int(text[:-1]) * _UNITS_S[text[-1].lower()]
+    if lifetime_s < LIFETIME_S_MIN and text.lower().endswith("m"):
+        raise bad_line("m stands for minutes, not months.", "Write days, such as 180d.")
+    return lifetime_s
 
 
 KeyLifetime = Annotated[int, Kind("TIME", _read_lifetime_s, lambda _: ("90d", "1y", "unlimited"))]

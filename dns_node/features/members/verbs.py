@@ -1,6 +1,5 @@
 """Console commands for cluster members, join tokens and the cluster key."""
 
-import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from time import gmtime, strftime
@@ -16,9 +15,10 @@ from dns_node.config.consistency import advise_voters
 from dns_node.config.load import is_node_id
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.record_line import parse_ttl
+from dns_node.dns.zone.record_line import is_ttl
 from dns_node.features.members import actions
 from dns_node.features.monitoring.status_lines import describe_member
+from dns_node.service.actions.arguments import read_seconds
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Completing, Kind, form
@@ -31,7 +31,6 @@ from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.answer import Done
 from dns_node.service.reading import MemberSummary
 from dns_node.service.shell_commands import ADDRESS
-from dns_node.wire.names import ParseError
 
 MEMBER: Final = Verb(
     "MEMBER",
@@ -90,7 +89,7 @@ def _key_ids(context: Completing) -> list[str]:
 
 
 def _read_new_id(text: str) -> str:
-    if re.fullmatch(r"(?:[0-9]+[smhdw])+", text.lower()):
+    if is_ttl(text) and not text.isdigit():  # Other durations, such as 1y, are valid ids.
         raise bad_line(f'"{text[:40]}" is a time.', f"Write: MEMBER add for {text[:40]}")
     if text.lower() in ("voter", "learner", "witness"):
         raise bad_line(f'"{text}" is a role.', "Give the id of the new node, or none.")
@@ -102,18 +101,11 @@ def _read_new_id(text: str) -> str:
     return text
 
 
-def _read_lifetime(text: str) -> int:
-    try:
-        return parse_ttl(text.lower())
-    except ParseError:
-        raise bad_line(f'"{text[:40]}" is not a time such as 15m, 2h or 7d.') from None
-
-
 Id = Annotated[str, Kind("ID", complete=_member_ids)]
 VoterId = Annotated[str, Kind("ID", complete=_voter_ids)]
 NewId = Annotated[str, Kind("ID", _read_new_id)]
 KeyId = Annotated[str, Kind("ID", complete=_key_ids)]
-Lifetime = Annotated[int, Kind("TIME", _read_lifetime, lambda _: ("15m", "1h", "1d", "7d"))]
+Lifetime = Annotated[int, Kind("TIME", read_seconds, lambda _: ("15m", "1h", "1d", "7d"))]
 Network = Annotated[str, Kind("NETWORK")]
 
 

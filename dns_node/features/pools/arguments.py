@@ -6,6 +6,7 @@ from functools import partial
 from itertools import chain, islice
 from typing import Annotated, Any, Final
 
+from dns_node.config.durations import parse_duration
 from dns_node.dns.zone.pool import canonical_address
 from dns_node.dns.zone.pool_checks import read_target
 from dns_node.dns.zone.pool_choices import POOLS
@@ -16,6 +17,7 @@ from dns_node.service.actions.arguments import (
     owner_names,
     read_name,
     read_number,
+    read_seconds,
     view_names,
 )
 from dns_node.service.actions.grammar import Completing, Kind
@@ -98,16 +100,11 @@ def _read_statuses(text: str) -> tuple[int, ...]:
     return tuple(read_number(each) for each in text.split(",") if each)
 
 
-def _read_seconds(text: str) -> int:
-    if not re.fullmatch("[0-9]{1,9}s?", text):
-        raise bad_line(f'"{text[:40]}" is not a whole number of seconds.')
-    return int(text.removesuffix("s"))
-
-
 def _read_timeout(text: str) -> float:
-    if not re.fullmatch(r"[0-9]{1,9}(\.[0-9]{1,3})?s?", text):
-        raise bad_line(f'timeout="{text[:40]}" is not a number of seconds.')
-    return float(text.removesuffix("s"))
+    timeout_ms = parse_duration(text, "ms", bare_unit="s")
+    if timeout_ms is None:
+        raise bad_line(f'timeout="{text[:40]}" is not a time like 2s or 500ms.')
+    return timeout_ms / 1000
 
 
 def _pool_names(context: Completing) -> Iterator[str]:
@@ -143,5 +140,5 @@ Check = Annotated[Fields, Kind("CHECK", _read_check, lambda _: ("tcp:80", "tcp:4
 """The fields that name the target of a check; there are none for ``check=none``."""
 Statuses = Annotated[tuple[int, ...], Kind("N,N", _read_statuses)]
 Text = Annotated[str, Kind("TEXT")]
-Seconds = Annotated[int, Kind("N", _read_seconds)]
-Timeout = Annotated[float, Kind("N", _read_timeout)]
+Seconds = Annotated[int, Kind("TIME", read_seconds)]
+Timeout = Annotated[float, Kind("TIME", _read_timeout)]

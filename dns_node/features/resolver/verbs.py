@@ -7,7 +7,6 @@ from typing import Annotated, Any, Final
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.features.resolver import actions
 from dns_node.features.resolver.order_rows import orders_in
 from dns_node.features.statistics.queries_verb import Device
@@ -17,6 +16,7 @@ from dns_node.service.actions.arguments import (
     View,
     owner_names,
     read_name,
+    read_seconds,
     read_type,
 )
 from dns_node.service.actions.endpoint import Call
@@ -57,10 +57,7 @@ def _read_client(text: str) -> str:
 
 
 def _read_validity_s(text: str) -> int:
-    try:
-        valid_s = parse_ttl(text)
-    except ParseError:
-        raise bad_line(f'"{text[:40]}" is not a time like 30m, 2h or 1d.') from None
+    valid_s = read_seconds(text)
     if not 1 <= valid_s <= actions.NTA_TTL_S_MAX:
         raise bad_line("a negative trust anchor lasts from a second to a week (7d).")
     return valid_s

@@ -3,7 +3,6 @@
 import codecs
 import contextlib
 import ipaddress
-import re
 from collections.abc import AsyncGenerator
 from datetime import UTC, datetime
 from typing import Annotated, Final
@@ -14,6 +13,7 @@ import msgspec
 from msgspec import Meta, Struct
 
 from dns_node.config.devices_section import Devices
+from dns_node.config.durations import parse_duration
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.devices.names import DeviceNames
@@ -45,7 +45,6 @@ _COLUMNS: Final = (
     "rcode", "answers", "blocked_by", "reason", "answer", "source", "upstream", "duration_us",
 )  # fmt: skip
 NAME_LENGTH_MAX: Final = 1024
-_UNITS_S: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 _RCODES: Final = [dns.rcode.to_text(dns.rcode.Rcode.make(number)) for number in range(11)]
 _FAILURES: Final = {
     "SERVFAIL": "The node could not find an answer",
@@ -363,8 +362,8 @@ def _name_part(text: str) -> str:
 def _time(text: str | None, now_s: float) -> datetime | None:
     if not text:
         return None
-    if age := re.fullmatch(r"([0-9]{1,4})([smhd])", text):
-        return datetime.fromtimestamp(now_s - int(age[1]) * _UNITS_S[age[2]], UTC)
+    if (age_ms := parse_duration(text, "ms")) is not None:
+        return datetime.fromtimestamp(max(0, now_s - age_ms / 1000), UTC)
     with contextlib.suppress(ValueError):
         time = datetime.fromisoformat(text)
         if time.tzinfo and 1900 < time.year < 9000:

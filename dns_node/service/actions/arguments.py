@@ -7,6 +7,7 @@ from contextlib import suppress
 from itertools import chain, islice
 from typing import Annotated, Final
 
+from dns_node.config.durations import parse_duration
 from dns_node.config.views_section import VIEW_NAME
 from dns_node.diagnostics.suggestions import corrections, did_you_mean, nearest
 from dns_node.service.actions.grammar import Completing, Kind, Remainder
@@ -61,6 +62,14 @@ def read_number(text: str) -> int:
     if not re.fullmatch(r"[0-9]{1,19}", text):
         raise bad_line(f'"{text[:40]}" is not a number.')
     return int(text)
+
+
+def read_seconds(text: str) -> int:
+    """Return the seconds in a duration or in a number without a unit. Raises InputError."""
+    seconds = parse_duration(text, bare_unit="s")
+    if seconds is None:
+        raise bad_line(f'"{text[:40]}" is not a time in whole seconds, like 30s, 1h30m or 7d.')
+    return seconds
 
 
 def read_text(words: Sequence[Word]) -> str:
