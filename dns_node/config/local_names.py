@@ -116,8 +116,11 @@ def read_local_name(value: Any, path: str, reading: ParseContext) -> Any:
 
 @lru_cache(maxsize=CACHED_ENTRIES_MAX)
 def _read_cached(entry: str) -> Any:
-    """Parse the JSON text *entry*. The whole list is read several times for each change."""
-    return _read(json.loads(entry), "", ParseContext("/"))
+    """Parse the JSON text *entry*; UNREADABLE if the caller has something to record. The whole list
+    is read several times for each change."""
+    reading = ParseContext("/")
+    found = _read(json.loads(entry), "", reading)
+    return UNREADABLE if reading.stored_forms else found
 
 
 def _read(value: Any, path: str, reading: ParseContext) -> Any:

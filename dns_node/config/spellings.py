@@ -157,8 +157,8 @@ def _ascii_label(label: str) -> str:
 
 
 def number_hint(text: str, unit: str) -> str:
-    """Return a hint that converts *text*, such as ``daily`` or ``512M``, to a whole number of *unit*;
-    '' if that is not possible."""
+    """Return a hint that converts *text*, such as ``daily`` or ``512M``, to a whole number of
+    *unit*; '' if that is not possible."""
     text = text.strip().lower()
     if re.fullmatch("[0-9]{1,18}", text):
         return f"Write {int(text)}, without quotes."

@@ -210,7 +210,7 @@ def test_an_address_stands_for_its_name_in_a_reverse_zone():
 def test_ttls():
     texts = ["", "Auto", "0", "1H", "1d 12h", "2 Weeks", "30 min", "1/2 Hour", "600 seconds"]
     assert list(map(read_ttl, texts)) == [None, None, 0, 3600, 129_600, 1_209_600, 1800, 1800, 600]
-    for text in ("1 month", "1.5h", "-1", "3 600", "9" * 30):
+    for text in ("1 month", "1.5s", "-1", "3 600", "9" * 30):
         with pytest.raises(ParseError):
             read_ttl(text)
 

@@ -179,3 +179,8 @@ def test_the_index_follows_pools_that_are_hidden_dropped_and_brought_back(pool, 
     with node.store.snapshot() as snapshot:
         revision = snapshot.revision()
     assert obstacles_after(f"UNDO {revision}") == [True]
+
+
+def test_the_times_of_a_check_are_durations(pool):
+    check = pool("interval=1m timeout=500ms").pool.check
+    assert (check.interval_s, check.timeout_s) == (60, 0.5)
