@@ -10,7 +10,11 @@ from typing import Final, NamedTuple
 from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.diagnostics.printable import say
 from dns_node.interfaces.console.ctl import DONE, NO_NODE, REFUSED, UNKNOWN, run_ctl
-from dns_node.interfaces.console.ctl_words import split_at_end_of_options
+from dns_node.interfaces.console.ctl_words import (
+    split_at_end_of_options,
+    text_so_far,
+    without_options,
+)
 from dns_node.interfaces.console.node_selection import (
     AmbiguousNodeError,
     describe_nodes,
@@ -60,20 +64,23 @@ def run(arguments: list[str]) -> int:
 
 
 def sort_arguments(arguments: Sequence[str]) -> CommandLine:
-    """Separate the options of ``ctl``, which may stand anywhere before ``--``, from the verb."""
+    """Separate the options of ``ctl``, which may stand anywhere before ``--`` except in the
+    middle of a text, from the verb."""
     before, rest = split_at_end_of_options(arguments)
     own, verb_options, words = command = CommandLine([], [], [])
-    unread = iter(before)
-    for word in unread:
+    unread = enumerate(before)
+    for at, word in unread:
         name, equals, _ = word.partition("=")
-        if name in OWN_OPTIONS or (name in VERB_OPTIONS and not words):
-            value = "" if equals else next(unread, "-")
+        if _is_own(word) and _is_text(words, arguments[at:]):
+            words.append(word)
+        elif name in OWN_OPTIONS or (name in VERB_OPTIONS and not words):
+            value = "" if equals else next(unread, (at, "-"))[1]
             if value.startswith("-"):
                 own += (word, value) if value != "-" else (word,)  # The parser refuses this.
             else:
                 whole = word if equals else f"{name}={value}"
                 (own if name in OWN_OPTIONS else verb_options).append(whole)
-        elif word in ("-h", "--help") or _ATTACHED.fullmatch(word):
+        elif _is_own(word):
             own.append(word)
         elif _DRY_RUN.fullmatch(word):
             verb_options.append("--dry-run")
@@ -83,8 +90,39 @@ def sort_arguments(arguments: Sequence[str]) -> CommandLine:
             (verb_options if word in ("--force", "--name-only") else own).append(word)
     if not words and rest[1:]:
         words.append(rest.pop(1))
-    words += rest if rest[1:] else ()
+        if not rest[1:]:
+            return command
+    if rest[1:] or text_so_far(words) is not None:
+        words += rest
     return command
+
+
+def _is_own(word: str) -> bool:
+    is_named = word.partition("=")[0] in OWN_OPTIONS or word in ("-h", "--help")
+    return is_named or bool(_ATTACHED.fullmatch(word))
+
+
+def _is_text(words: Sequence[str], unread: Sequence[str]) -> bool:
+    """Return whether the first of *unread*, which looks like an option of ``ctl``, belongs to a
+    text after *words*."""
+    text = text_so_far(words)
+    if text is None or unread[0] == "--help":
+        return False
+    if not text:
+        return not _has_plausible_value(unread[0], "".join(unread[1:2]))
+    following = without_options(unread)
+    for word in following:
+        value = next(following, "") if word in OWN_OPTIONS else ""
+        if not _is_own(word) or not _has_plausible_value(word, value):
+            return True
+    return False
+
+
+def _has_plausible_value(option: str, value: str) -> bool:
+    """Return False if *value* can't be meant for ``ctl``, as in ``-c 3`` or ``-o wide``."""
+    if option in ("-o", "--output"):
+        return value in ("text", "json")
+    return option != "-c" or "/" in value or "." in value or os.path.exists(value)
 
 
 def _find_mistake(command: CommandLine) -> str | None:
@@ -94,8 +132,10 @@ def _find_mistake(command: CommandLine) -> str | None:
     is_session = words[:1] in ([], ["-"])
     if is_session and (words[1:] or set(command.verb_options).difference(_SESSION_FLAGS)):
         return "only --dry-run and --force apply to all lines; put the rest into the lines"
-    for word in split_at_end_of_options(words)[0][1:]:
+    for at, word in enumerate(split_at_end_of_options(words)[0][1:], 1):
         if re.fullmatch(r"-n[\w-]{1,32}", word) or (word[:2] == "-c" and os.path.isfile(word[2:])):
+            if text_so_far(words[:at]) and any(without_options(words[at + 1 :])):
+                continue
             return f"{word} may be an option or data; write {word[:2]} {word[2:]}, or put -- first"
     return None
 

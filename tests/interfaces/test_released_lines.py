@@ -2,6 +2,7 @@
 
 import pytest
 
+from dns_node.cli.ctl_command import sort_arguments
 from dns_node.interfaces.console.session import Session
 from tests.interfaces.fake_node import VERBS, ask
 
@@ -50,3 +51,51 @@ def test_a_list_is_edited_after_an_equals_sign(console: Session) -> None:
     for edit in ("=10.0.0.0/8", "=add 192.0.2.0/24", " = remove 10.0.0.0/8"):
         assert ask(console, f"SETTINGS access.recursion{edit}").exit_status == 0
     assert ask(console, "SETTINGS").lines == ('SETTINGS access.recursion ["192.0.2.0/24"]',)
+
+
+@pytest.mark.parametrize(
+    "head",
+    ["KV SET k", "COMMENT a.example A", "ADD: a.example 60 TXT", "SETTINGS identity.version"],
+)
+@pytest.mark.parametrize(
+    "text",
+    ["closed -- back soon", "a --", "ping -c 3 gateway", "ping gateway -c 3", "df -h /",
+     "tail -n 5 log", "get -o json pods", "push --force origin", "a --reason b c", "use --verbose"],
+)  # fmt: skip
+def test_text_is_stored_whole(head: str, text: str) -> None:
+    expected = VERBS.parse(f"{head} -- {text}").invocation.body
+    line = f"{head} {text} reason=x"
+    own, _, (verb, *arguments) = sort_arguments(line.split())
+    assert not own
+    for request in (VERBS.parse(line), VERBS.parse(verb, arguments=arguments)):
+        assert (request.invocation.body, request.options.reason) == (expected, "x")
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["KV SET -n 1 k v", "KV SET k -n 1 v", "KV SET k a b -n 1 --reason x wait=all",
+     "ADD: a.example MX 10 -n 1 mx.example", "ADD: a.example TXT a -n 1 --view kids"],
+)  # fmt: skip
+def test_an_option_of_ctl_outside_a_text_is_not_data(line: str) -> None:
+    assert sort_arguments(line.split()).own == ["-n=1"]
+
+
+def test_a_value_may_begin_like_an_option(console: Session) -> None:
+    ask(console, "KV SET k reason=disk state=full")
+    assert ask(console, "KV GET k").lines == ("reason=disk state=full",)
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["list viewer", "new operator", "new zone a.example", "show allow read", "list token",
+     "new delete", "ls tsig hmac-sha256:c2VjcmV0 allow transfer"],
+)  # fmt: skip
+def test_an_account_may_be_named_like_a_newer_keyword(line: str) -> None:
+    found = VERBS.parse(f"ACCOUNT {line}").invocation
+    dotted = VERBS.parse(f"ACCOUNT {line.replace(' ', '. ', 1)}").invocation
+    assert (found.action, found.path, found.body) == (dotted.action, dotted.path, dotted.body)
+
+
+@pytest.mark.parametrize("line", ["show viewer", "new viewer viewer", "new zone viewer"])
+def test_an_account_may_be_named_like_a_role(line: str) -> None:
+    assert VERBS.parse(f"ACCOUNT {line}").invocation.path == {"name": line.split()[1]}

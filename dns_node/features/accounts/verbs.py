@@ -148,6 +148,39 @@ def show_account(name: Account) -> Invocation:
     return Invocation(actions.show_account, {"name": name}, render=_render_one, explain=_explain)
 
 
+def _read_older_change(words: Sequence[Word]) -> Callable[[str], Invocation]:
+    """Return the change in *words*, as a function of the account's name. Raises InputError if they
+    could also be a name and its rules."""
+    first, rest = words[0].text.lower(), words[1:]
+    if first == "token" and not rest:
+        return set_token
+    if first == "delete" and not rest:
+        return remove_account
+    if first == "tsig":
+        if rest and ":" in rest[0].text and " " not in rest[0].text:
+            return partial(put_key, secret=rest[0].text, rules=_join_rules(rest[1:]))
+        return partial(put_key, rules=_join_rules(rest))
+    is_name = first in TEMPLATES and _first_word(_join_rules(rest)) in _FIRST_WORDS
+    if is_name or _first_word(first) not in _FIRST_WORDS:
+        raise bad_line(f'"{words[0].text[:40]}" is unexpected.')
+    return partial(put_rules, rules=_join_rules(words))
+
+
+OlderChange = Annotated[Callable[[str], Invocation], Remainder(_read_older_change)]
+
+
+# Release 1.0.0 took these keywords for names. This form must precede "new NAME RULES".
+@form(ACCOUNT, "list CHANGE", also=("ls CHANGE", "show CHANGE", "new CHANGE"), writes=_KEY_OPTIONS)
+def change_keyword_account(
+    change: OlderChange, ls: bool = False, show: bool = False, new: bool = False
+) -> Invocation:
+    keywords = {"ls": ls, "show": show, "new": new}
+    invocation = change(next((name for name, is_given in keywords.items() if is_given), "list"))
+    if new and isinstance(invocation.body, actions.NewAccount) and invocation.body.tsig is not None:
+        raise bad_line('the name of the account is missing before "tsig".')
+    return invocation
+
+
 @form(
     ACCOUNT,
     "add NAME RULES",

@@ -8,7 +8,6 @@ from typing import Annotated, Final
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.entered_values import TEXT_TYPES, quote
 from dns_node.dns.zone.record_line import (
-    INTERNET,
     ParsedRecord,
     is_ttl,
     parse_fields,
@@ -18,11 +17,14 @@ from dns_node.dns.zone.record_line import (
 from dns_node.dns.zone.record_mistakes import check_data, check_owner
 from dns_node.service.actions.arguments import (
     TYPE_NAMES,
+    TextRemainder,
+    after_text_type,
+    is_before_type,
     owner_names,
     refuse_address,
     types_at,
 )
-from dns_node.service.actions.grammar import Completing, Remainder
+from dns_node.service.actions.grammar import Completing
 from dns_node.service.actions.options import VIEW, ZONE, bad_line
 from dns_node.service.actions.tokens import Word, raw_text
 from dns_node.wire.names import ParseError, labels, name_text, parse_name, reverse_name
@@ -50,12 +52,8 @@ _MISPLACED: Final = {
 }
 
 
-def _is_before_type(word: str) -> bool:
-    return is_ttl(word) or word.upper() in INTERNET
-
-
 def _complete_new(context: Completing) -> Iterable[str]:
-    fields = [word for word in context.words[1:] if not _is_before_type(word)]
+    fields = [word for word in context.words[1:] if not is_before_type(word)]
     if context.words and not fields:
         return TYPE_NAMES
     has_target = fields and fields[0].upper() in map(type_text, _TARGET_AT)
@@ -63,17 +61,27 @@ def _complete_new(context: Completing) -> Iterable[str]:
 
 
 def _complete_old(context: Completing) -> Iterable[str]:
-    if context.words and all(map(_is_before_type, context.words[1:])):
+    if context.words and all(map(is_before_type, context.words[1:])):
         with suppress(ParseError):
             return types_at(context.snapshot, parse_name(context.words[0]))
     return _complete_new(context)
 
 
+def _text_start(words: Sequence[Word]) -> int | None:
+    return after_text_type(words, 1)
+
+
 NewRecord = Annotated[
-    Sequence[Word], Remainder(tuple, _complete_new, "NAME [TTL] TYPE DATA", data_keys=(ZONE,))
+    Sequence[Word],
+    TextRemainder(
+        tuple, _complete_new, "NAME [TTL] TYPE DATA", data_keys=(ZONE,), text_start=_text_start
+    ),
 ]
 OldRecord = Annotated[
-    Sequence[Word], Remainder(tuple, _complete_old, "NAME TYPE [DATA]", data_keys=(ZONE,))
+    Sequence[Word],
+    TextRemainder(
+        tuple, _complete_old, "NAME TYPE [DATA]", data_keys=(ZONE,), text_start=_text_start
+    ),
 ]
 
 
@@ -131,7 +139,11 @@ def read_whole_record(
     data = parse_fields(rest)[2]
     if _DRY_RUN.fullmatch(data) and not words[-1].is_after_options:
         raise bad_line('"dry run" would be published as text.', "The option is dry-run.")
-    warnings: list[str] = []
+    warnings = [
+        f"{word.raw[:40]} is not an option here, so it is part of the data"
+        for word in words[-2:]
+        if re.match("--[a-z]", word.raw) and not word.is_after_options
+    ]
     try:
         check_owner(owner, warnings.append)
         check_data(record.rrtype, data, warnings.append)
@@ -146,7 +158,7 @@ def _record_text(words: Sequence[Word]) -> str:
         return raw_text(words)
     if not words[0].raw.strip():
         raise bad_line("the name is empty.")
-    types = (at for at, word in enumerate(words) if at and not _is_before_type(word.raw))
+    types = (at for at, word in enumerate(words) if at and not is_before_type(word.raw))
     start = next(types, len(words)) + 1
     try:
         rrtype = parse_fields(raw_text(words[1:start]))[1]
@@ -186,7 +198,7 @@ def _wrong_order(words: Sequence[Word]) -> InputError | None:
     if (
         second.upper() in (*TYPE_NAMES, "CH", "HS")
         or second[:1].isdigit()
-        or _is_before_type(second)
+        or is_before_type(second)
     ):
         return None
     if first.upper() in TYPE_NAMES:

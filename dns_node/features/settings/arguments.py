@@ -16,7 +16,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.features.devices.verbs import device_names
 from dns_node.features.settings.list_edits import VIEW_KEYS, find_view, item_name
 from dns_node.service.actions import foreign_terms
-from dns_node.service.actions.arguments import view_names, zone_names
+from dns_node.service.actions.arguments import TextRemainder, view_names, zone_names
 from dns_node.service.actions.grammar import Completer, Completing, Remainder
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.settings_draft import stored_value
@@ -153,6 +153,6 @@ def present_items(context: Completing) -> Iterator[str]:
             yield from filter(None, map(item_name, value))
 
 
-Value = Annotated[str, Remainder(raw_text, complete_values)]
+Value = Annotated[str, TextRemainder(raw_text, complete_values)]
 NewItems = Annotated[str, Remainder(raw_text, new_items)]
 PresentItems = Annotated[str, Remainder(raw_text, present_items)]

@@ -32,6 +32,7 @@ from dns_node.features.settings.arguments import (
     target_names,
 )
 from dns_node.features.settings.list_edits import EditList, EditView
+from dns_node.service.actions.arguments import TextRemainder
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, Remainder, form
 from dns_node.service.actions.options import NAMES, bad_line
@@ -85,7 +86,7 @@ AnyName = Annotated[str, Kind("NAME", _read_any_name, target_names)]
 BeforeKeyword = Annotated[str, Kind("NAME", _read_name_before_keyword, target_names)]
 Unguarded = Annotated[str, Kind("NAME", _read_name, target_names)]
 Guarded = Annotated[str, Kind("NAME", partial(_read_name, is_guarded=True))]
-Assignment = Annotated[tuple[str, str], Remainder(_read_assignment)]
+Assignment = Annotated[tuple[str, str], TextRemainder(_read_assignment)]
 GuardedAssignment = Annotated[
     tuple[str, str], Remainder(partial(_read_assignment, is_guarded=True))
 ]

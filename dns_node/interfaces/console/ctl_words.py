@@ -1,7 +1,7 @@
 """Turns the shell arguments of ``ctl`` into requests, for current nodes and for release 1.0.0."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 END_OF_OPTIONS: Final = "--"
@@ -10,6 +10,38 @@ _FLAG: Final = re.compile(
     r"(?:--|[\u2010-\u2015\u2212]+)[a-z][\w-]{0,39}(?:=.*)?|-(?:dry.?run|force|help)",
     re.IGNORECASE | re.DOTALL,
 )
+_LINE_OPTION: Final = re.compile(
+    r"--?(?:view|zone|ttl|reason|wait|if[-_]revision|operation)(?P<needs_value>)"
+    r"|-{0,2}(?:(?:view|zone|ttl|reason|wait|if[-_]revision|operation)=.*"
+    r"|dry[-_]?run|force|name[-_]only)",
+    re.IGNORECASE | re.DOTALL,
+)
+"""The options of the verbs that take text."""
+_BEFORE_TEXT: Final = re.compile(
+    r"(?:kv[ :]+set (?:-- )?+\S+|comment[ :]+\S+ \S+|settings[ :]+(?:set )?identity\.\w+"
+    r"|[a-z]+[ :]+(?:\S+ ){1,3}?(?:txt|spf))(?![^ =])",
+    re.IGNORECASE,
+)
+"""The words before a text. Importing the verbs' own grammar would slow down every call."""
+
+
+def without_options(words: Iterable[str]) -> Iterator[str]:
+    """Yield the shell arguments *words*, without the options of verbs that take text."""
+    unread = iter(words)
+    for word in unread:
+        option = _LINE_OPTION.fullmatch(word)
+        if option is None:
+            yield word
+        elif option["needs_value"] is not None:
+            next(unread, None)
+
+
+def text_so_far(words: Sequence[str]) -> str | None:
+    """Return the text in *words*, a verb and its first arguments: a value of KV SET, a comment or
+    TXT data. It is '' if the next word begins the text, and None if that word is not text."""
+    line = " ".join(" ".join(without_options(words)).split())
+    before = _BEFORE_TEXT.match(line)
+    return line[before.end() :] if before else None
 
 
 def with_options(line: str, options: Sequence[str]) -> str:
@@ -50,11 +82,14 @@ def join_words(words: Sequence[str]) -> str:
     SET, which extend to the end of the line.
     """
     before, rest = split_at_end_of_options(words[1:])
+    if not text_so_far([words[0], *before]):
+        rest = rest[1:]
     is_kv = words[0].upper().rstrip(":") == "KV"
-    return " ".join([words[0], *(word if is_kv else _quoted(word) for word in before + rest[1:])])
+    return " ".join([words[0], *(word if is_kv else quote_again(word) for word in before + rest)])
 
 
-def _quoted(word: str) -> str:
+def quote_again(word: str) -> str:
+    """Return a shell argument with the quotes that keep it together in a line."""
     if word and ('"' in word or not re.search(r"\s", word)):
         return word
     head, equals, value = word.partition("=")

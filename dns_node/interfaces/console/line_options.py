@@ -1,7 +1,7 @@
 """Separates the options of a console line from its positional words."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from difflib import get_close_matches
 from typing import Any, Final, NamedTuple
@@ -9,12 +9,13 @@ from typing import Any, Final, NamedTuple
 from msgspec import structs
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.interfaces.console.ctl_words import END_OF_OPTIONS, quote_again
+from dns_node.service.actions.arguments import TextRemainder
 from dns_node.service.actions.grammar import Argument, Form, Pattern, Remainder, leaves
-from dns_node.service.actions.options import DRY_RUN, FLAGS, bad_line, read_option
-from dns_node.service.actions.tokens import Word
+from dns_node.service.actions.options import DRY_RUN, FLAGS, VIEW, bad_line, read_option
+from dns_node.service.actions.tokens import Word, shell_words, split_line
 from dns_node.service.changes.request import FORCE
 
-END_OF_OPTIONS: Final = "--"
 HELP: Final = "help"
 _OPTION: Final = re.compile(
     r"([-\u2010-\u2015\u2212]{0,2})([a-z][a-z0-9_-]{0,39})(?:=(.*))?", re.IGNORECASE | re.DOTALL
@@ -22,6 +23,8 @@ _OPTION: Final = re.compile(
 """Also matches the typographic dashes that word processors make of ``--``."""
 _SPELLINGS: Final = {"dryrun": DRY_RUN, "h": HELP}
 _LIKENESS: Final = 0.8
+_BEFORE_TEXT_MAX: Final = 4
+"""Maximum number of words before the text of a remainder: name, TTL, class and type."""
 
 
 class Spelled(NamedTuple):
@@ -126,27 +129,106 @@ def separate(form: Form, pattern: Pattern, words: Sequence[Word]) -> Separated:
     """Take the options of *form* out of *words*. Mistakes are recorded, not raised."""
     found = Separated(form)
     remainder, start = _remainder(pattern)
+    has_end_marker = any(word.raw == END_OF_OPTIONS for word in words)
     unread = iter(words)
     for word in unread:
-        inside = remainder if len(found.positional) > start else None
-        is_text = bool(remainder and remainder.is_free_text and len(found.positional) >= start)
-        if word.raw == END_OF_OPTIONS and (word.is_from_shell or not (inside and is_text)):
+        is_inside = remainder is not None and len(found.positional) > start
+        is_text_next = _is_text_next(found.positional, remainder, start)
+        is_free_text = bool(is_text_next and remainder and remainder.is_free_text)
+        option = found.as_option(word)
+        if is_free_text and not has_end_marker and _begins_text(found, option):
+            option = None
+        if word.raw == END_OF_OPTIONS and not (is_text_next and word is words[-1]):
             _take_trailing(found, remainder, start)
             found.positional += (structs.replace(each, is_after_options=True) for each in unread)
-        elif (option := found.as_option(word)) is None:
-            found.positional.append(word)
-        elif option.dashes and _is_dashed_option(found, option, is_text):
-            if option.value is None and found.takes_value(option.name):
-                option = option._replace(value=_value_of(next(unread, None)))
-            found.add(option, word)
-        elif _is_bare_option(found, option) and (
-            not inside or (option.name == DRY_RUN and not is_text)
+        elif option and option.dashes and _is_dashed_option(found, option, is_free_text):
+            _take_dashed(found, option, word, unread)
+        elif (
+            option and _is_bare_option(found, option) and (not is_inside or option.name == DRY_RUN)
         ):
             found.add(option, word)
         else:
             found.positional.append(word)
+            if is_text_next:
+                _take_text(found, list(unread), is_free_text)
     _take_trailing(found, remainder, start)
     return found
+
+
+def _is_text_next(positional: Sequence[Word], remainder: Remainder | None, start: int) -> bool:
+    """Return whether the word after *positional* is the first of a text."""
+    count = len(positional) - start
+    if isinstance(remainder, TextRemainder):
+        return 0 <= count <= _BEFORE_TEXT_MAX and remainder.text_start(positional[start:]) == count
+    return remainder is not None and remainder.is_free_text and count == 0
+
+
+def _begins_text(found: Separated, option: Spelled | None) -> bool:
+    """Return whether *option* is the first word of a text, as in ``KV SET k wait=5 tries=3``."""
+    if option is None or option.dashes or option.value is None:
+        return False
+    return option.name not in found.form.options
+
+
+def _take_text(found: Separated, words: Sequence[Word], is_free_text: bool) -> None:
+    """Take the *words* that follow the first word of a text. Most options count only at the end."""
+    end = _text_end(found, words, is_free_text)
+    unread = iter(words[:end])
+    for word in unread:
+        option = found.as_option(word)
+        if word.raw == END_OF_OPTIONS and (word.is_from_shell or not is_free_text):
+            found.positional += (word, *unread, *words[end:])
+            return
+        if option and _is_option_within_text(found, option, is_free_text):
+            _take_dashed(found, option, word, unread)
+        else:
+            found.positional.append(word)
+    unread = iter(words[end:])
+    for word in unread:
+        option = found.as_option(word)
+        if option and option.dashes:
+            _take_dashed(found, option, word, unread)
+        elif option and option.name == DRY_RUN:
+            found.add(option, word)
+        else:
+            found.positional.append(word)  # `_take_trailing` decides.
+
+
+def _is_option_within_text(found: Separated, option: Spelled, is_free_text: bool) -> bool:
+    """Return whether *option* asks for help, a dry run or a view. Taking it for text would publish
+    something by mistake."""
+    if option.name == DRY_RUN:
+        return bool(option.dashes) or not is_free_text
+    if option.dashes in ("", "-"):
+        return bool(option.dashes) and option.name == VIEW and found.accepts(VIEW)
+    return option.name == HELP or _similar_option(found.form, option.name) in (DRY_RUN, VIEW)
+
+
+def _text_end(found: Separated, words: Sequence[Word], is_free_text: bool) -> int:
+    """Return the position from which *words* are only options, even mistyped, and their values."""
+    end, is_value_next = 0, False
+    for at, word in enumerate(words):
+        option = found.as_option(word)
+        if is_value_next and _value_of(word) is not None:
+            is_value_next = False
+        elif (
+            option
+            and option.dashes
+            and _is_dashed_option(found, option, is_free_text or option.dashes != "-")
+        ):
+            meant = _similar_option(found.form, option.name)
+            is_value_next = option.value is None and found.takes_value(meant)
+        else:
+            is_value_next = False
+            if not option or not _is_bare_option(found, option):
+                end = at + 1
+    return end
+
+
+def _take_dashed(found: Separated, option: Spelled, word: Word, unread: Iterator[Word]) -> None:
+    if option.value is None and found.takes_value(option.name):
+        option = option._replace(value=_value_of(next(unread, None)))
+    found.add(option, word)
 
 
 def _value_of(word: Word | None) -> str | None:
@@ -189,3 +271,11 @@ def _take_trailing(found: Separated, remainder: Remainder | None, start: int) ->
         if word.is_from_shell and option.name != "reason" and len(word.raw.split()) > 1:
             return  # The shell has removed the quotes around this text.
         found.add(option, found.positional.pop())
+
+
+def reread_arguments(verb: str, arguments: Sequence[str]) -> list[Word]:
+    """Return the shell *arguments* of *verb* as release 1.0.0 read them: joined into a line, which
+    is split again. This is the fallback for arguments that are invalid as one word each."""
+    if verb == "KV":  # The value and the options stay whole.
+        return [*split_line(" ".join(arguments[:2])), *shell_words(arguments[2:])]
+    return split_line(" " + " ".join(map(quote_again, arguments)).removeprefix(": "))

@@ -2,14 +2,17 @@
 
 import os
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from itertools import chain, islice
 from typing import Annotated, Final
 
 from dns_node.config.durations import parse_duration
 from dns_node.config.views_section import VIEW_NAME
 from dns_node.diagnostics.suggestions import corrections, did_you_mean, nearest
+from dns_node.dns.zone.entered_values import TEXT_TYPES
+from dns_node.dns.zone.record_line import INTERNET, is_ttl
 from dns_node.service.actions.grammar import Completing, Kind, Remainder
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.tokens import Word, raw_text
@@ -24,6 +27,29 @@ ROWS_MAX: Final = 5000
 """Maximum number of zones, names or files scanned per completion, so that the node is not
 blocked."""
 TYPE_NAMES: Final = sorted(known.name for known in TYPES.values() if known.is_offered)
+
+
+@dataclass(frozen=True, slots=True)
+class TextRemainder(Remainder):
+    """A remainder that may end in text, as a TXT record does. Words in the middle of the text are
+    data, even if they look like options."""
+
+    text_start: Callable[[Sequence[Word]], int | None] = lambda _: 0
+    """Given the first words, returns how many precede the text; None if no text follows yet."""
+
+
+def after_text_type(words: Sequence[Word], first: int = 0) -> int | None:
+    """Return the position behind the record type in *words*, if its data is text. The TTL, the
+    class or the type is at *first*."""
+    for at, word in enumerate(words[first:], first):
+        if not is_before_type(word.raw):
+            return at + 1 if word.raw.upper() in map(type_text, TEXT_TYPES) else None
+    return None
+
+
+def is_before_type(word: str) -> bool:
+    """Return whether *word* is the TTL or the class of a record."""
+    return is_ttl(word) or word.upper() in INTERNET
 
 
 def refuse_address(text: str, hint: str = "") -> None:
