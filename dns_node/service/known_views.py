@@ -74,8 +74,13 @@ def check_view(
     known = [each.name for each in sections]
     left = [overlay.name for overlay in view_overlays(header)] if header else []
     if view_name not in (*known, *left):
-        hint = f"There are: {', '.join(known)}." if known else "Define it in the setting views."
-        raise InputError([Problem("", f"there is no view {view_name[:80]}.", hint)])
+        raise InputError([unknown_view(view_name)])
+
+
+def unknown_view(view_name: str) -> Problem:
+    """Return the problem that a view does not exist. It does not list the other views, because not
+    every account may know them."""
+    return Problem("", f"there is no view {view_name[:80]}.", "The setting views defines them.")
 
 
 async def list_views(snapshot: StoreSnapshot, settings: Settings) -> list[ViewSummary]:

@@ -7,6 +7,7 @@ from msgspec import Struct
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.features.views.changes import clear_view
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
@@ -62,7 +63,7 @@ class ClearQuery(ChangeOptions, kw_only=True):
 
 @dataclass(frozen=True, slots=True)
 class ViewList(Result):
-    """The result of listing views: *summaries* of all views for the console, and the API
+    """The result of listing views: *summaries* for the console, and the API
     representation of those *visible* to the account."""
 
     summaries: Sequence[ViewSummary]
@@ -80,11 +81,19 @@ class ViewList(Result):
     is_search=True,
 )
 async def show_views(call: Call) -> ViewList:
-    """List the views, with the zones that the account may read."""
+    """List the views, with the zones that the account may read. An account that may not read
+    everything gets only the views that have records or a private zone among its zones."""
     with call.api.store.snapshot() as snapshot:
         summaries = await list_views(snapshot, call.api.settings)
+    shown = call.read_filter()
+    summaries = [each for each in summaries if _may_name(shown, each)]
     found = (_describe(call, each) for each in summaries)
     return ViewList(summaries, Views([each for each in found if each.configured or each.zones]))
+
+
+def _may_name(shown: ReadFilter, summary: ViewSummary) -> bool:
+    private = map(parse_name, summary.section.zones if summary.section else ())
+    return shown.may_read_all or any(map(shown.may_read_in_zone, (*summary.zones, *private)))
 
 
 def _describe(call: Call, summary: ViewSummary) -> View:

@@ -43,7 +43,7 @@ from dns_node.service.changes.validation import (
     guard,
     warning,
 )
-from dns_node.service.known_views import find_renamed, find_visibility
+from dns_node.service.known_views import find_renamed, find_visibility, unknown_view
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, is_subdomain, name_text
@@ -69,9 +69,8 @@ def check_views_exist(change: PendingChange) -> None:
         return
     shared = {name: value for name, value in changed_settings(operations).items() if value}
     known = [each.name for each in in_force(settings, dict(snapshot.settings()) | shared).views]
-    hint = f"There are: {', '.join(known)}." if known else "Views are defined in the setting views."
     if missing := [name for name in wanted if name not in known]:
-        raise InputError([Problem("", f"there is no view {name[:80]}.", hint) for name in missing])
+        raise InputError([unknown_view(name) for name in missing])
 
 
 @guard(Stage.NOT_SMALL, order=30)

@@ -71,8 +71,7 @@ def explain(
     settings, reader = resolving.answering.settings, resolving.answering.reader
     view_name = request.view
     if view_name is not None and settings.views.section(view_name) is None:
-        names = ", ".join(each.name for each in settings.views.sections) or "none"
-        answer({"error": f"there is no view {view_name[:63]!r}; the setting views has {names}"})
+        answer({"error": f"there is no view {view_name[:63]!r}; the setting views defines them"})
         return
     if reader is None:
         answer({"error": "this node has no store yet"})

@@ -124,8 +124,15 @@ def test_views_are_listed_as_far_as_the_account_may_read(client, node):
     assert office["networks"] == ["10.0.0.0/8"]
     assert (office["zones"], lab["zones"]) == ([{"name": "example.com.", "names": 3}], [])
     other = Client(node, "allow read on example.net", name="other")
-    office, _ = other.ask("GET", "/v1/views")[1]["views"]
-    assert (office["name"], office["networks"], office["zones"]) == ("office", [], [])
+    assert other.ask("GET", "/v1/views")[1]["views"] == []
+    tenant = Client(node, "allow read, update on example.com", name="tenant")
+    (office,) = tenant.ask("GET", "/v1/views")[1]["views"]
+    assert (office["name"], office["networks"]) == ("office", [])
+    for status, problem in (
+        tenant.ask("GET", f"{ZONE}/rrsets?view=x"),
+        change(tenant, edit("add", "www", "A", "10.0.0.9", view="x")),
+    ):
+        assert status >= 400 and "lab" not in str(problem)
     assert other.ask("DELETE", "/v1/views/office/records")[0] == 403
     assert client.ask("DELETE", "/v1/views/office/records?zone=example.com")[0] == 200
     assert listed(client, f"{ZONE}/rrsets?view=office&differences=true") == []
