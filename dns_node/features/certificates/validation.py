@@ -1,6 +1,7 @@
 """Validates changes of the settings `acme`, from any interface, including UNDO."""
 
 from dataclasses import replace
+from functools import partial
 
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.settings import changed_settings
@@ -8,6 +9,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.certificates.challenges import ChallengePlaces
 from dns_node.features.certificates.state import SETTINGS, effective_section
+from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.changes.validation import PendingChange, Stage, guard
@@ -32,7 +34,9 @@ def check_certificate_settings(change: PendingChange) -> Refused | None:
     places = ChallengePlaces(snapshot, change.settings, section)
     for name in section.ordered_names:
         for apex, owner in places.find(name):
-            if not change.actor.may(Need("update", plain(apex), plain(owner), TXT), change.now_ms):
-                what = f"{change.actor.name} has no right to publish the challenge for {name}."
+            may = partial(change.actor.may, Need("update", plain(apex), plain(owner), TXT))
+            if not may(change.now_ms):
+                what = f"{change.actor.name} has no right to publish the challenge for {name}"
+                what += f"{explain_expiry(change.actor.rules, change.now_ms, may)}."
                 return Refused.because(Code.FORBIDDEN, what)
     return None

@@ -36,6 +36,7 @@ from dns_node.features.pools.own_ports import describe_owned
 from dns_node.features.pools.state import PoolStates
 from dns_node.features.pools.stored import StoredPool, find_obstacle, find_pool, read_view_nodes
 from dns_node.features.pools.votes import Verdict, health_of, target_of, verdicts_on
+from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.actions.replies import Detail
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.overlay_wording import describe_check, describe_member
@@ -131,9 +132,12 @@ async def _plan(
         view_nodes = stored.view_nodes if stored else view_nodes
     # Check the rights first, so that no error reveals anything about the name.
     zone_name = None if apex is None else plain(apex)
-    needs = [Need("update", zone_name, plain(owner), rrtype) for rrtype in (A, AAAA)]
-    if not all(actor.may(need, api.store.now_ms()) for need in needs):
-        return _forbidden(f"{actor.name} has no right to update A and AAAA at {plain(owner)}.")
+    now_ms = api.store.now_ms()
+    for rrtype in (A, AAAA):
+        may = partial(actor.may, Need("update", zone_name, plain(owner), rrtype))
+        if not may(now_ms):
+            what = f"{actor.name} has no right to update A and AAAA at {plain(owner)}"
+            return _forbidden(f"{what}{explain_expiry(actor.rules, now_ms, may)}.")
     before = stored.pool if stored else None
     pool = edit(before)
     operations: tuple[Operation, ...]
@@ -149,8 +153,10 @@ async def _plan(
             raise _error(f"this name can't have a pool: {obstacle}")
         pool = _complete(api, before, validate_pool(pool))
         if adds_checks(before, pool):
-            if not actor.may(Need(CHECKS, plain(apex), plain(owner)), api.store.now_ms()):
-                what = f"{actor.name} has no right to make the nodes check addresses."
+            may = partial(actor.may, Need(CHECKS, plain(apex), plain(owner)))
+            if not may(now_ms):
+                expiry = explain_expiry(actor.rules, now_ms, may)
+                what = f"{actor.name} has no right to make the nodes check addresses{expiry}."
                 return _forbidden(what, f"Required rule: allow {CHECKS} on {plain(apex)}")
             await _check_targets(find_owners, pool)
         health = health_of(verdicts_on(name_text(owner), pool, pools.verdicts))

@@ -11,6 +11,7 @@ from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.views.contents import Nodes, empty_view, fill_view
+from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.changes.replicated_store import ReplicatedStore
@@ -77,6 +78,7 @@ async def _change(
     need = Need("update", None if apex is None else plain(apex))
     if not actor.may(need, store.now_ms()):
         why = f"{actor.name} has no right to update {need.zone or 'all zones'}"
+        why += explain_expiry(actor.rules, store.now_ms(), partial(actor.may, need))
         return Refused.because(Code.FORBIDDEN, why)
     zones = () if apex is None else (Resource.zone(apex),)
     try:

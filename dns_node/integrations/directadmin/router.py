@@ -9,6 +9,7 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from io import BytesIO
 from typing import Final
 
@@ -42,6 +43,7 @@ from dns_node.integrations.directadmin.requests import (
 )
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
 from dns_node.interfaces.refusal_statuses import STATUSES
+from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import PLAIN_HTTP, Need
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarms import REMOVAL
@@ -180,15 +182,18 @@ class PanelRouter:
         if isinstance(found, LoginRefusal):
             raise PanelError(429 if found.wait_s else 401, found.why)
         is_private = request.is_secure or LOOPBACK.lists(request.address)
-        if not is_private and not found.may(Need(PLAIN_HTTP), self._api.store.now_ms()):
+        now_ms = self._api.store.now_ms()
+        if not is_private and not found.may(Need(PLAIN_HTTP), now_ms):
+            expiry = explain_expiry(found.rules, now_ms, partial(found.may, Need(PLAIN_HTTP)))
             what = "use HTTPS, or give the account the rule: allow plain-http"
-            raise PanelError(403, f"{name} may not use plain HTTP; {what}")
+            raise PanelError(403, f"{name} may not use plain HTTP{expiry}; {what}")
         return found
 
     def _find(self, actor: Actor, wanted: Exists) -> bytes:
         now_ms, zone = self._api.store.now_ms(), plain(wanted.apex)
         if not any(actor.may(Need(verb, zone), now_ms) for verb in ("create", "read")):
-            raise PanelError(403, f"{actor.name} has no right to create {zone}")
+            expiry = explain_expiry(actor.rules, now_ms, partial(actor.may, Need("create", zone)))
+            raise PanelError(403, f"{actor.name} has no right to create {zone}{expiry}")
         with self._api.store.snapshot() as snapshot:
             return replies.existence(
                 snapshot,

@@ -65,7 +65,8 @@ async def negotiate(call: Call) -> HttpReply:
     with call.api.store.snapshot() as snapshot:
         zones = [plain(apex) async for apex, _ in _search_zones(call, snapshot)]
     if not zones:
-        raise ActionError.of(Code.FORBIDDEN, f"{call.actor.name} may not change any existing zone.")
+        may = partial(call.actor.may_in_some_zone, "update")
+        raise call.forbidden("change any existing zone", may)
     return _reply(DomainFilter(zones))
 
 

@@ -1,6 +1,7 @@
 """Looks up zones, variants and editable records in the store for the PowerDNS API."""
 
 from collections.abc import Iterator, Mapping
+from functools import partial
 from itertools import chain
 from typing import NamedTuple, NoReturn
 
@@ -22,6 +23,7 @@ from dns_node.integrations.powerdns.secondaries import awaited_zones
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.changes.request import Actor
 from dns_node.service.changes.zone_signing import is_ours
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ParseError, name_text, parse_name
@@ -78,9 +80,7 @@ def find_variant(call: Call, snapshot: LmdbReader, text: str | None = None) -> V
     it."""
     apex, view_name = parse_variant(replies.parse_id(call.path["zone"]) if text is None else text)
     if not may_see(call, apex):
-        raise ActionError.of(
-            Code.FORBIDDEN, f"{call.actor.name} has no right to read {plain(apex)}."
-        )
+        raise call.forbidden(f"read {plain(apex)}", partial(_may_see_at, call.actor, apex))
     header = snapshot.zone(apex) or awaited_zones(call, snapshot).get(apex)
     if header is None or (
         view_name and view_name not in find_variant_names(snapshot, apex, header)
@@ -122,8 +122,12 @@ def refuse_signing(apex: WireName) -> NoReturn:
 def may_see(call: Call, apex: WireName) -> bool:
     """Return whether the account may read the zone or update any part of it. Update rights suffice,
     because clients read a zone before they write to it."""
-    need, now_ms = Need("update", plain(apex)), call.api.store.now_ms()
-    return call.may(Need("read", plain(apex))) or call.actor.may_somewhere(need, now_ms)
+    return _may_see_at(call.actor, apex, call.api.store.now_ms())
+
+
+def _may_see_at(actor: Actor, apex: WireName, at_ms: int) -> bool:
+    zone = plain(apex)
+    return actor.may(Need("read", zone), at_ms) or actor.may_somewhere(Need("update", zone), at_ms)
 
 
 def edited_records(node: Node, *, is_signed_here: bool) -> Mapping[int, RRset]:
@@ -149,13 +153,21 @@ def search_rrsets(
 ) -> Iterator[tuple[WireName, int, RRset | None, RecordNote]]:
     """Yield (owner, type, RRset, note) for the RRsets of *variant* that the account may see. The
     note holds comments and disabled records; the RRset is None where only a note exists. With
-    *name*, yield only the RRsets whose owner has exactly that text."""
+    *name*, yield only the RRsets whose owner has exactly that text.
+
+    An account also sees the records that it may only update, without their comments. Clients
+    replace whole RRsets, so they would delete the records that were hidden from them.
+    """
     apex, header, view_name = variant
     only = _parse_exactly(name) if name else None
     if name and only is None:
         return
     zone, notes = plain(apex), dict(search_record_notes(snapshot, apex, view_name, only))
-    may_read = call.may(Need("read", zone))
+    shown = call.read_filter()
+    may_read = shown.may_read_zone(apex)
+    for (owner, rrtype), note in notes.items():
+        if not may_read and not shown.may_read(apex, owner, rrtype):
+            notes[owner, rrtype] = msgspec.structs.replace(note, comments=())
 
     def may_see(owner: WireName, rrtype: int) -> bool:
         return may_read or call.may(Need("update", zone, plain(owner), rrtype))
@@ -165,7 +177,7 @@ def search_rrsets(
         variant.walk(snapshot) if only is None else [(only, variant.node(snapshot, only))]
     ):
         for rrtype, rrset in sorted(edited_records(node, is_signed_here=signed).items()):
-            note = notes.pop((owner, rrtype), None) or RecordNote()
+            note = notes.pop((owner, rrtype), RecordNote())
             if may_see(owner, rrtype):
                 yield owner, rrtype, rrset, note
     for (owner, rrtype), note in notes.items():

@@ -6,7 +6,7 @@ for them.
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final, Literal, TypeVar, cast
 
@@ -14,6 +14,7 @@ from dns_node.cluster.operations.note_values import COMMENTS_MAX, Comment
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.integrations.powerdns.support import refusals
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import RECORDS_MAX, ProblemItem
 from dns_node.service.changes.rights import PROBLEMS_MAX
@@ -120,6 +121,15 @@ async def read_rrsets(
     if problems:
         raise ActionError(Code.INVALID, *map(ProblemItem, problems))
     return found
+
+
+def keep_hidden_comments(edit: RRsetEdit, apex: WireName, shown: ReadFilter) -> RRsetEdit:
+    """Return *edit* without its empty list of comments, if the client may only be sending back the
+    list that it got in place of comments that it may not read."""
+    is_sent_back = edit.comments == () and bool(edit.rdatas or edit.disabled)
+    if is_sent_back and not shown.may_read(apex, edit.owner, edit.rrtype):
+        return replace(edit, comments=None)
+    return edit
 
 
 def _change_type(rrset: Any) -> ChangeType:

@@ -56,7 +56,7 @@ from dns_node.integrations.powerdns.new_zones import (
     read_fields,
 )
 from dns_node.integrations.powerdns.notes import read_zone_note, search_keys
-from dns_node.integrations.powerdns.rrsets import read_rrsets
+from dns_node.integrations.powerdns.rrsets import keep_hidden_comments, read_rrsets
 from dns_node.integrations.powerdns.secondaries import (
     SECONDARIES,
     awaited_zones,
@@ -228,6 +228,8 @@ async def change_records(call: Call) -> HttpReply:
     if not isinstance(rrsets, list):
         raise ActionError.of(Code.INVALID, "No rrsets given in update request")
     edits = await read_rrsets(rrsets, apex, call.api.store.now_ms() // 1000)
+    shown = call.read_filter()
+    edits = [keep_hidden_comments(edit, apex, shown) for edit in edits]
 
     async def plan(snapshot: LmdbReader) -> Edits:
         nonlocal header

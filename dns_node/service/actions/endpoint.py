@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, Generic
 
 import msgspec
@@ -10,6 +11,7 @@ from typing_extensions import TypeVar
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
 from dns_node.service.access.read_filter import ReadFilter
+from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.request import Actor, Options
@@ -106,7 +108,12 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
         if not self.may(need):
             what = f"{need.verb} {need.name or need.zone or ''}".strip()
             what = "do this: it requires the rule `allow all`" if need.verb == "all" else what
-            raise ActionError.of(Code.FORBIDDEN, f"{self.actor.name} has no right to {what}.")
+            raise self.forbidden(what, partial(self.actor.may, need))
+
+    def forbidden(self, what: str, is_allowed_at: Callable[[int], object]) -> ActionError:
+        """Return the error for an actor who has no right to do *what*; see `explain_expiry`."""
+        expiry = explain_expiry(self.actor.rules, self.api.store.now_ms(), is_allowed_at)
+        return ActionError.of(Code.FORBIDDEN, f"{self.actor.name} has no right to {what}{expiry}.")
 
     def may(self, need: Need) -> bool:
         """Return whether the caller has the permission *need*."""

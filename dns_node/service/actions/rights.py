@@ -1,6 +1,7 @@
 """Functions that compute the rights required for a call, shared by several actions."""
 
 from collections.abc import Callable
+from functools import partial
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.service.access.rules import Need
@@ -15,7 +16,10 @@ def to_read_zone(call: Call) -> list[Need]:
 def to_edit_in_zone(call: Call) -> list[Need]:
     """Require the right to update at least part of the zone in the path."""
     need = Need("update", plain(call.name("zone")))
-    return [] if call.actor.may_somewhere(need, call.api.store.now_ms()) else [need]
+    is_allowed_at = partial(call.actor.may_somewhere, need)
+    if not is_allowed_at(call.api.store.now_ms()):
+        raise call.forbidden(f"update {need.zone}", is_allowed_at)
+    return []
 
 
 def in_some_zone(*verbs: str) -> Callable[[Call], list[Need]]:
@@ -23,8 +27,11 @@ def in_some_zone(*verbs: str) -> Callable[[Call], list[Need]]:
     message names the first verb."""
 
     def needs(call: Call) -> list[Need]:
-        now_ms = call.api.store.now_ms()
-        is_allowed = any(call.actor.may_in_some_zone(verb, now_ms) for verb in verbs)
-        return [] if is_allowed else [Need(verbs[0])]
+        def is_allowed_at(at_ms: int) -> bool:
+            return any(call.actor.may_in_some_zone(verb, at_ms) for verb in verbs)
+
+        if not is_allowed_at(call.api.store.now_ms()):
+            raise call.forbidden(verbs[0], is_allowed_at)
+        return []
 
     return needs

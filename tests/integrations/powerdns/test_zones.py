@@ -253,3 +253,24 @@ def test_one_name_can_be_asked_for_with_its_disabled_records(program):
     assert found(name.upper()) == [each for each in found("") if each["name"] == name]
     assert [each["type"] for each in found(name)] == ["A", "TXT"]
     assert found("no.a.example.") == found("a..b") == found("other.") == []
+
+
+def test_comments_need_the_right_to_read_and_survive_an_update_without_it(program):
+    comments = [{"content": "ticket 12", "account": ""}]
+    program.patch(A, rrset(f"www.{A}", "A", "192.0.2.1", comments=comments))
+    writer = Program(program.node, "allow update on a.example names www.*", name="writer")
+    (seen,) = writer.ask("GET", f"{ZONES}/{A}")[1]["rrsets"]
+    assert seen["records"] and not seen["comments"]
+    assert writer.patch(A, seen | {"changetype": "REPLACE", "ttl": 77})[0] == 204
+    assert "ticket 12" in str(program.ask("GET", f"{ZONES}/{A}"))
+
+
+@pytest.mark.parametrize(
+    "target", [f"{ZONES}/{A}", f"/v1/zones/{A}/rrsets", "/v1/views", "/external-dns"]
+)
+def test_a_refusal_gives_the_date_of_the_expired_rule_that_allowed_the_request(program, target):
+    rules = "allow read, update on a.example until 2020-01-31", "allow keys until 2021-01-31"
+    late = Program(program.node, *rules, name="late")
+    reply = late.raw("GET", target, authorization=f"Bearer {late.token}")
+    assert reply.status == 403 and b"2020-01-31" in reply.octets
+    assert "-01-31" not in str(late.ask("GET", f"{ZONES}/b.example."))

@@ -97,3 +97,10 @@ def test_a_refusal_is_logged_with_its_reason_but_not_again_and_again(asking, cap
         "update for example.com. from 192.0.2.7 refused: "
         "192.0.2.7 has no right to update example.com",
     ]
+
+
+@pytest.mark.parametrize("message", [update(), dns.message.make_query("example.com", "AXFR")])
+def test_a_refusal_gives_the_date_of_an_expired_rule(asking, caplog, message):
+    caplog.set_level(logging.INFO)
+    assert asking.rcode(message, "allow update, transfer until 2020-01-31") == "REFUSED"
+    assert "2020-01-31" in caplog.text

@@ -6,6 +6,7 @@ Messages for the same zone are coalesced, so a flood reaches neither the node no
 import asyncio
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -19,6 +20,7 @@ from dns_node.features.transfers.processes.copy_list import (
 )
 from dns_node.features.transfers.processes.handover import DIRECTORY
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
+from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import Need
 from dns_node.service.changes.request import Actor
 from dns_node.wire.codes import NOERROR, NOTAUTH, REFUSED
@@ -52,19 +54,22 @@ class NotifyReceiver:
         copy = self._zones.get(apex)
         if copy is None:
             return NOT_COPIED
-        if not self._may(copy, actor, apex):
-            return ExchangeOutcome(REFUSED, "this is no primary of the zone here", PROHIBITED)
+        now_ms = int(time.time() * 1000)
+        may = partial(self._may, copy, actor, apex)
+        if not may(now_ms):
+            why = f"this is no primary of the zone here{explain_expiry(actor.rules, now_ms, may)}"
+            return ExchangeOutcome(REFUSED, why, PROHIBITED)
         if not self._waiting:
             asyncio.get_running_loop().call_later(GATHER_S, self._pass_on)
         self._waiting[name_text(apex)] = actor.address
         return ExchangeOutcome(NOERROR)
 
-    def _may(self, copy: ListedSecondaryZone, actor: Actor, apex: WireName) -> bool:
+    def _may(self, copy: ListedSecondaryZone, actor: Actor, apex: WireName, now_ms: int) -> bool:
         if any(host == actor.address for host, _, _ in copy.primaries):
             return True
         if actor.account is not None and actor.name == copy.key:
             return True
-        return actor.may(Need("notify", plain(apex)), int(time.time() * 1000))
+        return actor.may(Need("notify", plain(apex)), now_ms)
 
     def _pass_on(self) -> None:
         waiting, self._waiting = list(self._waiting.items()), {}

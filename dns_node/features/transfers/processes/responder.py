@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Final
 
 from dns_node.cluster.operations.needs import plain
@@ -27,6 +28,7 @@ from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.incoming_notify import NOT_COPIED, NotifyReceiver
 from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers, evaluate_request
+from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import TRANSFER_OVER_TLS, Need
 from dns_node.service.changes.request import Actor
 from dns_node.service.changes.zone_grants import with_zone_rules
@@ -327,6 +329,8 @@ class Responder:
             return None
         self.counts["updates_refused"] += 1
         why = f"{asked.actor.name} has no right to update {plain(asked.apex)}"
+        may = partial(_may_update_at, asked.actor, asked.apex)
+        why += explain_expiry(asked.actor.rules, int(time.time() * 1000), may)
         return ExchangeOutcome(REFUSED, why, PROHIBITED)
 
     def _evaluate_transfer(self, asked: Asked) -> ExchangeOutcome | None:
@@ -339,14 +343,21 @@ class Responder:
         actor = asked.actor
         if asked.request.transport == TLS.name:
             actor = replace(actor, interface=TRANSFER_OVER_TLS)
-        if not actor.may(Need("transfer", plain(asked.apex)), int(time.time() * 1000)):
-            return ExchangeOutcome(REFUSED, "no rule allows this transfer", PROHIBITED)
+        now_ms = int(time.time() * 1000)
+        may = partial(actor.may, Need("transfer", plain(asked.apex)))
+        if not may(now_ms):
+            why = f"no rule allows this transfer{explain_expiry(actor.rules, now_ms, may)}"
+            return ExchangeOutcome(REFUSED, why, PROHIBITED)
         return evaluate_request(asked.request, asked.message)
 
 
 def _may_update(actor: Actor, apex: WireName) -> bool:
     """Return whether *actor* may change some records of the zone at *apex*."""
-    zone, now_ms = plain(apex), int(time.time() * 1000)
+    return _may_update_at(actor, apex, int(time.time() * 1000))
+
+
+def _may_update_at(actor: Actor, apex: WireName, now_ms: int) -> bool:
+    zone = plain(apex)
     return any(actor.may_somewhere(Need(verb, zone), now_ms) for verb in ("update", "apex"))
 
 
