@@ -20,6 +20,7 @@ from dns_node.diagnostics.logs import CONSOLE_VARIABLE
 from dns_node.diagnostics.printable import printable_lines, tolerate_encoding
 from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.conversation import Terminal
+from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.line_reader import (
     STILL_RUNNING,
     LineReader,
@@ -33,7 +34,7 @@ from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.session import LONG_LINE_OCTETS_MAX, Session
 from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, shared_columns
 from dns_node.service.actions.progress import SHOWN_EVERY_S, ProgressLine
-from dns_node.service.actions.replies import STALE, VerbReply
+from dns_node.service.actions.replies import DONE, STALE, VerbReply
 
 BACKGROUND_POLL_S = 1.0
 COMPLETION_S = 1.0
@@ -72,6 +73,7 @@ class Console:
         self._progress = ProgressLine(self._out)
         self._is_terminal = os.isatty(descriptor)
         self._script = ScriptReader(descriptor, LONG_LINE_OCTETS_MAX)
+        self._failed = FailedLines()
         self._terminal_state: Any = None
         self._replies: queue.SimpleQueue[VerbReply | None] = queue.SimpleQueue()
         self._is_stopped = threading.Event()
@@ -152,17 +154,31 @@ class Console:
                 self._session.talk.failed_line = None
             if reply is None or not self._print((STALE,) * reply.is_stale + reply.lines):
                 return
+            self._failed.note(line, has_failed=reply.exit_status != DONE)
+            if reply.is_quit or self._is_idle():
+                self._summarize()
             if reply.is_quit:
                 self._reactor.callFromThread(self._on_quit)
                 return
         if self._is_stopped.is_set():
             return
+        self._summarize()
         if self._reader is not None:
             self._reader.close()
         if self._session.talk.transaction is not None:
             self._print((self._ask(self._session.end) or VerbReply()).lines)
         if self._is_terminal and not self._session.talk.is_silent:
             self._print(("", *CLOSED))
+
+    def _summarize(self) -> None:
+        """Name the lines that have failed. Scripts read standard output, so it stays as it is."""
+        is_pasted = self._session.talk.terminal is not None
+        lines = self._failed.take_summary(restarts_numbers=is_pasted)
+        if is_pasted:
+            self._print(tuple(lines))
+        elif lines:
+            with contextlib.suppress(OSError, ValueError):
+                sys.stderr.write("\n".join(lines) + "\n")
 
     def _is_idle(self) -> bool:
         """Return whether no further input is pending, which indicates that no script is running."""
@@ -225,7 +241,10 @@ class Console:
                 self._reader = open_reader(self._complete, self._history_file, keeps_keyboard=True)
             else:
                 try:
-                    yield self._reader.read(self._prompt())
+                    line = self._reader.read(self._prompt())
+                    # People type "exit" to leave a console, without meaning to stop DNS.
+                    if line.strip(" \t:").lower() != "exit" or self._confirm_stop(self._reader):
+                        yield line
                 except KeyboardInterrupt:
                     if self._confirm_stop(self._reader):
                         raise
@@ -236,7 +255,11 @@ class Console:
 
     def _prompt(self) -> str:
         talk = self._session.talk
-        prompt = prompt_for("dns-node", is_in_transaction=talk.transaction is not None)
+        prompt = prompt_for(
+            "dns-node",
+            is_in_transaction=talk.transaction is not None,
+            has_failed=talk.has_failed_transaction,
+        )
         return "" if talk.is_silent else prompt
 
     def _confirm_stop(self, reader: LineReader) -> bool:

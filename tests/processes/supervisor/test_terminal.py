@@ -154,3 +154,19 @@ def test_a_killed_node_leaves_the_terminal_with_its_echo(terminal: Terminal) -> 
     os.kill(terminal.popen.pid, signal.SIGTERM)
     assert terminal.popen.wait(15) == 0
     assert termios.tcgetattr(terminal.master)[3] & termios.ECHO
+
+
+def test_a_failed_paste_shows_in_a_summary_and_in_the_prompt(shared: Terminal) -> None:
+    shared.paste("BEGIN\rSHWO a\r" + "KV set a 1\r" * 5)
+    shared.type("\n")
+    shared.wait_for("line 2: SHWO a")
+    shared.wait_for_line("dns-node (failed transaction)>")
+    shared.type("ABORT\n")
+    shared.wait_for_line("dns-node>")
+
+
+def test_exit_asks_before_it_stops_the_node(shared: Terminal) -> None:
+    shared.type("exit\n")
+    shared.wait_for("[y/N]")
+    shared.type("n\n")
+    shared.wait_for_line("dns-node>")
