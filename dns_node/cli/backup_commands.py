@@ -11,6 +11,7 @@ from dns_node.config.launch import prepare
 from dns_node.config.node_options import member_arguments
 from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import say
 from dns_node.interfaces.console.node_selection import (
     AmbiguousNodeError,
@@ -189,7 +190,7 @@ def _node_keys(options: argparse.Namespace, file: str) -> dict[str, bytes] | Non
         why = "The backup was not made with a key of the node that runs on this machine."
     except AmbiguousNodeError as error:
         why = str(error)
-    say(f"warning: no node's key is used. {why}", stream=sys.stderr)
+    say(warning_line(f"no node's key is used. {why}"), stream=sys.stderr)
     return None
 
 

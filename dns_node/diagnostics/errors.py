@@ -33,17 +33,6 @@ class Problem(msgspec.Struct, frozen=True):
         text = f"{self.where}: {self.what}" if self.where else str(self.what)
         return about_change(self.change, f"{text} {self.hint}" if self.hint else text)
 
-    def as_warning(self, code: str) -> Message:
-        """Return this problem as a warning, with *code* unless it has its own."""
-        where = f"{self.where}: " if self.where else ""
-        return Message.warning(
-            self.code or code,
-            "{where:public}{what:public}",
-            self.hint,
-            where=where,
-            what=str(self.what),
-        )
-
     def for_page(self) -> str:
         """Return what the problem is and how to fix it, without console commands."""
         return join_hint(page_text(self.what), page_text(self.hint))

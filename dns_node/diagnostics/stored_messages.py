@@ -194,7 +194,7 @@ class Reason(Wording):
         "cluster, take it out of that list first."
     )
     OTHER_OWNER = (
-        "zone {zone:name} belongs to {source}; to hand it over, delete it there",
+        "zone {zone:name} belongs to {source:public}; to hand it over, delete it there",
         "or run DROP {zone}",
         "or here.",
     )
@@ -221,6 +221,24 @@ class Reason(Wording):
         "; or add force to remove the signatures of {zone}.",
         ".",
     )
+    FILE_ZONE_EXISTS = (
+        "the zone {zone:name} exists by now",
+        "; say LOAD {path} merge to add to it, or LOAD {path} replace to make it exactly the file.",
+        ".",
+    )
+    STAGED_ZONE_EXISTS = "the zone {zone:name} exists by now", "; say LOAD {path} replace.", "."
+    FILE_ZONE_DROPPED = (
+        "the zone {zone:name} was dropped",
+        "; say LOAD {path} to bring it back.",
+        ".",
+    )
+    FILE_NOT_KNOWN = (
+        "{path}: its last import is not known",
+        "; say LOAD {path} merge or replace.",
+        ".",
+    )
+    FILE_SIGNED = "{path}: a signed zone is taken whole", "; say LOAD {path} replace.", "."
+    FILE_RELOADED = "{path}: another reload of this file came between", "; RELOAD it again.", "."
     KEYS_LOST = (
         "the keys that signed {zone:name} here are lost. To have it copied as it is there:",
         "take it out of transfers.secondaries, run DROP {zone}, and list it again.",
@@ -347,7 +365,6 @@ _FALLBACKS: Final[dict[Wording, str]] = {
     Reason.VIEW_CONFLICT: "{owner:name} {type:word} has changed since",
     Reason.KEY_CONFLICT: "a key has changed since",
     Reason.SECONDARY_ZONE: "zone {zone:name} belongs to its primary servers, and is changed there.",
-    Reason.OTHER_OWNER: "zone {zone:name} belongs to somebody else",
     Note.TTL_CHANGED: "the TTL of {owner:name} {type:word} is now {ttl:number}",
 }
 _WITHHELD: Final = "the details are shown only to accounts that may read everything"

@@ -248,7 +248,7 @@ class NodeApi:
         if waiting := self.waiting():
             return [waiting]
         if is_behind(replica, self.start_index):
-            return [describe_lag(replica.lag)]
+            return [str(describe_lag(replica.lag))]
         return [] if replica.leader else [NO_LEADER_YET]
 
     def count_zones(self) -> int:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.service.features import Features, Function, declare
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.zone_totals import count_zones
@@ -170,9 +171,10 @@ def is_behind(replica: "ReplicaStatus", start_index: int) -> bool:
 
 def describe_lag(lag: int) -> str:
     """Return the alarm text for a node that has yet to apply *lag* committed log entries."""
-    return (
-        f"CATCHING UP: this node is behind the cluster (lag {lag}), so its answers may be out of "
-        "date. If the lag does not fall, check its log, its disk and the network to the leader."
+    return AlarmText.labelled(
+        "CATCHING UP",
+        f"this node is behind the cluster (lag {lag}), so its answers may be out of date. If the "
+        "lag does not fall, check its log, its disk and the network to the leader.",
     )
 
 

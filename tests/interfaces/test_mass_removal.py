@@ -123,10 +123,10 @@ class ReloadTest(FileCase):
             assert not report.answers
             [problem] = report.problems
             assert problem.what.startswith("280 of the 302 records of example.net. would be ")
-            assert f"RELOAD {self.path} force loads it" in problem.hint
+            assert f"RELOAD {self.path} force loads it" in str(problem.hint)
             assert self.records() == 302
             report = await self.load("replace")
-            assert f"LOAD {self.path} replace force loads it" in report.problems[0].hint
+            assert f"LOAD {self.path} replace force loads it" in str(report.problems[0].hint)
             assert self.records() == 302
             self.is_forced = True
             assert not (await self.load()).problems
@@ -158,7 +158,7 @@ class ReloadTest(FileCase):
             self.path.write_text(head + "com 60 NS a.example\norg 60 NS a.example\n")
             for mode, line in ((None, f"LOAD {self.path} force"), ("replace", "force")):
                 report = await self.load(mode)
-                assert not report.answers and line in report.problems[0].hint
+                assert not report.answers and line in str(report.problems[0].hint)
                 assert report.files[str(self.path)], "that is an alarm for a listed file"
             self.is_forced = True
             assert not (await self.load()).problems

@@ -180,7 +180,7 @@ def undo_last(node):
 def test_undo_leaves_it_to_orders_how_a_zone_is_signed(large):
     order(large, "nsec3")
     answer = undo_last(large)
-    assert isinstance(answer, Refused) and "DNSSEC example.com." in answer.problems[0].hint
+    assert isinstance(answer, Refused) and "DNSSEC example.com." in str(answer.problems[0].hint)
 
 
 def test_undo_brings_signatures_back_whole(large):

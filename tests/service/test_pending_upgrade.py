@@ -19,7 +19,7 @@ def hint(*others, leader="0", schema=3):
     status = ReplicaStatus("0", "", leader=leader, members=(member("0", 8), *others))
     (problem,) = name_members([NOT_YET], schema, status)
     assert problem.what == NOT_YET.what
-    return problem.hint
+    return str(problem.hint)
 
 
 def named(text):

@@ -62,7 +62,7 @@ def test_refused_names_the_place_of_every_problem(node):
     cname = Add(WWW, CNAME, 60, (parse_name("elsewhere.net."),))
     answer = change(node, PutKey("k", "v"), ADD_WWW, cname, PutKey("", "v"))
     assert isinstance(answer, Refused) and answer.code is not Code.NEEDS_FORCE
-    assert {problem.where for problem in answer.problems} >= {"change 4"}
+    assert {problem.change for problem in answer.problems} >= {4}
     assert revision(node) == before
 
 

@@ -198,6 +198,3 @@ def _read_staged(snapshot: StoreSnapshot, change: RunStaged) -> Command | str:
         return why
     is_right = len(staged.operation_id) == OPERATION_ID_OCTETS and needed_schema(staged) <= schema
     return staged if is_right else why
-
-
-too_new = Reason.TOO_NEW.message

@@ -238,7 +238,7 @@ class PublishRows(LogOperation, frozen=True, tag="publish"):
             draft.release_rows(stage.zone_id)
             return
         if self.mode == "new" and zone.is_there and known is None:
-            draft.refuse(f"the zone {name} exists by now; say LOAD {self.source_path} replace.")
+            draft.refuse(Reason.STAGED_ZONE_EXISTS.line(name, self.source_path))
             return
         if self.mode not in ("copy", "sign") and not may_replace_zone(draft, zone):
             return

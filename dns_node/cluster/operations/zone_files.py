@@ -130,7 +130,7 @@ class Import(LogOperation, frozen=True, tag="import"):
         known = draft.snapshot.source(self.source)
         if known is None and self.mode in _DIFFERENCES:
             path = self.source.path
-            draft.refuse(f"{path}: its last import is not known; say LOAD {path} merge or replace.")
+            draft.refuse(Reason.FILE_NOT_KNOWN.line(path))
             return
         if self.source.node:
             _remember(draft, self, known)
@@ -149,10 +149,7 @@ class Import(LogOperation, frozen=True, tag="import"):
         if not zone.is_there:
             _begin(draft, self, zone)
         elif self.mode == "new" and known is None:
-            draft.refuse(
-                f"the zone {name_text(origin)} exists by now; say LOAD {self.source.path} merge to "
-                f"add to it, or LOAD {self.source.path} replace to make it exactly the file."
-            )
+            draft.refuse(Reason.FILE_ZONE_EXISTS.line(name_text(origin), self.source.path))
         if zone.is_there:
             _import_into(draft, self, zone)
 
@@ -274,7 +271,7 @@ def sources_of_members(snapshot: StoreSnapshot) -> dict[WireName, dict[SourceKey
 def _begin(draft: Draft, change: Import, zone: DraftZone) -> None:
     if change.mode == "update":
         name, path = name_text(zone.apex), change.source.path
-        draft.refuse(f"the zone {name} was dropped; say LOAD {path} to bring it back.")
+        draft.refuse(Reason.FILE_ZONE_DROPPED.line(name, path))
         return
     zone.create(draft.new_zone_id(), 0, change.source.path)
     zone.is_imported = True
@@ -290,7 +287,7 @@ def _begin(draft: Draft, change: Import, zone: DraftZone) -> None:
 def _import_into(draft: Draft, change: Import, zone: DraftZone) -> None:
     if change.mode in ("merge", "update") and _is_either_signed(draft, change, zone):
         path = change.source.path
-        draft.refuse(f"{path}: a signed zone is taken whole; say LOAD {path} replace.")
+        draft.refuse(Reason.FILE_SIGNED.line(path))
         return
     _note_file(change, zone)
     if change.mode == "replace" and not zone.is_new:
@@ -402,9 +399,7 @@ def _record(
 ) -> None:  # fmt: skip
     octets = (digest % DIGEST_MODULUS).to_bytes(32, "big")
     if change.digest and change.digest != octets:
-        draft.refuse(
-            f"{change.source.path}: another reload of this file came between; RELOAD it again."
-        )
+        draft.refuse(Reason.FILE_RELOADED.line(change.source.path))
         return
     draft.imported.add(change.source)
     undone = b"" if undone == octets else undone  # Undoing an UNDO clears the marker.

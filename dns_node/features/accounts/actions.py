@@ -11,7 +11,7 @@ from dns_node.cluster.operations.conditions import AccountIs
 from dns_node.cluster.operations.needs import is_denial, names_principals
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
 from dns_node.diagnostics.errors import InputError
-from dns_node.diagnostics.messages import Severity
+from dns_node.diagnostics.messages import Hint, Severity
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts import accounts
 from dns_node.features.accounts.logins import Logins
@@ -21,7 +21,7 @@ from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
 from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.errors import ActionError, from_answer, items_of
+from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import Result, changed, options_of
 from dns_node.service.changes.answer import Done
@@ -145,7 +145,9 @@ class AccountActions:
         name = call.path["name"]
         with call.api.store.snapshot() as snapshot:
             if snapshot.account(name) is not None:
-                hint = f"ACCOUNT set {name} RULES replaces its rules."
+                hint = Hint(
+                    f"ACCOUNT set {name} RULES replaces its rules.", page="Edit that account."
+                )
                 raise ActionError.of(Code.ALREADY_EXISTS, f"The account {name} exists.", hint)
         return await self._put_account(call, name, call.body, is_new=True)
 
@@ -180,7 +182,7 @@ class AccountActions:
                 options_of(call), is_new=is_new,
             )  # fmt: skip
         except InputError as error:
-            raise ActionError(Code.INVALID, *items_of(error.problems, "/rules")) from error
+            raise ActionError(Code.INVALID, *error.problems, pointer="/rules") from error
         if not isinstance(made, accounts.NewAccount):
             assert not isinstance(made, Done), "success is reported as a NewAccount"
             raise from_answer(made)
@@ -229,7 +231,7 @@ async def _share_key(
             call.api.store, call.actor, name, rules, shared, options, is_new=is_new
         )
     except InputError as error:
-        raise ActionError(Code.INVALID, *items_of(error.problems, "/rules")) from error
+        raise ActionError(Code.INVALID, *error.problems, pointer="/rules") from error
     if not isinstance(made, Done):
         raise from_answer(made)
     effects = (

@@ -5,11 +5,12 @@ import os
 from typing import Final
 
 from dns_node.config.secret_input import SecretSpec, find_secret
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import change_account
 from dns_node.features.accounts.logins import Logins
 from dns_node.service.access.rules import TEMPLATES
-from dns_node.service.alarms import AlarmKind, Place
+from dns_node.service.alarms import AlarmKind, Place, refusal_text
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.request import Actor
 from dns_node.service.lifecycle import NodeEvent, on
@@ -45,7 +46,7 @@ class FirstAdministrator:
             new = AccountRow("", TEMPLATES["administrator"], str(actor), hashed)
             answer = await change_account(api.store, actor, NAME, lambda row: row or new)
             if isinstance(answer, Refused):
-                problem = " ".join(answer.reasons)
+                problem = refusal_text(answer)
         except InputError as error:
             problem = str(error)
-        api.alarms.note(ALARM, problem and f"there is no administrator: {problem}")
+        api.alarms.note(ALARM, problem and AlarmText.of("there is no administrator: ", problem))

@@ -15,10 +15,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from dns_node.cluster.operations.evaluate import too_new
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.secrets import TSIG_SECRETS, PutSecret
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.features.accounts.accounts import (
     IDENTITY_OCTETS,
     change_account,
@@ -117,7 +117,7 @@ async def make_tsig_key(
     await store.begin()
     with store.snapshot() as snapshot:
         if shared.algorithm == MD5 and (schema := snapshot.meta().schema) < MD5_SINCE:
-            raise InputError([Problem("", too_new(MD5_SINCE, schema))])
+            raise InputError([Problem("", Reason.TOO_NEW.message(MD5_SINCE, schema))])
         before = snapshot.account(name)
         require_local(name, before)
         check_account(name, rules or (() if before is None else before.rules))

@@ -14,6 +14,7 @@ from msgspec import structs
 from dns_node.config.address import Address
 from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.accounts import accounts, actions
 from dns_node.features.accounts.accounts import ADMINISTRATOR, NewAccount
@@ -277,7 +278,7 @@ def put_rules(name: Account, rules: Rules) -> Invocation:
     if not near or name in _SUBCOMMANDS:
         return invocation
     # Scripts read the token from the first line, so the warning has to follow it.
-    warning = f'warning: "{name}" is taken for the name of an account. {hint}'
+    warning = warning_line(f'"{name}" is taken for the name of an account. {hint}')
     return structs.replace(invocation, render=partial(_render_saved, warning=warning))
 
 
@@ -362,7 +363,7 @@ def _render_list(found: actions.Accounts, call: Call) -> Iterator[str]:
         missing = f"there is no such account: {call.path.get('name')}; see HELP ACCOUNT"
         yield missing if call.path else "no accounts yet"
     for each in found.accounts:
-        yield from (f"warning: {one}" for one in find_rule_warnings(each.rules, each.name))
+        yield from (warning_line(one) for one in find_rule_warnings(each.rules, each.name))
 
 
 def _render_saved(saved: actions.AccountSaved, call: Call, warning: str = "") -> Iterator[str]:
@@ -371,7 +372,7 @@ def _render_saved(saved: actions.AccountSaved, call: Call, warning: str = "") ->
     if saved.keeps_token:
         yield f"the token stays; ACCOUNT set {name} token makes a new one"
     yield from map(Detail, filter(None, (*saved.effects, warning)))
-    yield from (Detail(f"warning: {each}") for each in saved.credentials.warnings)
+    yield from (Detail(warning_line(each)) for each in saved.credentials.warnings)
     yield from map(Detail, _warn_of_missing_zones(call, saved.credentials.rules))
     yield from reply_to(saved.done, f"ACCOUNT {name}", options_of(call)).lines
 
@@ -385,9 +386,11 @@ def _warn_of_missing_zones(call: Call, rules: Iterable[str]) -> Iterator[str]:
             above = snapshot.enclosing_zone(name := parse_name(zone))
             if above and above[0] != name:
                 clauses = f"on {name_text(above[0]).removesuffix('.')} names {zone}"
-                yield f"warning: there is no zone {zone}. For a name in a zone, write: {clauses}"
+                yield warning_line(
+                    f"there is no zone {zone}. For a name in a zone, write: {clauses}"
+                )
             elif not above and (near := find_similar_zone(snapshot, zone)):
-                yield f"warning: there is no zone {zone}. Did you mean {near}?"
+                yield warning_line(f"there is no zone {zone}. Did you mean {near}?")
 
 
 def _render_deleted(deleted: actions.AccountDeleted, call: Call) -> Iterator[str]:

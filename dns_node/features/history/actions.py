@@ -265,7 +265,6 @@ def _find_revision(call: Call, may_see: Callable[[ReadFilter, HistoryRow], objec
     with call.api.store.snapshot() as snapshot:
         row = snapshot.history(int(revision))
     if row is not None and not may_see(call.read_filter(), row):
-        raise ActionError.of(
-            Code.FORBIDDEN, f"{call.actor.name} may not see what revision {revision} changed."
-        )
+        what = f"see what revision {revision} changed"
+        raise call.forbidden(what, lambda at_ms: may_see(call.actor.read_filter(at_ms), row))
     return int(revision)

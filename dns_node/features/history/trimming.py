@@ -9,6 +9,7 @@ from dns_node.cluster.operations.members import NEWEST_KEPT, Trim
 from dns_node.config.schema import History
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.monitoring.disk_reserve import space_at
+from dns_node.service.alarms import refusal_text
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
@@ -127,7 +128,7 @@ class HistoryTrimmer:
         answer = await self._api.store.change(actor, Edits((operation,)))
         # An unknown outcome indicates a cluster problem, which raises its own alarms.
         if isinstance(answer, Refused):
-            raise StoreError(" ".join(answer.reasons))
+            raise StoreError(refusal_text(answer))
         return self._horizon() - before >= ROWS_PER_STEP
 
     def _horizon(self) -> int:

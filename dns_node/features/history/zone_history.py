@@ -25,7 +25,7 @@ from dns_node.features.records.record_verbs import remark_on_disabled, remark_on
 from dns_node.features.records.zone_records import ZoneRecords, check_reading, open_zone
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call, Stream, Text
-from dns_node.service.actions.errors import ActionError, items_of
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions, Limit, ViewName
 from dns_node.service.actions.paging import compose_place, place_of, read_name, read_place
 from dns_node.service.actions.results import make
@@ -281,7 +281,7 @@ async def _find_revision(snapshot: LmdbReader, parameter: str, text: str | None)
     try:
         moment = parse_moment(text, parameter)
     except InputError as error:
-        raise ActionError(Code.MALFORMED, *items_of(error.problems)) from None
+        raise ActionError(Code.MALFORMED, *error.problems) from None
     try:
         if isinstance(moment, int):
             revision = moment
@@ -295,7 +295,7 @@ async def _find_revision(snapshot: LmdbReader, parameter: str, text: str | None)
     except InputError as error:
         is_to_come = isinstance(moment, int) and moment > last
         code = Code.NOT_FOUND if is_to_come else Code.COMPACTED
-        raise ActionError(code, *items_of(error.problems)) from None
+        raise ActionError(code, *error.problems) from None
 
 
 async def _find_past(snapshot: LmdbReader, apex: WireName, revision: int) -> PastZone:

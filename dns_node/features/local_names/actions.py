@@ -100,7 +100,7 @@ async def show_local_name(call: Call[LocalNameFilter]) -> LocalNameList:
     found = await list_local_names(call)
     if not found.names:
         what = f"There is no local name {call.query.name}."
-        raise ActionError.of(Code.NOT_FOUND, what, "LOCAL list shows them.")
+        raise ActionError.of(Code.NOT_FOUND, what, Hint("LOCAL list shows them."))
     return found
 
 
@@ -159,7 +159,7 @@ async def remove_local_name(call: Call[LocalNameRemoval]) -> Answer:
         stored = _stored(draft)
         kept = [item for entry, item in stored if entry.identity[: len(wanted)] != wanted]
         if len(kept) == len(stored):
-            hint = "LOCAL list shows the entries. To remove one of a view, name the view."
+            hint = Hint("LOCAL list shows the entries. To remove one of a view, name the view.")
             raise ActionError.of(Code.NOT_FOUND, f"{name[:-1]} has no such local entry.", hint)
         draft[LOCAL_NAMES] = kept
 

@@ -7,17 +7,18 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.local_names import LOCAL_NAMES, PASS, LocalNameSection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
+from dns_node.diagnostics.messages import Message
 from dns_node.dns.answer.closest_zone import closest_zone
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.dns.zone.find import find_cut
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.service.changes.consequences import IneffectiveSetting
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.wire.names import ancestors, name_text, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
 
 WARNINGS_MAX: Final = 5
+_UNUSED: Final = "not all local names are in effect"
 _INPUTS: Final = frozenset((LOCAL_NAMES, VIEWS, "access.recursion", "recursion.routes"))
 
 
@@ -69,7 +70,7 @@ class Obstacles:
 
 @warning(Occasion.DRY_RUN)
 @warning(Occasion.SETTINGS_CHANGED)
-def warn_of_unused_names(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+def warn_of_unused_names(change: AcceptedChange) -> Iterator[Message]:
     """Yield warnings about the local names that a change of settings leaves without effect."""
     diffs = change.history.settings if change.history else ()
     changed = _INPUTS.intersection(each.key for each in diffs)
@@ -93,7 +94,7 @@ def warn_of_unused_names(change: AcceptedChange) -> Iterator[IneffectiveSetting]
 
 
 @warning(Occasion.ZONES_CHANGED)
-def warn_of_hiding_zones(change: AcceptedChange) -> Iterator[IneffectiveSetting]:
+def warn_of_hiding_zones(change: AcceptedChange) -> Iterator[Message]:
     """Yield warnings about the local names in the zones that a change creates."""
     apexes = {zone.apex for zone in change.command.candidates}
     apexes.update(zone.apex for zone in find_named(change.command.operations))
@@ -104,7 +105,9 @@ def warn_of_hiding_zones(change: AcceptedChange) -> Iterator[IneffectiveSetting]
     yield from _warnings(set(map(Obstacles(change.snapshot, settings).explain, inside)) - {""})
 
 
-def _warnings(reasons: set[str]) -> Iterator[IneffectiveSetting]:
-    """Yield a warning for each reason. None quotes an entry, which the account may not read."""
+def _warnings(reasons: set[str]) -> Iterator[Message]:
+    """Yield a warning for each reason."""
     for reason in sorted(reasons)[:WARNINGS_MAX]:
-        yield IneffectiveSetting(f"not all local names are in effect, because {reason}")
+        yield Message.warning(
+            "local_names_unused", _UNUSED + ", because {reason}", reason=reason
+        ).replace(fallback=_UNUSED)

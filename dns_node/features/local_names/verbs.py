@@ -5,10 +5,16 @@ from typing import Annotated, Final
 
 from dns_node.config.local_names import ABSENT, DEFAULT_TTL_S, PASS, canonical_type
 from dns_node.config.shared_settings import in_force
-from dns_node.dns.zone.record_line import parse_ttl
+from dns_node.diagnostics.messages import warning_line
 from dns_node.features.local_names import actions
-from dns_node.service.actions.arguments import View, refuse_address
-from dns_node.service.actions.grammar import Completing, Kind, Remainder, form
+from dns_node.service.actions.arguments import (
+    TextRemainder,
+    View,
+    after_text_type,
+    read_seconds,
+    refuse_address,
+)
+from dns_node.service.actions.grammar import Completing, Kind, form
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.tokens import Word, raw_text
@@ -45,16 +51,11 @@ def _read_owner(text: str) -> str:
     return text
 
 
-def _read_ttl(text: str) -> int:
-    try:
-        return parse_ttl(text)
-    except ParseError as error:
-        raise bad_line(f"{error}.") from None
-
-
 Owner = Annotated[str, Kind("NAME", _read_owner, _known_names)]
-Record = Annotated[_Record, Remainder(_read_record, _types, "[TYPE] VALUE")]
-Ttl = Annotated[int, Kind("TIME", _read_ttl)]
+Record = Annotated[
+    _Record, TextRemainder(_read_record, _types, "[TYPE] VALUE", text_start=after_text_type)
+]
+Ttl = Annotated[int, Kind("TIME", read_seconds)]
 
 LOCAL: Final = Verb(
     "LOCAL",
@@ -122,7 +123,9 @@ def _lines(found: actions.LocalNameList, _call: object) -> Iterator[str]:
         yield "no local names; add one with LOCAL add NAME ADDRESS"
         return
     yield from table(("NAME", "VIEW", "TTL", "TYPE", "VALUE"), list(map(_row, found.names)))
-    problems = (f"warning: {each.name}: {each.problem}" for each in found.names if each.problem)
+    problems = (
+        warning_line(f"{each.name}: {each.problem}") for each in found.names if each.problem
+    )
     yield from dict.fromkeys(problems)
 
 

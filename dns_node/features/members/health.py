@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.replication.status import ReplicaStatus
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.members.health_rules import (
     LAG,
@@ -143,10 +144,10 @@ class HealthMonitor:
         if replica.progress.disk_alarm:  # A replica that has stopped reports no alarms.
             found[DISK] = replica.progress.disk_alarm
         if status.why and not is_waiting_for_space:
-            found[REPLICATION] = (
-                f"REPLICATION STOPPED: {status.why} This node accepts no changes and answers DNS "
-                "from its store. It retries automatically; correct the cause if the failure "
-                "persists."
+            found[REPLICATION] = AlarmText.labelled(
+                "REPLICATION STOPPED",
+                f"{status.why} This node accepts no changes and answers DNS from its store. It "
+                "retries automatically; correct the cause if the failure persists.",
             )
         found |= self._checks.run()
         after = settle(before, found, now_s)

@@ -10,6 +10,7 @@ from typing import Final
 
 from dns_node.cluster.members.membership import FOLLOWING
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.messages import Hint
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency
 
 MAJORITY: Final = AlarmKind(
@@ -116,20 +117,23 @@ class Arrivals:
 
 def find_conditions(state: ClusterState) -> dict[Subject, str]:
     """Return the current problems by subject, each with its effect and a hint; empty if healthy."""
-    found = {}
+    found: dict[Subject, str] = {}
     if not state.has_majority:
         voters = [node for node in state.missing if state.members.get(node) not in FOLLOWING]
-        facts = f"NO MAJORITY: {state.count}. No changes are accepted; {ANSWERS}"
+        facts = f"{state.count}. No changes are accepted; {ANSWERS}"
         if voters:
             hint = f"Start node {' and node '.join(voters)}, or repair the network."
-            found[MAJORITY] = f"{facts} {hint}"
+            found[MAJORITY] = AlarmText.labelled("NO MAJORITY", f"{facts} {hint}")
         else:  # Their connections have not ended yet.
             facts += " The other voters or the network are not responding"
-            found[MAJORITY] = AlarmText(f"{facts}: see MEMBER list.", facts)
+            found[MAJORITY] = AlarmText(
+                f"NO MAJORITY: {facts}: see MEMBER list.", f"No majority: {facts}"
+            )
     elif state.leader is None:
-        found[LEADER] = (
-            f"NO LEADER, although {state.count}. No changes are accepted; {ANSWERS} "
-            "See the logs of the other nodes."
+        found[LEADER] = AlarmText.of(
+            Hint("NO LEADER", page="No leader"),
+            f", although {state.count}. No changes are accepted; {ANSWERS} "
+            "See the logs of the other nodes.",
         )
     for node, locations in state.missing.items():
         where = " or ".join(locations)
@@ -174,7 +178,7 @@ def describe_absent(
     else:
         why = "The workers keep being restarted; the log says why they exit."
     if len(absent) == workers:
-        return f"NO ANSWERS: no worker runs, so DNS is not answered. {why}"
+        return AlarmText.labelled("NO ANSWERS", f"no worker runs, so DNS is not answered. {why}")
     numbers = ", ".join(map(str, absent))
     return f"not all workers run ({numbers} missing); the others answer their queries. {why}"
 
@@ -186,7 +190,9 @@ def describe_hanging(hanging: Sequence[int], *, is_any_answering: bool) -> str:
         return ""
     hint = "A worker that stays silent is replaced. Check whether the machine is overloaded."
     if not is_any_answering:
-        return f"NO ANSWERS: no worker responds, so DNS may not be answered. {hint}"
+        return AlarmText.labelled(
+            "NO ANSWERS", f"no worker responds, so DNS may not be answered. {hint}"
+        )
     silent = ", ".join(f"worker {number}" for number in hanging)
     return f"not all workers respond (silent: {silent}), so some queries may be lost. {hint}"
 

@@ -6,6 +6,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.pool import Pool, PoolMember
 from dns_node.dns.zone.pool_checks import PoolCheck
 from dns_node.service.actions.options import bad_line
@@ -28,13 +29,16 @@ class PoolChange:
     def create(self, before: Pool | None) -> Pool:
         """Return a new pool. Raises InputError if there is one."""
         if before is not None:
-            raise bad_line("this pool exists already.", "POOL set changes it, or adds members.")
+            raise bad_line(
+                "this pool exists already.",
+                Hint("POOL set changes it, or adds members.", page="Edit that pool."),
+            )
         return self.merge(None)
 
     def update(self, before: Pool | None) -> Pool:
         """Return the changed pool. Raises InputError if there is none."""
         if before is None:
-            raise bad_line("there is no pool at this name.", "POOL add creates one.")
+            raise bad_line("there is no pool at this name.", Hint("POOL add creates one."))
         return self.merge(before)
 
     def merge(self, before: Pool | None) -> Pool:

@@ -10,11 +10,11 @@ from msgspec import structs
 
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.overlays import Hide, InView
-from dns_node.cluster.operations.reasons import AboutChange, parse_reason
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.wording import rrset_name, rrset_text
 from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.messages import warning_line
 from dns_node.dns.zone.record_line import ParsedRecord
 from dns_node.features.records.mistyped_zone import warn_of_mistyped_zone
 from dns_node.features.records.record_verbs import Show, find_shown, note_local_name
@@ -210,11 +210,7 @@ def _legacy(name: str, record: ParsedRecord) -> str:
 def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -> VerbReply:
     options = options_of(call)
     if isinstance(answer, Done):  # One line needs no numbers for its parts.
-        reasons = map(parse_reason, answer.notes)
-        notes = (
-            reason.text if isinstance(reason, AboutChange) else note
-            for note, reason in zip(answer.notes, reasons, strict=True)
-        )
+        notes = (note.replace(change=0) for note in answer.notes)
         answer = structs.replace(answer, notes=tuple(notes))
     reply = reply_to(answer, call.body.subject, options)
     if not isinstance(answer, Done) or options.is_dry_run:
@@ -265,8 +261,10 @@ def _remind_of_parent(verb_name: str, call: Call[object, Change]) -> tuple[str, 
     if above is None or not call.read_filter().may_read_zone(above):
         return ()
     return (
-        f"warning: the delegation in {name_text(above)} has other name servers. To change it too, "
-        f"write {verb_name}: zone={name_text(above)} {change.legacy}",
+        warning_line(
+            f"the delegation in {name_text(above)} has other name servers. To change it too, write "
+            f"{verb_name}: zone={name_text(above)} {change.legacy}"
+        ),
     )
 
 

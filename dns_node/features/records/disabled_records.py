@@ -16,9 +16,6 @@ from dns_node.cluster.operations.conditions import KeyIs, OverlayHas, Preconditi
 from dns_node.cluster.operations.note_keys import record_key
 from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.overlays import Hide, InView
-from dns_node.cluster.operations.reasons import (
-    compose_place,
-)
 from dns_node.cluster.operations.record_notes import disabled_records, read_record_note, write
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.diagnostics.errors import InputError, Problem
@@ -58,7 +55,7 @@ def plan_disabling(
         try:
             planned[index] = plan.replace(operations[index], rdatas, operations[:index])
         except ParseError as error:
-            raise InputError([Problem(compose_place(index + 1), f"{error}.")]) from None
+            raise InputError([Problem("", f"{error}.", change=index + 1)]) from None
     comments: list[Operation] = []
     for index, operation in enumerate(planned):
         if isinstance(operation, PutComments) and plan.writes_note_of(operation):

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.messages import warning_line
 from dns_node.service.actions.arguments import find_similar_zone
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.changes.answer import Done
@@ -22,9 +23,9 @@ def warn_of_mistyped_zone(call: Call, answer: Done, owner: WireName) -> Iterator
         row = next(iter(snapshot.rows_of("history", compose_u64(answer.revision))), None)
         for zone in parse_history(row[1]).zones if row else ():
             if not zone.zone_id_before and (meant := _find_meant(snapshot, zone.apex, owner)):
-                yield (
-                    f"warning: the zone {name_text(zone.apex)} is new. If you meant {meant}, "
-                    f"write UNDO {answer.revision}"
+                yield warning_line(
+                    f"the zone {name_text(zone.apex)} is new. If you meant {meant}, write UNDO "
+                    f"{answer.revision}"
                 )
 
 

@@ -89,7 +89,7 @@ def _read(text: str, apex: WireName) -> WrittenSets:
         TextWarning(each.text, each.line, name_text(each.owner), type_text(each.rrtype))
         for each in found.mistakes
     ]
-    return WrittenSets(rrsets, [_placed(each) for each in found.warnings[:20]], warnings)
+    return WrittenSets(rrsets, [_placed(str(each)) for each in found.warnings[:20]], warnings)
 
 
 def _placed(text: str) -> str:

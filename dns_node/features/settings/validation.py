@@ -11,9 +11,10 @@ from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import parse_setting, value_schema
 from dns_node.config.ineffective import find_caused_warnings, find_ineffective, find_new_warnings
 from dns_node.config.schema import Settings
+from dns_node.config.setting_changes import describe_path
 from dns_node.config.shared_settings import LIVE, in_force
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.messages import Message
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.features.accounts.openid.people import find_bad_roles, rules_of
 from dns_node.service.access.rule_warnings import find_late_denials, find_rule_warnings
@@ -98,4 +99,5 @@ def warn_of_ineffective_settings(change: AcceptedChange) -> Iterator[Message]:
     """Yield the settings that have no effect because of *change*."""
     previous = {each.key: each.before for each in change.history.settings} if change.history else {}
     for each in find_caused_warnings(change.settings, dict(change.snapshot.settings()), previous):
-        yield each.as_warning("ineffective_setting")
+        on_page = f"{describe_path(each.where) or each.where}: {each.for_page()}"
+        yield Message.warning("ineffective_setting", "", Hint(str(each), on_page))

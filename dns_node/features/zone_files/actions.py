@@ -165,8 +165,10 @@ class ZoneUploads:
         reply = changed(report.answers[0])
         for each in report.warnings:
             # The user never sees the lines of a file that is made from a template.
-            shown = structs.replace(each, where="") if pointer == _TEMPLATE else each
-            reply.add(shown.as_warning("zone_file"))
+            where = f"{each.where}: " if each.where and pointer != _TEMPLATE else ""
+            reply.add(
+                Message.warning("zone_file", "{text:public}", each.hint, text=f"{where}{each.what}")
+            )
             if call.options is None or pointer != _TEMPLATE:
                 reply.notes[-1] = str(each)  # Over HTTP, these have a line number as their prefix.
         return reply

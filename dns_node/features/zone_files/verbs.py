@@ -31,6 +31,7 @@ from dns_node.service.actions.options import (
 from dns_node.service.actions.replies import (
     DONE,
     REFUSED,
+    OkLine,
     VerbReply,
     describe_extent,
     reply_to,
@@ -292,5 +293,9 @@ def _reply_to_import(answer: Answer, subject: str, options: Options) -> VerbRepl
     if not isinstance(answer, Done) or answer.zones or not answer.has_changed:
         return reply_to(answer, subject, options)
     more = " (dry run: nothing was changed)" if options.is_dry_run else ""
-    what = f"revision {answer.revision} records the new contents of the file"
-    return VerbReply((*map(str, answer.notes), f"OK nothing to change in the zone; {what}{more}"))
+    ok = OkLine(
+        "nothing to change in the zone;",
+        answer.revision,
+        f" records the new contents of the file{more}",
+    )
+    return VerbReply((*map(str, answer.notes), ok))

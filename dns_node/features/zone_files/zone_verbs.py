@@ -20,7 +20,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import NAMES, bad_line
-from dns_node.service.actions.replies import REFUSED, VerbReply, refused
+from dns_node.service.actions.replies import REFUSED, OkLine, VerbReply, refused
 from dns_node.service.actions.results import Change, options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
@@ -197,7 +197,7 @@ def _render_created(made: messages.Changed, call: Call) -> Iterator[str]:
     more = f"; not yet visible on: {late}" if late else ""
     if options_of(call).is_dry_run:
         more = " (dry run: nothing was changed)"
-    yield f"OK {serials} revision {made.revision}{more}"
+    yield OkLine(serials, made.revision, more)
 
 
 @action(right=Need("read"))

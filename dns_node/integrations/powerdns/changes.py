@@ -15,14 +15,13 @@ from dns_node.cluster.operations.note_values import PAIRS_SINCE, RecordNote
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.record_notes import disabled_records, read_record_note, write
 from dns_node.cluster.operations.records import Add, Remove, Replace
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.integrations.powerdns.comments import in_pairs, paired
 from dns_node.integrations.powerdns.rrsets import RRsetEdit
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.errors import ActionError, items_of
-from dns_node.service.actions.messages import ProblemItem
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.retries import change_with_retries
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.request import Edits, Options
@@ -184,7 +183,7 @@ async def make_planned(
     try:
         return answered(await change_with_retries(change, options_of(call)))
     except InputError as error:
-        raise ActionError(Code.INVALID, *items_of(error.problems)) from None
+        raise ActionError(Code.INVALID, *error.problems) from None
 
 
 def options_of(call: Call) -> Options:
@@ -203,8 +202,8 @@ def answered(answer: Answer) -> Done:
                 Code.OUTCOME_UNKNOWN, f"{why}; the outcome is not known.", "Send it again."
             )
         case Refused(Code.NEEDS_FORCE):
-            items = [ProblemItem(each.what, cure=_HOW_TO_FORCE) for each in answer.problems]
+            items = [Problem("", each.what, _HOW_TO_FORCE) for each in answer.problems]
             raise ActionError(Code.INVALID, *items)
     # PowerDNS reports a conflict only for a zone that exists already.
     code = Code.INVALID if answer.code is Code.CONFLICT else answer.code
-    raise ActionError(code, *items_of(answer.problems))
+    raise ActionError(code, *answer.problems)

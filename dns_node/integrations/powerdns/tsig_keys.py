@@ -23,7 +23,7 @@ from dns_node.integrations.powerdns.lookup import AnyQuery
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
-from dns_node.service.actions.errors import ActionError, items_of
+from dns_node.service.actions.errors import ActionError
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow
 from dns_node.wire.key_names import canonical_key_name, is_key_text
@@ -135,7 +135,7 @@ def _parse(algorithm: str, secret: str) -> SharedSecret:
     try:
         return parse_secret(f"{algorithm}:{secret}")
     except InputError as error:
-        raise ActionError(Code.INVALID, *items_of(error.problems)) from None
+        raise ActionError(Code.INVALID, *error.problems) from None
 
 
 async def _store(call: Call, name: str, shared: SharedSecret, *, is_new: bool) -> None:
@@ -146,7 +146,7 @@ async def _store(call: Call, name: str, shared: SharedSecret, *, is_new: bool) -
             is_new=is_new, made_by=made_by,
         )  # fmt: skip
     except InputError as error:
-        raise ActionError(Code.INVALID, *items_of(error.problems)) from None
+        raise ActionError(Code.INVALID, *error.problems) from None
     answered(answer)
     for warning in shared.warnings:
         _log.warning("TSIG key %s: %s", name, warning)

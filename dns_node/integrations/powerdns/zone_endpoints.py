@@ -78,7 +78,7 @@ from dns_node.integrations.powerdns.zone_fields import (
 from dns_node.interfaces.http.router import JSON, HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
-from dns_node.service.actions.errors import ActionError, items_of
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.compose import serial_floor, zone_template
 from dns_node.service.changes.name_servers import choose_name_servers, is_local
 from dns_node.service.changes.request import Actor, Edits, Options
@@ -370,7 +370,7 @@ async def _load_lines(
     beside = Edits((), (ZoneIs(apex, None),))  # It may be created concurrently.
     report = await files.load_text(apex, f"{text}\n", options, call.actor, beside=beside)
     if report.problems:
-        raise ActionError(Code.INVALID, *items_of(report.problems))
+        raise ActionError(Code.INVALID, *report.problems)
     for answer in report.answers:
         answered(answer)
 

@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.session import Session
@@ -62,10 +63,8 @@ class JsonSession(Session):
         result = await self.invoke_and_remember(request, call)
         document = _quote(result) if isinstance(result, VerbReply) else document_of(result)
         if isinstance(document, Changed):
-            document.notes = [
-                *(f"warning: {each}" for each in invocation.warnings),
-                *document.notes,
-            ]
+            for each in invocation.warnings:
+                document.add(Message.warning("typed_line", "{text:public}", text=each))
         return document
 
     async def explain(self, line: str, error: Exception) -> VerbReply:

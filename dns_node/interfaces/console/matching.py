@@ -175,7 +175,7 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
         hint = _correction_hint(taught, word, near)
     elif errors := [stop.error for each in closest for stop in each.last_stops() if stop.error]:
         problem = errors[0].problems[0]
-        return errors[0] if problem.hint else bad_line(problem.what, hint)
+        return errors[0] if problem.hint else bad_line(str(problem.what), hint)
     elif word.raw.startswith("#"):
         hint = "A comment needs a line of its own."
     elif _looks_like_option(word):

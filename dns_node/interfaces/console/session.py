@@ -15,6 +15,7 @@ from dns_node.cluster.operations.overlays import InView, uses_default_ttl
 from dns_node.cluster.operations.records import Add, Replace
 from dns_node.config.cluster_settings import LARGE_TEXT_MAX
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.history.verbs import undo
 from dns_node.interfaces.console import help
@@ -32,6 +33,7 @@ from dns_node.service.actions.replies import (
     DONE,
     UNKNOWN,
     Detail,
+    OkLine,
     VerbReply,
     fold_details,
     parse_error,
@@ -126,8 +128,8 @@ class Session:
                 return _render_error(error, request)
             raise
         reply = await _render(result, request, call)
-        kind = Detail if reply.lines and reply.lines[-1].startswith("OK ") else str
-        warnings = (kind(f"warning: {each}") for each in invocation.warnings)
+        kind = Detail if reply.lines and isinstance(reply.lines[-1], OkLine) else str
+        warnings = (kind(warning_line(each)) for each in invocation.warnings)
         reply = structs.replace(reply, lines=(*reply.lines[:-1], *warnings, *reply.lines[-1:]))
         if isinstance(invocation.body, Change) and invocation.body.legacy:
             change = invocation.body
@@ -288,7 +290,7 @@ class Session:
             return VerbReply()
         if transaction.problems:
             return VerbReply((f"Skipped. {_HAS_FAILED}",))
-        return VerbReply((*self._echo(change), *(f"warning: {each}" for each in warnings)))
+        return VerbReply((*self._echo(change), *(warning_line(each) for each in warnings)))
 
     def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
         octets_max = LONG_LINE_OCTETS_MAX if _IS_SETTINGS.match(line) else LINE_SIZE_OCTETS_MAX
@@ -446,6 +448,9 @@ async def _submit(call: Call[object, Edits]) -> Answer:
 async def _render(result: Any, request: Request, call: Call) -> VerbReply:
     """Return the text for the *result* of the action of *request*."""
     render = request.invocation.render
+    if request.verb.name == SETTINGS and isinstance(result, Done) and result.replaced:
+        # The line itself has the values, exactly as they are stored.
+        result = structs.replace(result, replaced=structs.replace(result.replaced, added=()))
     if render is not None:
         result = render(result, call)
         result = await result if inspect.isawaitable(result) else result

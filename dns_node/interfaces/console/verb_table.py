@@ -14,6 +14,7 @@ from dns_node.diagnostics.suggestions import mistyped_keyword
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.interfaces.console import help, session_verbs, synonyms
 from dns_node.interfaces.console.layout import wrap
+from dns_node.interfaces.console.line_options import reread_arguments
 from dns_node.interfaces.console.matching import attempts, usage_error
 from dns_node.interfaces.console.other_habits import explain_habit
 from dns_node.service.actions import foreign_terms
@@ -142,6 +143,10 @@ class VerbTable:
             return self._parse_words(words, default_ttl_s)
         except InputError as raised:
             error = raised
+        if arguments and (verb := self._lookup(words[0].raw)):
+            with suppress(InputError):
+                older = [*_split(line), *reread_arguments(verb.name, arguments)]
+                return self._parse_words(older, default_ttl_s)
         try:
             request = self._parse_synonyms(words, default_ttl_s)
         except InputError as raised:

@@ -61,6 +61,7 @@ from dns_node.processes.node.startup import (
     Startup,
     waiting_text,
 )
+from dns_node.service.actions.replies import OkLine
 from dns_node.service.changes.answer import Refused, Unknown
 from dns_node.service.changes.host import read_host
 from dns_node.service.changes.request import Actor
@@ -266,7 +267,9 @@ class NodeProcess:
         status = member.replica.status()
         if status.leader is not None:
             is_late = status.revision and status.lag
-            return describe_lag(status.lag) if is_late else "Copying the records of the cluster."
+            return (
+                str(describe_lag(status.lag)) if is_late else "Copying the records of the cluster."
+            )
         missing = {} if member.is_majority_connected() else member.missing_voters()
         return waiting_text(str(node.raft_loc), missing, member.founding_file, node.data_dir)
 
@@ -386,7 +389,7 @@ class NodeProcess:
             return
         lines = (await reply_to_load(report, "zone files")).lines
         if report.loaded > LOADED_SHOWN_MAX:
-            lines = tuple(line for line in lines if not line.startswith("OK "))
+            lines = tuple(line for line in lines if not isinstance(line, OkLine))
             lines += (f"OK {counted(report.loaded, 'zone')} loaded from files; see ZONE list",)
         for line in lines:
             self._print(line, is_always=True)

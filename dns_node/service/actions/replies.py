@@ -7,9 +7,8 @@ from typing import Self
 import msgspec
 
 from dns_node.diagnostics.errors import DnsNodeError
-from dns_node.diagnostics.messages import Message, Severity
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import counted
-from dns_node.diagnostics.stored_messages import parse_stored
 from dns_node.service.changes.answer import Answer, Done, OverrideHint, Refused, Unknown, Visibility
 from dns_node.service.changes.consequences import (
     Hiding,
@@ -141,7 +140,7 @@ def _describe_override(way: OverrideHint) -> Iterator[str]:
 
 def remarks_on(done: Done) -> Iterator[Message]:
     """Yield the notes and warnings about a completed change."""
-    yield from (parse_stored(n, Severity.NOTE) if isinstance(n, str) else n for n in done.notes)
+    yield from done.notes
     for each in done.consequences:
         if isinstance(each, Hiding):
             yield from describe_hiding(each)

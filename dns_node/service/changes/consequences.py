@@ -280,8 +280,3 @@ def evaluate_servers(
         text = "{zones:zone} got NS records for {servers:public}"
         hint = f"To choose others for new zones, change the setting {SETTING}."
         yield Message.note("name_servers_chosen", text, Hint(hint), **names)
-
-
-def IneffectiveSetting(text: str) -> Message:  # noqa: N802
-    """Return a warning."""
-    return Message.warning("ineffective_setting", "{text:public}", text=text)

@@ -29,6 +29,7 @@ from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
@@ -183,7 +184,12 @@ class ReplicatedStore:
         """Return the store; raises StoreError while it is closed."""
         machine = self._machine()
         if machine is None:
-            raise StoreError("the store is closed at the moment; STATUS says why.")
+            raise StoreError(
+                Hint(
+                    "the store is closed at the moment; STATUS says why.",
+                    page="the store is closed at the moment.",
+                )
+            )
         return machine
 
     def snapshot(self) -> AbstractContextManager[LmdbReader]:

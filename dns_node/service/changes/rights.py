@@ -1,6 +1,7 @@
 """Authorization of changes: checks the permissions that each operation needs."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TypeGuard
 
 from msgspec import Struct
@@ -15,6 +16,7 @@ from dns_node.diagnostics.errors import Problem
 from dns_node.dns.zone.differences import hidden_types, merge, own_records
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
+from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.changes.request import Actor
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.rdata import type_text
@@ -77,7 +79,7 @@ def authorize(
         made += parts
         if missing:
             change = number if len(operations) > 1 else 0
-            problems.append(_problem(actor, missing, change))
+            problems.append(_problem(actor, missing, now_ms, change))
         if len(problems) == PROBLEMS_MAX:
             break
     return Authorization(tuple(problems), tuple(made), tuple(authorization.conditions.values()))
@@ -151,11 +153,12 @@ def find_forbidden_import(
     Call this before staging the rows of a large file."""
     needs = AuthorizationContext(snapshot, is_forced).zone_needs(apex)
     missing = next((need for need in needs if not actor.may(need, now_ms)), None)
-    return () if missing is None else (_problem(actor, missing),)
+    return () if missing is None else (_problem(actor, missing, now_ms),)
 
 
-def _problem(actor: Actor, missing: Need, change: int = 0) -> Problem:
-    return Problem("", f"{actor.name} has no right to {_text(missing)}.", change=change)
+def _problem(actor: Actor, missing: Need, now_ms: int, change: int = 0) -> Problem:
+    expiry = explain_expiry(actor.rules, now_ms, partial(actor.may, missing))
+    return Problem("", f"{actor.name} has no right to {_text(missing)}{expiry}.", change=change)
 
 
 def _text(need: Need) -> str:

@@ -113,7 +113,7 @@ class LoadTest(DialogCase):
             for option in ("dry-run", ""):
                 text = " ".join((await self.ask(f"LOAD example.zone replace {option}")).lines)
                 assert ("CNAME record of broken" in text) == is_first, text
-                assert ("MX record of example.com" in text) != is_first, text
+                assert text.count("MX") == (0 if is_first else 1), text
 
 
 def test_mail_and_services_are_found_in_a_zone_that_is_too_large_to_search(client, console):

@@ -67,7 +67,7 @@ class ViewFileTest(FileCase):
             await self.send(zone_text(2))
             report = await self.send(zone_text(3).replace("10.0.", "10.1."), "")
             assert self.differing() == 1
-            assert any("h2.example.net" in note for note in report.answers[0].notes)
+            assert any("h2.example.net" in str(note) for note in report.answers[0].notes)
 
         return Deferred.fromCoroutine(story())
 

@@ -47,7 +47,7 @@ class WithdrawalTest(FileCase):
         )
         assert all(isinstance(answer, Done) for answer in report.answers), report
         notes = [note for done in report.answers for note in done.notes]
-        return "\n".join([*map(str, (*report.warnings, *report.problems)), *notes])
+        return "\n".join([*map(str, (*report.warnings, *report.problems, *notes))])
 
     def zones(self) -> str:
         """Return the first letter of each zone that is served."""

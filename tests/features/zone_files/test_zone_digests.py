@@ -4,6 +4,7 @@ import dns.zone
 from twisted.internet.defer import Deferred
 
 from dns_node.cluster.operations.records import Add
+from dns_node.diagnostics.stored_messages import StoredWarning
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import Actor, Edits, Undo
 from dns_node.wire.names import parse_name
@@ -58,7 +59,7 @@ class DigestTest(FileCase):
             self.write(1, 2)
             await self.load()
             answer = await self.change(EDIT)
-            assert "the ZONEMD record of example.net. was removed" in str(answer.notes)
+            assert StoredWarning.DIGEST_REMOVED.message("example.net.") in answer.notes
             assert not self.digests()[0]
             await self.change(Undo(answer.revision))
             assert not self.digests()[0]

@@ -167,7 +167,7 @@ def test_a_right_that_the_old_server_has_withdrawn_is_reported():
     node = FakeNode()
     list(first_import(node, OtherConfiguration(), zones(2, OFFICE)))
     (line,) = first_import(node, OtherConfiguration(), zones(2))
-    assert node.rules[0] in line
+    assert node.rules[0] in str(line)
 
 
 def test_a_transfer_that_needed_tls_still_needs_it():
@@ -259,7 +259,7 @@ def test_a_rule_that_can_not_be_kept_from_the_zones_of_the_next_server_is_report
     node, first = FakeNode(), ImportedRules()
     list(import_rights(node, KEYED, zones(5000, OFFICE), first))
     lines = list(confine_rules(node, {"first": first}, zones(1, name="second")))
-    assert node.rules[0] in lines[0] and holders(node, "z1.example")
+    assert node.rules[0] in str(lines[0]) and holders(node, "z1.example")
 
 
 @pytest.mark.parametrize(("name", "kept"), [("z", {"", "ns2"}), ("second", {""})])
