@@ -37,11 +37,13 @@ class KnownService(Struct):
 
 class KnownServices(Struct):
     """The *services* that this node has loaded from *url*, which it does only if the cluster
-    *is_subscribed*. *problem* says why the last download failed."""
+    *is_subscribed*. *problem* says why the last download failed, and *problem_summary* does so
+    without the URL."""
 
     url: str
     is_subscribed: bool
     problem: str | None
+    problem_summary: str | None
     services: list[KnownService]
 
 
@@ -55,7 +57,7 @@ async def show_services(call: Call) -> KnownServices:
     return KnownServices(
         url,
         bool(service_feeds(settings.recursion, settings.views)),
-        read_state(directory, apex)[1],
+        *read_state(directory, apex)[1:],
         [KnownService(key, stored[key].name or key) for key in sorted(stored)],
     )
 

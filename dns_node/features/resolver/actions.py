@@ -159,7 +159,8 @@ class PolicyZone(Struct):
     *left_out* counts skipped rules, and
     *example* shows one of them with the reason. The zone applies to clients of the listed *views*
     and, if *is_default*, to clients in no view. *loaded* is when this node last loaded it (Unix
-    time); *problem* explains why updates are failing.
+    time); *problem* explains why updates are failing, and *problem_summary* does so without the URL
+    and the keys of settings.
     """
 
     name: str
@@ -173,6 +174,7 @@ class PolicyZone(Struct):
     is_default: bool = True
     loaded: float | None = None
     problem: str | None = None
+    problem_summary: str | None = None
     is_allow_list: bool = False
 
 

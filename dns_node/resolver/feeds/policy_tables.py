@@ -79,14 +79,15 @@ def table_path(directory: Path, apex: WireName) -> Path:
     return directory / f"{readable}-{hashlib.sha256(apex).hexdigest()[:16]}.rules"
 
 
-def read_state(directory: Path, apex: WireName) -> tuple[float | None, str | None]:
-    """Return two values for the policy zone *apex*: when its table was last written (Unix time,
-    None if never), and why it is not being updated (None if there is no problem)."""
+def read_state(directory: Path, apex: WireName) -> tuple[float | None, str | None, str | None]:
+    """Return three values for the policy zone *apex*: when its table was last written (Unix time,
+    None if never), and why it is not being updated, for the console and for the page (None if
+    there is no problem)."""
     written_s = None
     with contextlib.suppress(OSError):
         written_s = table_path(directory, apex).stat().st_mtime
     problem = read_problem(problem_path(directory, apex))
-    return written_s, str(problem) if problem else None
+    return (written_s, str(problem), problem.cause.page) if problem else (written_s, None, None)
 
 
 def remove_unused_tables(directory: Path, kept: Collection[Path] = ()) -> None:

@@ -365,7 +365,7 @@ function State({ of: zone, view }: { of: PolicyZone | undefined; view: string | 
           )}
         </small>
       )}
-      {zone.problem && <div class="warning">{zone.problem.replace(`${zone.url}: `, "")}</div>}
+      {zone.problem && <div class="warning">{zone.problem_summary}</div>}
     </>
   );
 }

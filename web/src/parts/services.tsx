@@ -136,7 +136,7 @@ export function ServiceChoices(props: {
 
 /** Offers to download the definitions of services, and waits for them. */
 function Subscription({ of: known, reload }: { of: KnownServices; reload: () => void }) {
-  const { url, is_subscribed, problem } = known;
+  const { url, is_subscribed, problem_summary: problem } = known;
   const { problems, isBusy, run } = useAction();
   useEffect(() => {
     if (!is_subscribed) return;
@@ -151,7 +151,7 @@ function Subscription({ of: known, reload }: { of: KnownServices; reload: () => 
       <Problems
         of={
           problem
-            ? [{ detail: words.failed(problem.replace(`${url}: `, "")) }, ...problems]
+            ? [{ detail: words.failed(problem) }, ...problems]
             : problems
         }
       />
