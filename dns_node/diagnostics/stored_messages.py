@@ -28,7 +28,7 @@ UNLISTED: Final = "other"
 """The code of a line that has no entry."""
 _PATTERNS: Final[dict[str, str]] = {
     Kind.NUMBER: r"\d+",
-    Kind.WORD: r"\S+",
+    Kind.WORD: r"\S*",
     Kind.NAME: r"\S*\.",
     Kind.FOUND: r"\S*\.",
 }
@@ -347,7 +347,7 @@ class StoredWarning(Wording):
 class Event(Wording):
     """The lines of a history row that code needs to recognize."""
 
-    ZONE_FILE = "zone file {path} of node {node} for {zone:name}: {mode:word}"
+    ZONE_FILE = "zone file {path} of node {node:word} for {zone:name}: {mode:word}"
     SECRET_CHANGED = "secret {name} changed"
 
 

@@ -105,6 +105,15 @@ def test_undo_goes_back_through_the_changes_of_this_console_only(node, console, 
     assert run(ours, "UNDO", "KV get a", "UNDO", "KV get c") == [0, 1, 1, 0]
 
 
+@pytest.mark.parametrize(
+    "meanwhile", ["", "ADD: c.new.example A 192.0.2.3", "REPLACE: a.new.example A 192.0.2.4"]
+)
+def test_undo_goes_back_to_before_a_new_zone_unless_others_use_it(node, console, meanwhile):
+    run(console, "ADD: a.new.example A 192.0.2.1", "ADD: b.new.example A 192.0.2.2")
+    run(session_at(node), meanwhile)
+    assert run(console, "UNDO", "UNDO") == [0, 1 if meanwhile else 0]
+
+
 def test_undo_is_refused_if_another_console_has_changed_the_data(node, console):
     run(console, "KV set b 1", "KV set a 1")
     run(session_at(node), "KV set a 2")

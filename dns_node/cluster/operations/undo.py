@@ -14,6 +14,7 @@ from dns_node.cluster.operations.conditions import (
     RRsetIs,
     SettingIs,
     ZoneIs,
+    find_unmet,
 )
 from dns_node.cluster.operations.derived_marks import FIELD_SINCE, restoring_value, upgrade_note
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
@@ -290,6 +291,18 @@ def _find_overlay_changes(
     return compare_contents(past.overlays(), stored)
 
 
+def _expected_serial(snapshot: StoreSnapshot, zone: ZoneDiff) -> int:
+    """Return the serial that the change *zone* left. If it created the zone with its first records,
+    and the zone has exactly those again, return the current serial."""
+    header = snapshot.zone(zone.apex)
+    if zone.zone_id_before or header is None or header.overlays:
+        return zone.serial_after
+    records = sum(len(each.after.rdatas) for each in zone.diff if each.after)
+    same = tuple(RRsetIs(zone.apex, each.owner, each.rrtype, each.after) for each in zone.diff)
+    is_as_created = header.records == records and not find_unmet(snapshot, same)
+    return header.serial if is_as_created else zone.serial_after
+
+
 def _undo_zone(
     snapshot: StoreSnapshot,
     row: HistoryRow,
@@ -306,7 +319,7 @@ def _undo_zone(
             preconditions.append(rrset_is)
         return
     if after:
-        preconditions.append(ZoneIs(zone.apex, after, zone.serial_after))
+        preconditions.append(ZoneIs(zone.apex, after, _expected_serial(snapshot, zone)))
     else:
         preconditions.append(ZoneIs(zone.apex, None))
     if not before:

@@ -256,8 +256,8 @@ def _render_order(answer: Answer, call: Call[object, actions.SigningOrder]) -> V
             effect.append(
                 warning_line(f"there is no zone {name} yet; this applies once it arrives")
             )
-        preview = structs.replace(answer, extent=None, notes=(*effect, *answer.notes))
-        return reply_to(preview, f"DNSSEC {name}", options)
+        preview = reply_to(structs.replace(answer, extent=None), f"DNSSEC {name}", options)
+        return VerbReply((*effect, *preview.lines))
     reply = reply_to(answer, f"DNSSEC {name}", options)
     if not isinstance(answer, Done) or (call.body.order == "off" and not _is_ending(call)):
         return reply

@@ -111,9 +111,10 @@ class LoadTest(DialogCase):
         for records, is_first in ((RECORDS, True), (without_mail, False)):
             self.write("example.zone", HEAD + records)
             for option in ("dry-run", ""):
-                text = " ".join((await self.ask(f"LOAD example.zone replace {option}")).lines)
+                lines = (await self.ask(f"LOAD example.zone replace {option}")).lines
+                text = " ".join(line for line in lines if "warning" in line)
                 assert ("CNAME record of broken" in text) == is_first, text
-                assert text.count("MX") == (0 if is_first else 1), text
+                assert text.count("MX:") + text.count("MX record") == (0 if is_first else 1), text
 
 
 def test_mail_and_services_are_found_in_a_zone_that_is_too_large_to_search(client, console):

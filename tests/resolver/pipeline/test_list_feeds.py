@@ -80,7 +80,7 @@ def test_the_mirror_is_used_only_when_the_list_fails(tmp_path, web):
     for url, mirror, has_problem in ((good, gone, False), (gone, good, False), (gone, gone, True)):
         feed = feed_of(tmp_path, url, mirror=mirror)
         feed.turn()
-        loaded_s, problem = read_state(feed.directory, feed.apex)
+        loaded_s, problem, _ = read_state(feed.directory, feed.apex)
         assert loaded_s and bool(problem) == has_problem
     assert [status for _, status in web.seen] == [200, 404, 200, 404, 404]
 
