@@ -59,7 +59,7 @@ def find_new_mistakes(change: RecordChange) -> Iterator[NewMistake]:
                 if each not in seen:
                     seen.add(each)
                     view_name = view.name if view else ""
-                    pointing = rrset if each.part == "targets" else None
+                    pointing = rrset if each.part == "targets" or rrset[1] == NS else None
                     yield NewMistake(zone.apex, each.text, each.hint, view_name, pointing)
 
 
