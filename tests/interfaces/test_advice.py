@@ -29,9 +29,9 @@ def test_an_address_in_place_of_a_name_is_refused_with_the_name_to_use(console: 
         > SHOW 192.0.2.55
         < no zone here holds 55.2.0.192.in-addr.arpa.; ZONE list shows the zones
         > ADD: www.example.com 192.0.2.1
-        < … the record type is missing before 192.0.2.1. Write: www.example.com A 192.0.2.1
+        < … the record type is missing before 192.0.2.1. Write ADD: www.example.com A 192.0.2.1
         > ADD: www.example.com 300 IN 2001:db8::1
-        < … the record type is missing before 2001:db8::1. Write: www.example.com AAAA 2001:db8::1
+        < … record type is missing before 2001:db8::1. Write ADD: www.example.com AAAA 2001:db8::1
     """,  # noqa: E501
     )
 

@@ -217,7 +217,7 @@ def test_abort_forgets_and_other_writes_do_not_slip_into_a_transaction(console: 
         console,
         """
         > ABORT
-        < REFUSED ABORT: nothing changed. There is no transaction; BEGIN starts one.
+        < REFUSED ABORT: nothing changed. There is no transaction; BEGIN starts one. UNDO …
         > BEGIN
         < Transaction begun: …
         > UNDO 1

@@ -32,6 +32,13 @@ SYNONYMS = {
     "CACHE clear": "FLUSH all",
     "grep begin": "SEARCH begin",
     "undo last": "UNDO",
+    "start transaction": "BEGIN",
+    "BEGIN TRANSACTION": "BEGIN",
+    "rollback": "ABORT",
+    "rndc reload": "RELOAD",
+    "who is leader": "MEMBER list",
+    "rollover example.com zsk": "DNSSEC example.com roll zsk",
+    "disable blocking for 5m": "BLOCKING pause for 5m",
 }
 
 
@@ -52,7 +59,7 @@ def said(session, line):
 def test_a_synonym_means_the_regular_line_and_keeps_its_options(line, regular):
     expected = VERBS.parse(regular)
     assert meaning(VERBS.parse(line)) == meaning(expected)
-    assert not is_meant_as_begin(VERBS, line)
+    assert is_meant_as_begin(VERBS, line) == (regular == "BEGIN")
     for preview in (with_options(line, ["--dry-run"]), f"{line} --dry-run"):
         request = VERBS.parse(preview)
         assert request.form is expected.form
@@ -135,6 +142,8 @@ def test_search_finds_records_in_zones_and_views(console):
     made(console)
     run(console, "VIEW add kids 10.0.0.0/8", "ADD: tv.example.com A 192.0.2.1 view=kids",
         "ADD: b.example A 192.0.2.1", 'ADD: c.example TXT "v=spf1 -all"')  # fmt: skip
+
+    run(console, "ADD: b.example A 192.0.2.8", "ADD: d.example A 192.0.2.10")
 
     def names(line):
         return [each.split()[0] for each in ask(console, line).lines]

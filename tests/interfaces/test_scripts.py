@@ -67,7 +67,7 @@ def test_begin_collects_the_lines_into_one_change(session, node, begin):
 
 
 @pytest.mark.parametrize("begin", [
-    "BEGIN;", "BEGIN TRANSACTION", "begin work;", "START TRANSACTION", "START", "BEGIN_TRANSACTION",
+    "BEGIN;", "BEGIN TRANSACTON", "begin work;", "START TRANSACTON", "START", "BEGIN_TRANSACTION",
     "BEGIN dry run", "BEGIN --dry-rn", "BEGIN wait=never", 'BEGIN reason="open', "BEGIN view=a",
     "BEGIN reason= reason=", "BEGIN # move", "dry-run BEGIN", "BEIGN", "BGIN", "BEGINN", "BEG IN",
     '"BEGIN"', "ctl BEGIN", "dns-node> BEGIN", "1 BEGIN", "zone-begin example.com", ":BEGIN",
@@ -90,7 +90,7 @@ def test_other_mistakes_outside_of_a_transaction_do_not_stop_a_script(session, n
 
 @pytest.mark.parametrize("line", [
     BAD, "BEGIN", "BEGIN;", "UNDO 1", f"{TWO} dry-run", "KV SET two \udcff", "COMIT", "COMMIT;",
-    "COMMIT wait=never", "ROLLBACK", 'ADD: a.example.com TXT "\ud800"',
+    "COMMIT wait=never", "ROLBACK", 'ADD: a.example.com TXT "\ud800"',
     pytest.param("KV SET two " + "x" * 70_000, id="too long"),
 ])  # fmt: skip
 def test_one_bad_line_fails_the_transaction_and_the_changes_after_it(session, node, line):

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from dns_node.config.address import is_host
 from dns_node.diagnostics.errors import Problem
 
+INTERVAL_S_MAX: Final = 3600
 TIMEOUT_S: Final = 2.0
 
 REPLY_OCTETS_MAX: Final = 64 * 1024
@@ -262,7 +263,7 @@ class PoolCheck(Struct, frozen=True, forbid_unknown_fields=True):
     url: Annotated[str, Meta(max_length=500)] = ""
     status: Annotated[tuple[int, ...], Meta(max_length=16)] = ()
     text: Annotated[str, Meta(max_length=255)] = ""
-    interval_s: Annotated[int, Meta(ge=1, le=3600)] = 5
+    interval_s: Annotated[int, Meta(ge=1, le=INTERVAL_S_MAX)] = 5
     timeout_s: Annotated[float, Meta(ge=0.1, le=10)] | None = None
 
     @property

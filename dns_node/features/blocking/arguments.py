@@ -66,7 +66,7 @@ def _hint_for(word: str) -> str:
 def _read_duration(text: str) -> int:
     if text.isdigit():
         number = text[:9]
-        hint = f"Write the time as one word, such as {number}s, {number}m or {number}h."
+        hint = f"Write the time as one word, such as {number}m, {number}h or {number}d."
         raise bad_line(f'"{number}" is not a time.', hint)
     duration_s = parse_duration(text)
     if not duration_s or duration_s > DURATION_S_MAX:

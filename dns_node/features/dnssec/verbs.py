@@ -15,7 +15,7 @@ from dns_node.service.actions.arguments import Zone
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, Remainder, form
 from dns_node.service.actions.options import NAMES, bad_line
-from dns_node.service.actions.replies import VerbReply, reply_to
+from dns_node.service.actions.replies import VerbReply, parse_error, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.verb import Invocation, Topic, Verb, as_parse_error
 from dns_node.service.changes.answer import Answer, Done
@@ -90,7 +90,15 @@ _EXAMPLE_KEY: Final = "256 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4="
 )
 def show_signing(zone: Zone) -> Invocation:
     path = {"zone": name_text(zone)}
-    return Invocation(actions.show_signing, path, render=_describe, explain=as_parse_error)
+    return Invocation(actions.show_signing, path, render=_describe, explain=_explain_missing)
+
+
+def _explain_missing(error: Exception, call: Call) -> VerbReply | None:
+    reply = as_parse_error(error, call)
+    if reply and call.path["zone"].count(".") == 1:  # A word such as "status" is hardly a zone.
+        hint = "For example: DNSSEC example.com. ZONE list shows the zones."
+        return parse_error(bad_line("DNSSEC needs the name of a zone on this server.", hint))
+    return reply
 
 
 @form(

@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final
 
 from dns_node.config.durations import parse_duration
 from dns_node.dns.zone.pool import canonical_address
-from dns_node.dns.zone.pool_checks import read_target
+from dns_node.dns.zone.pool_checks import INTERVAL_S_MAX, read_target
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.features.pools.edits import Fields
 from dns_node.features.pools.stored import find_pool
@@ -88,6 +88,13 @@ def _read_place(value: str) -> Fields:
     return nowhere | {"view": "" if value == "none" else value.removeprefix("view:")}
 
 
+def _read_interval(text: str) -> int:
+    seconds = read_seconds(text)
+    if not 1 <= seconds <= INTERVAL_S_MAX:
+        raise bad_line("the interval must be between a second and an hour.")
+    return seconds
+
+
 def _read_check(text: str) -> Fields:
     fields = {} if text.lower() == "none" else read_target(text)
     if fields is None:
@@ -141,4 +148,5 @@ Check = Annotated[Fields, Kind("CHECK", _read_check, lambda _: ("tcp:80", "tcp:4
 Statuses = Annotated[tuple[int, ...], Kind("N,N", _read_statuses)]
 Text = Annotated[str, Kind("TEXT")]
 Seconds = Annotated[int, Kind("TIME", read_seconds)]
+Interval = Annotated[int, Kind("TIME", _read_interval)]
 Timeout = Annotated[float, Kind("TIME", _read_timeout)]

@@ -112,7 +112,7 @@ def put_pool(
     check: arguments.Check | None = None,
     status: arguments.Statuses | None = None,
     text: arguments.Text | None = None,
-    interval: arguments.Seconds | None = None,
+    interval: arguments.Interval | None = None,
     timeout: arguments.Timeout | None = None,
     ttl: arguments.Seconds | None = None,
 ) -> Invocation:

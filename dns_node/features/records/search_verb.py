@@ -17,6 +17,7 @@ from dns_node.service.actions.messages import RecordSet, RecordSets
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.known_views import find_sections
+from dns_node.wire.names import reverse_name
 
 DEFAULT_LIMIT: Final = 100
 LIMIT_MAX: Final = 10_000
@@ -74,6 +75,7 @@ async def search_everywhere(call: Call[RecordQuery]) -> RecordSets:
         for rrset in page.rrsets:
             if query.view and rrset.state == "own":
                 rrset.views = [query.view]
+            _narrow(rrset, wanted.search.lower().split())
             if _is_shown(rrset, wanted.search):
                 found.append(rrset)
         if len(found) > wanted.limit:
@@ -86,7 +88,20 @@ async def search_everywhere(call: Call[RecordQuery]) -> RecordSets:
 def _is_shown(rrset: RecordSet, search: str) -> bool:
     if rrset.type in _GENERATED_TYPES:
         return rrset.type in search.upper().split()
-    return rrset.state != HIDDEN
+    return rrset.state != HIDDEN and bool(rrset.records or rrset.disabled)
+
+
+def _narrow(rrset: RecordSet, words: Sequence[str]) -> None:
+    """Remove the records of *rrset* that lack one of the *words* that were found in its data."""
+    elsewhere = f"{rrset.name} {rrset.type} {rrset.comment or ''}".lower()
+    data = " ".join((*rrset.records, *(rrset.disabled or ()))).lower()
+    for word in (each for each in words if each in data and each not in elsewhere):
+        pattern = re.escape(word)
+        if reverse_name(word) and not word.endswith(":"):  # 192.0.2.1 does not find 192.0.2.10.
+            pattern = rf"\b{pattern}\b" if word[0] != ":" else rf"{pattern}\b"
+        has_word = re.compile(pattern, re.IGNORECASE).search
+        rrset.records = list(filter(has_word, rrset.records))
+        rrset.disabled = rrset.disabled and list(filter(has_word, rrset.disabled))
 
 
 def _lines(found: RecordSets, call: Call[RecordQuery]) -> Iterator[str]:

@@ -103,7 +103,18 @@ def read_record(words: Sequence[Word], example: str) -> ParsedRecord:
     try:
         return parse_record(text)
     except ParseError as error:
-        raise _missing_type(owner, rest) or _wrong_order(words) or _invalid(error, rest) from None
+        verb = example.split()[0]
+        better = _missing_type(verb, owner, rest) or _wrong_order(verb, words)
+        raise better or _invalid(error, rest) from None
+
+
+def _suggest(verb: str, record: str) -> str:
+    """Return the advice to write *record* after *verb*, or '' if that is invalid too."""
+    try:
+        parse_record(record)
+    except ParseError:
+        return ""
+    return f"Write {verb} {record}".rstrip()
 
 
 def _invalid(error: ParseError, rest: str) -> InputError:
@@ -184,7 +195,7 @@ def _as_value(rrtype: int, word: Word) -> str:
     return f'{key}="{value}"' if equals and rrtype in (HTTPS, SVCB) else f'"{text}"'
 
 
-def _wrong_order(words: Sequence[Word]) -> InputError | None:
+def _wrong_order(verb: str, words: Sequence[Word]) -> InputError | None:
     """Return the error for an invalid record whose words are in the wrong order, or None."""
     for word in words:
         key, equals, _ = word.raw.lower().partition("=")
@@ -202,7 +213,9 @@ def _wrong_order(words: Sequence[Word]) -> InputError | None:
     ):
         return None
     if first.upper() in TYPE_NAMES:
-        return bad_line("the name comes before the type.", f"Write: {second} {first} {rest}")
+        return bad_line(
+            "the name comes before the type.", _suggest(verb, f"{second} {first} {rest}")
+        )
     if not re.fullmatch(r"@|[\w*][\w.-]*", second):
         return None
     with suppress(ParseError):
@@ -211,18 +224,18 @@ def _wrong_order(words: Sequence[Word]) -> InputError | None:
             return bad_line("a record has one name.", "Write whole names, with a line for each.")
         host, zone = (second, first) if "." in first else (first, second)
         name = zone if host == "@" else f"{host}.{zone}"
-        return bad_line("the host and the zone form one name.", f"Write: {name} {rest}")
+        return bad_line("the host and the zone form one name.", _suggest(verb, f"{name} {rest}"))
     return None
 
 
-def _missing_type(owner: str, rest: str) -> InputError | None:
+def _missing_type(verb: str, owner: str, rest: str) -> InputError | None:
     """Return the error for a line without a type, such as ``www.example.com 192.0.2.1``, or
     None."""
     for field in rest.split()[:3]:
         if reverse_name(field):
             rrtype = "AAAA" if ":" in field else "A"
             return bad_line(f"the record type is missing before {field}.",
-                            f"Write: {owner} {rrtype} {field}")  # fmt: skip
+                            _suggest(verb, f"{owner} {rrtype} {field}"))  # fmt: skip
         if not is_ttl(field) and field.upper() != "IN":
             break
     return None

@@ -15,6 +15,7 @@ from msgspec import Meta, Struct
 from dns_node.config.devices_section import Devices
 from dns_node.config.durations import parse_duration
 from dns_node.config.views_section import all_block_lists
+from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.devices.names import DeviceNames
 from dns_node.features.statistics.cluster_log import NO_LOG, ClusterLog
@@ -243,7 +244,10 @@ class QueryActions:
         problems = {one.id: one.problem for one in page.nodes}
         if not after and own in problems and all(problems.values()):
             what = " ".join(missing_text(*problem) for problem in problems.items())
-            hint = "To turn the query log on, set logging.keep_queries to true."
+            hint = Hint(
+                "To turn the query log on, write: SETTINGS logging.keep_queries true",
+                page="Turn the query log on first.",
+            )
             raise ActionError.of(Code.CONFLICT, what, hint if problems[own] == NO_LOG else "")
         return await self._present(call, search, page)
 

@@ -110,7 +110,9 @@ class _Client:
 
     def run_command(self, words: Sequence[str]) -> int:
         """Run the verb and the shell arguments in *words*; return the exit status."""
-        if re.match(r"\s*begin\b(?![\s:]+\?\s*$)", " ".join(words), re.IGNORECASE):
+        if re.match(
+            r"\s*(begin|start\s+transaction)\b(?![\s:]+\?\s*$)", " ".join(words), re.IGNORECASE
+        ):
             say("A transaction can't span several calls of ctl. Put its lines, BEGIN to COMMIT, "
                 "into a file, and run them with: dns-node ctl - <FILE",
                 self._output.err)  # fmt: skip

@@ -16,6 +16,7 @@ from dns_node.cluster.operations.records import Add, Replace
 from dns_node.config.cluster_settings import LARGE_TEXT_MAX
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
 from dns_node.diagnostics.messages import warning_line
+from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.history.verbs import undo
 from dns_node.interfaces.console import help
@@ -203,7 +204,7 @@ class Session:
             reason = _one_line(error)
             self.talk.transaction = Transaction(self.talk.lines, problems=[f"BEGIN: {reason}"])
             hint = (
-                "This begins a transaction that can only fail: end it with ABORT, then use BEGIN."
+                "(This begins a transaction that can only fail: end it with ABORT, then use BEGIN.)"
             )
             raise bad_line(reason, hint) from None
         if request is None:
@@ -378,9 +379,9 @@ class Session:
     async def _abort(self, call: Call) -> VerbReply:
         transaction, self.talk.transaction = self.talk.transaction, None
         if transaction is None:
-            return refused("ABORT", _NO_TRANSACTION)
+            return refused("ABORT", f"{_NO_TRANSACTION} UNDO reverses a change that was made.")
         return VerbReply(
-            (f"OK transaction of {transaction.lines} lines forgotten, nothing changed",)
+            (f"OK transaction of {counted(transaction.lines, 'line')} forgotten, nothing changed",)
         )
 
     async def _undo_last(self, call: Call[int | None, Any]) -> Answer:

@@ -121,7 +121,7 @@ _PHRASES: Final = {
         "disable dnssec NAME",
         "unsign|disable-dnssec NAME",
     ),
-    "DNSSEC NAME roll": ("dnssec roll|rollover NAME", "dnssec NAME rollover"),
+    "DNSSEC NAME roll": ("dnssec roll|rollover NAME", "dnssec NAME rollover", "rollover NAME"),
     "DELEGATE NAME status": ("delegate status|show NAME",),
     "BLOCK list": ("blocked $", f"{_LIST}|show blocked"),
     "ALLOW list": ("allowed $", f"{_LIST}|show allowed"),
@@ -130,6 +130,7 @@ _PHRASES: Final = {
     "BLOCK remove": ("unblock",),
     "ALLOW remove": ("unallow",),
     "BLOCKING pause": ("pause blocking", "pause"),
+    "BLOCKING pause WORD": ("disable blocking WORD", "blocking disable|off WORD"),
     "BLOCKING resume": ("blocking on|enable", "enable blocking", "resume|unpause $"),
     "LIST update": ("gravity|updategravity|-g $", "update gravity", "gravity update"),
     "FLUSH all": (f"{_CLEAR} cache|caches|dns $", f"cache {_CLEAR} $", "flushdns|flush-cache $"),
@@ -138,10 +139,15 @@ _PHRASES: Final = {
     "ACCOUNT add": ("useradd|adduser",),
     "ACCOUNT remove": ("userdel|deluser",),
     "ACCOUNT list": ("tokens $", f"{_LIST}|show tokens|tsig", f"token|tokens|tsig {_LIST}"),
-    "MEMBER list": ("leader $", "cluster nodes|members"),
+    "MEMBER list": ("leader $", "who is leader $", "who is the leader $", "cluster nodes|members"),
     "STATUS": ("ping|version|--version|-v|about $", "show version $", "cluster health"),
     "STATUS full": ("uptime|metrics $",),
     "UNDO": ("undo|revert last $",),
+    "HISTORY NAME": ("diff|log NAME $",),
+    "RELOAD": ("reload $",),
+    "BEGIN": ("begin|start transaction $",),
+    "COMMIT": ("commit transaction $",),
+    "ABORT": ("rollback $", "rollback|abort transaction $"),
 }
 """Maps the beginning of a regular line to the phrases that can mean nothing else."""
 
@@ -163,7 +169,7 @@ _GUESSES: Final = {
     "ALLOW remove NAME": ("disallow NAME",),
     "QUERIES": ("log|logs $", "show log|logs $"),
     "HISTORY": ("log|logs $", "show log|logs $"),
-    "BEGIN": ("start transaction", "start|transaction|multi $"),
+    "BEGIN": ("start|transaction|multi $",),
     "COMMIT": ("exec $",),
     "UNDO WORD": ("rollback WORD",),
 }

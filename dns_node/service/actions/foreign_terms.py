@@ -58,7 +58,7 @@ _TERMS: Final = {
     "token tsig": "Tokens and TSIG keys belong to accounts; see HELP ACCOUNT.",
     "key": "For TSIG keys, see HELP ACCOUNT; for zone keys, HELP DNSSEC; for values, HELP KV.",
     "passwd password": "Passwords are set on the web page; LOGIN prints a link to it.",
-    "whoami who": "The console has all rights and no account. ACCOUNT list shows the accounts.",
+    "whoami": "The console has all rights and no account. ACCOUNT list shows the accounts.",
     "join leave": "To add or remove a node, see HELP MEMBER.",
     "stop shutdown restart": "QUIT in its terminal, or SIGTERM, stops a node. See HELP RELOAD.",
     "cd use pwd": "There is no current zone: write whole names. ZONE list shows the zones.",
