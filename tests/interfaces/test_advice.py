@@ -184,7 +184,7 @@ def test_words_of_other_tools_get_the_verb_that_is_meant(console: Session) -> No
         > ADD: www.example.com
         < … the record type is missing. For example: ADD: www.example.com A 192.0.2.1
         > REMOVE: www.example.com
-        < … For example: REMOVE: www.example.com A (or ANY, for all types)
+        < … For example: REMOVE: www.example.com ANY (for all types), or one type such as A
         > ADD: www.example.com A
         < … the record has no data. Usage: ADD: name [ttl] TYPE data.
         > ADD: "www.example.com" A 192.0.2.1

@@ -21,6 +21,8 @@ from tests.interfaces.fake_node import ask
         ("ROUTE add lan 192.0.2.3 5353", ":5353"),
         ("HIDE www.example.com kids", "view=NAME is missing"),
         ("HELP ADD", "[zone=ZONE] NAME"),
+        ("HELP cluster", "MEMBER"),
+        ("HELP resolver", "FLUSH"),
         ("START", "mean: BEGIN"),
         ("dnssec status", "DNSSEC example.com"),
         ("ADD: a.example.com 192.0.2.1", "ADD: a.example.com A 192.0.2.1"),

@@ -36,7 +36,7 @@ SYNONYMS = {
     "BEGIN TRANSACTION": "BEGIN",
     "rollback": "ABORT",
     "rndc reload": "RELOAD",
-    "who is leader": "MEMBER list",
+    "who is leader": "STATUS",
     "rollover example.com zsk": "DNSSEC example.com roll zsk",
     "disable blocking for 5m": "BLOCKING pause for 5m",
 }

@@ -360,14 +360,8 @@ def _check_signing(snapshot: StoreSnapshot, zone: ZoneDiff) -> None:
             f"DNSSEC {name} on signs it here. If it was signed elsewhere, load that file again.",
             page="Turn on its signing, or load the signed file again.",
         )
-        raise _refusal(
-            Message.error(
-                "was_signed",
-                "{zone:zone} was signed then, and UNDO does not bring signatures back.",
-                zone=name,
-            ),
-            hint,
-        )
+        text = "{zone:zone} was signed then, and UNDO does not bring signatures back."
+        raise _refusal(Message.error("was_signed", text, zone=name), hint)
 
 
 def _undo_in_sources(

@@ -189,7 +189,7 @@ def _render_lists(view: str | None, found: BlockingOverview, call: Call) -> Iter
     ]
     if not rows:
         yield "no block lists or allow lists; LIST catalog shows some to add"
-        yield "For zones, write ZONE list; for their records, EXPORT ZONE"
+        yield "BLOCK list shows blocked names, ZONE list the zones, EXPORT ZONE their records"
         return
     yield from table(("LIST", "KIND", "FOR"), rows)
     for label, group in groups:

@@ -39,17 +39,10 @@ def inherit_reverse_records(
             zone=above,
         )
         return replace(edits, notes=(*edits.notes, warning))
+    text = "reverse records are now on for {child:name}, as for {zone:name}"
     return replace(
         edits,
         operations=(*edits.operations, put),
         preconditions=(*edits.preconditions, *switches_are(snapshot, (cut.above, cut.apex))),
-        notes=(
-            *edits.notes,
-            Message.note(
-                "reverse_records_on",
-                "reverse records are now on for {child:name}, as for {zone:name}",
-                child=name,
-                zone=above,
-            ),
-        ),
+        notes=(*edits.notes, Message.note("reverse_records_on", text, child=name, zone=above)),
     )

@@ -165,7 +165,7 @@ def add_record(
     writes=_REMOVING,
 )
 def remove_records(record: OldRecord, *, view: View = "", zone: Zone | None = None) -> Invocation:
-    old = read_record(record, "REMOVE: {name} A (or ANY, for all types)")
+    old = read_record(record, "REMOVE: {name} ANY (for all types), or one type such as A")
     edit = Remove(old.owner, old.rrtype, None if old.rdata is None else (old.rdata,), zone)
     return _change_record("REMOVE", edit, view, old)
 

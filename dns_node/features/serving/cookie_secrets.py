@@ -204,16 +204,8 @@ class CookieSecretManager:
         answer = await self._store.change(self._actor, edits, options)
         if isinstance(answer, Done) and options.is_dry_run:
             when = "at once" if is_at_once else f"in {STAGED_S // 60} minutes"
-            return structs.replace(
-                answer,
-                notes=(
-                    Message.note(
-                        "cookie_secret",
-                        "the cookie secret would be replaced {when:public}",
-                        when=when,
-                    ),
-                ),
-            )
+            text = "the cookie secret would be replaced {when:public}"
+            return structs.replace(answer, notes=(Message.note("cookie_secret", text, when=when),))
         if isinstance(answer, Done):
             self.secrets, self._sealed = following, fresh
             self._put(following)

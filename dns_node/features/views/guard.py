@@ -115,11 +115,12 @@ def _find_moved_keys(
 
 
 def _describe_key_use(view_name: str, may_update: bool) -> str:
+    does = "updates and queries" if may_update else "queries"
+    if view_name:
+        return f"{does} the view {view_name}"
     if may_update:
-        return "updates and queries the " + (
-            f"view {view_name}" if view_name else "public base zones"
-        )
-    return "queries the view " + (view_name or "that matches the client's address")
+        return f"{does} the public base zones"
+    return f"{does} the view that matches the client's address"
 
 
 def _find_opened(

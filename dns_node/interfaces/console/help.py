@@ -45,9 +45,16 @@ def overview(verbs: Collection[Verb]) -> Iterator[str]:
 def all_verbs(verbs: Collection[Verb]) -> Iterator[str]:
     """Yield *verbs* with their summaries, grouped by task."""
     for topic in Topic:
-        if rows := [(verb.spelling, verb.summary) for verb in verbs if verb.topic is topic]:
-            yield from (Heading(topic.value), *_two_columns(rows, 15), "")
+        yield from group(verbs, topic.name)
     yield from _FOOTER
+
+
+def group(verbs: Collection[Verb], name: str) -> Iterator[str]:
+    """Yield those of *verbs* that the overview lists under *name*, with their summaries."""
+    topic = Topic.__members__.get(name.upper())
+    rows = [(verb.spelling, verb.summary) for verb in verbs if verb.topic is topic]
+    if topic and rows:
+        yield from (Heading(topic.value), *_two_columns(rows, 15), "")
 
 
 def explain(forms: Sequence[Form], words: Collection[str] = ()) -> Iterator[str]:

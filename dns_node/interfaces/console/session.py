@@ -406,7 +406,9 @@ class Session:
             else:
                 is_setting = request and request.verb.name == SETTINGS and not request.reading
                 if request and is_setting and not request.form.is_write:
-                    return await Session.run(self, request)
+                    settings = await Session.run(self, request)
+                    verbs = help.group(self.table.verbs.values(), name)
+                    return structs.replace(settings, lines=(*verbs, *settings.lines))
         return VerbReply(tuple(self.table.help_lines(name or None, *words)))
 
     def _echo(self, change: Change) -> tuple[str, ...]:

@@ -239,6 +239,8 @@ class VerbTable:
             return list(help.overview(self.verbs.values()))
         if name.lower() == help.ALL:
             return list(help.all_verbs(self.verbs.values()))
+        if self._lookup(name) is None and (group := list(help.group(self.verbs.values(), name))):
+            return group
         if self._lookup(name) is None and (hint := foreign_terms.hint_for(name)):
             return list(wrap(hint, help.COLUMNS))
         try:

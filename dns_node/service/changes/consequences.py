@@ -139,9 +139,8 @@ class NewMistake:
     def message(self) -> Message:
         """The warning, for accounts that may read the zone."""
         text = f"In the view {self.view_name}: {self.text}" if self.view_name else self.text
-        return Message.warning("mistake", "{text:public}", self.hint, text=text).replace(
-            is_detail=True
-        )
+        warning = Message.warning("mistake", "{text:public}", self.hint, text=text)
+        return warning.replace(is_detail=True)
 
 
 Consequence = Hiding | NewMistake | Message
