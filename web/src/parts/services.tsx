@@ -148,13 +148,7 @@ function Subscription({ of: known, reload }: { of: KnownServices; reload: () => 
   return (
     <div class="service-choices">
       <p class="dim">{words.source(url)}</p>
-      <Problems
-        of={
-          problem
-            ? [{ detail: words.failed(problem) }, ...problems]
-            : problems
-        }
-      />
+      <Problems of={problem ? [{ detail: words.failed(problem) }, ...problems] : problems} />
       {!is_subscribed && (
         <button type="button" disabled={isBusy} onClick={subscribe}>
           {words.subscribe}
