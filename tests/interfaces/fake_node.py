@@ -32,6 +32,7 @@ from dns_node.config.launch import Arguments, Launch
 from dns_node.config.load import parse_settings
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.metrics import NAMES
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.openid.flow import ProviderLogins
 from dns_node.features.pools.state import PoolStates
@@ -106,6 +107,7 @@ class FakeReplica:
     def __init__(self, machine: StoreMachine, schema: int = STORE_SCHEMA):
         self.machine, self.schema = machine, schema
         self.progress = SimpleNamespace(own_applied=0, now_ms=lambda: NOW_MS)
+        self.progress.read_time = lambda: SigningTime.at(self.progress.now_ms())
         self.visible: tuple[tuple[str, ...], ...] = (("0", "1", "2"), (), ())
         self.is_lost = False
         self.commands: list[Command] = []

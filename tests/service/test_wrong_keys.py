@@ -14,11 +14,11 @@ from dns_node.dns.dnssec.signing import (
     ALGORITHMS,
     CSK,
     BadSignatureError,
-    Lifetime,
     Signer,
     SigningKey,
     make_key,
 )
+from dns_node.dns.dnssec.validity import Lifetime, SigningTime
 from dns_node.features.dnssec import key_options
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import KeyOptions, make_keys
@@ -97,20 +97,20 @@ def test_a_signer_with_the_wrong_key_publishes_nothing_and_raises_an_alarm(node,
 
 def test_signatures_are_told_apart_by_the_key_and_not_by_its_tag(twins):
     old, new = twins
-    now_s, lifetime = 10**9, Lifetime(86_400, 43_200)
-    known = Signer(APEX, [old], now_s, lifetime).sign(WWW, RRSET, ())
-    both = Signer(APEX, [new, old], now_s, lifetime).sign(WWW, RRSET, known)
+    now, lifetime = SigningTime.at(10**12), Lifetime(86_400, 43_200)
+    known = Signer(APEX, [old], now, lifetime).sign(WWW, RRSET, ())
+    both = Signer(APEX, [new, old], now, lifetime).sign(WWW, RRSET, known)
     assert len(both) == 2 and known[0] in both
-    after = Signer(APEX, [new], now_s, lifetime, verifies_existing=True).sign(WWW, RRSET, known)
+    after = Signer(APEX, [new], now, lifetime, verifies_existing=True).sign(WWW, RRSET, known)
     assert after != known and after[0] in both
 
 
 @pytest.mark.parametrize("algorithm", ALGORITHMS.values())
 def test_a_wrong_key_never_signs_although_the_right_one_has(algorithm):
     right, other = make_key(algorithm), make_key(algorithm)
-    now_s, lifetime = 10**9, Lifetime(86_400, 43_200)
-    assert Signer(APEX, [right], now_s, lifetime).sign(WWW, RRSET, ())
+    now, lifetime = SigningTime.at(10**12), Lifetime(86_400, 43_200)
+    assert Signer(APEX, [right], now, lifetime).sign(WWW, RRSET, ())
     wrong = SigningKey(right.dnskey, other.private)
     for _ in range(3):
         with pytest.raises(BadSignatureError):
-            Signer(APEX, [wrong], now_s, lifetime).sign(WWW, RRSET, ())
+            Signer(APEX, [wrong], now, lifetime).sign(WWW, RRSET, ())

@@ -7,6 +7,7 @@ import pytest
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.dnssec.records import has_type, name_end
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.zone_digest import check_zone_digest, parse_digests
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS
@@ -93,7 +94,7 @@ def test_the_digest_is_right_after_undo_and_when_the_zone_comes_back(node):
 def test_the_digest_is_right_after_signatures_were_renewed(node):
     now_s = node.store.now_ms() // 1000 + USED_S + 86_400
     with node.store.snapshot() as snapshot:
-        edits, _ = plan_renewal(snapshot, APEX, node.store.keys(), now_s)
+        edits, _ = plan_renewal(snapshot, APEX, node.store.keys(), SigningTime.at(now_s * 1000))
     take(node, edits)
     check(node)
 
@@ -104,12 +105,15 @@ def test_a_restored_zone_gets_a_later_serial_than_any_that_was_published(node):
         transaction.put_retired_serial(APEX, published)
     now_s = node.store.now_ms() // 1000
     with node.store.snapshot() as snapshot:
-        edits, _ = plan_renewal(snapshot, APEX, node.store.keys(), now_s)
+        edits, _ = plan_renewal(snapshot, APEX, node.store.keys(), SigningTime.at(now_s * 1000))
     take(node, edits)
     check(node)
     with node.store.snapshot() as snapshot:
         assert snapshot.zone(APEX).serial == published + 1
-        assert plan_renewal(snapshot, APEX, node.store.keys(), now_s) == (None, None)
+        assert plan_renewal(snapshot, APEX, node.store.keys(), SigningTime.at(now_s * 1000)) == (
+            None,
+            None,
+        )
 
 
 def test_the_digest_goes_when_nobody_wants_it(node):

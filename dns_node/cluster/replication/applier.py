@@ -46,6 +46,10 @@ class StateMachine(Protocol):
         """Return the store's revision."""
         ...
 
+    def changed_at_ms(self) -> int | None:
+        """Return the time of the last change, or None if that is unknown."""
+        ...
+
     def apply(self, entries: list[tuple[int, int, bytes | None]]) -> Outcomes:
         """Apply (index, term, payload) entries in one transaction and return the outcome of each
         command.  A payload of None only advances the applied index."""

@@ -13,6 +13,7 @@ from dns_node.cluster.replication.log_compaction import (
     find_checkpoint,
     find_visible,
 )
+from dns_node.dns.dnssec.validity import SigningTime
 
 TABLE_EVERY_S = 0.1
 TABLE_AGES_EVERY_S = 1.0
@@ -58,6 +59,10 @@ class ProgressTracker:
     def now_ms(self) -> int:
         """Return cluster time (Unix, milliseconds)."""
         return self.clocks.now_ms(self.members)
+
+    def read_time(self) -> SigningTime:
+        """Return cluster time, and how far it can be trusted."""
+        return self.clocks.read(self.members)
 
     def take_members(self, roles: dict[str, str]) -> None:
         """Set the members and their *roles*. A newly added member counts as just heard from."""

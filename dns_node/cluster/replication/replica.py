@@ -208,6 +208,7 @@ class Replica:
         """The leader whose history differs from this node's applied entries; None if there is no
         fork."""
         self.progress.own_applied = self.progress.own_durable = self.applier.applied_index
+        self.progress.clocks.start_from(machine.changed_at_ms())
         self._opening = opening
         self.participants.read_table()
         if self.journal.voters():

@@ -8,6 +8,7 @@ from dns_node.cluster.operations.apply_entry import apply_entry
 from dns_node.cluster.operations.command import Outcome, parse_outcome
 from dns_node.cluster.replication.applier import Outcomes
 from dns_node.native_module import find_module
+from dns_node.store.history import parse_outline
 from dns_node.store.reader import LmdbReader, describe_copy, open_copy
 from dns_node.store.shared_reader import SharedReader
 from dns_node.store.transaction import WriteTransaction
@@ -121,6 +122,12 @@ class StoreMachine:
             return {each.node: (each.fingerprint, each.role) for each in self._reader.members()}
         finally:
             self._reader.reset()
+
+    def changed_at_ms(self) -> int | None:
+        """Return the time of the newest history row, or None if there is none."""
+        with self.writer.reader() as snapshot:
+            row = next(snapshot.stored_histories(), None)
+            return None if row is None else parse_outline(row).at_ms
 
     def snapshot(self) -> LmdbReader:
         """Return the machine's own reader at the newest revision, for the reactor's thread.  It is

@@ -21,6 +21,7 @@ from cryptography.hazmat.primitives.serialization import (
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.dnssec.keys import RSA_BITS_MAX, RSA_HASHES, ZoneKey
 from dns_node.dns.dnssec.records import key_tag
+from dns_node.dns.dnssec.validity import Lifetime, SigningTime
 from dns_node.native_module import find_module
 from dns_node.wire.codes import IN
 from dns_node.wire.dnssec_codes import (
@@ -185,37 +186,26 @@ def _octets(number: int) -> bytes:
     return number.to_bytes((number.bit_length() + 7) // 8, "big")
 
 
-class Lifetime(msgspec.Struct, frozen=True):
-    """The validity period of signatures (*valid_s*), and how long before expiry they are renewed
-    (*renew_s*)."""
-
-    valid_s: int
-    renew_s: int
-
-    def is_due(self, signature: bytes, now_s: int) -> bool:
-        """Return whether the RRSIG record with the rdata *signature* has to be replaced."""
-        return int.from_bytes(signature[8:12], "big") - now_s <= self.renew_s
-
-
 class Signer:
     """Signs RRsets of the zone at *apex*, using each of *keys* for the types that its role covers.
 
-    Signatures are valid from an hour before *now_s*, for *lifetime*.  Expiration times get a jitter
-    derived from the owner name, so that a large zone is not re-signed all at once.  With
-    *verifies_existing*, existing signatures are verified before they are reused, because they may
-    come from another signer.
+    Signatures are made at the time *now*, for *lifetime*, with a jitter derived from the owner
+    name.  With *verifies_existing*, existing signatures are verified before they are reused,
+    because they may come from another signer.  With *is_afresh*, none are reused.
     """
 
     def __init__(
         self,
         apex: WireName,
         keys: Iterable[SigningKey],
-        now_s: int,
+        now: SigningTime,
         lifetime: Lifetime,
         *,
         verifies_existing: bool = False,
+        is_afresh: bool = False,
     ):
-        self.apex, self._now_s, self._lifetime = apex, now_s, lifetime
+        self.apex, self._now, self._lifetime = apex, now, lifetime
+        self._is_afresh = is_afresh
         self._keys = list(map(load_key, keys))
         names = {key.name for key in self._keys}
         self._verifies_existing = verifies_existing or len(names) < len(self._keys)
@@ -227,6 +217,7 @@ class Signer:
         BadSignatureError if a new signature does not verify.
         """
         is_apex, rrtype = owner == self.apex, rrset.rrtype
+        known = () if self._is_afresh else known
         found = []
         for key in self._keys:
             if key.pair.signs(rrtype, is_apex=is_apex):
@@ -239,7 +230,7 @@ class Signer:
     ) -> bytes | None:
         """Return the signature in *known* that *key* made, unless it is due for renewal."""
         for rdata in known:
-            if rdata[2:3] + rdata[16:18] != key.name or self._lifetime.is_due(rdata, self._now_s):
+            if rdata[2:3] + rdata[16:18] != key.name or self._lifetime.is_due(rdata, self._now):
                 continue
             if not self._verifies_existing:
                 return rdata
@@ -250,12 +241,11 @@ class Signer:
 
     def _make(self, key: "LoadedKey", owner: WireName, rrset: RRset) -> bytes:
         label_count, spread = _describe_owner(owner)
-        valid_s, renew_s = self._lifetime.valid_s, self._lifetime.renew_s
-        until_s = self._now_s + valid_s - spread % ((valid_s - renew_s) // 5)
+        period = self._lifetime.period(self._now, spread).compose()
         head = _HEAD.pack(
-            rrset.rrtype, key.public.algorithm, label_count, rrset.ttl_s, until_s,
-            self._now_s - 3600, key.public.tag,
-        ) + self.apex  # fmt: skip
+            rrset.rrtype, key.public.algorithm, label_count, rrset.ttl_s, period, key.public.tag
+        )
+        head += self.apex
         return head + key.sign(self.apex, _signed(head, owner, rrset))
 
 
@@ -268,10 +258,10 @@ def _describe_owner(owner: WireName) -> tuple[int, int]:
 
 def keyless_signer(apex: WireName) -> Signer:
     """Return a signer without keys, to find out what would be signed in the zone at *apex*."""
-    return Signer(apex, (), 0, Lifetime(0, 0))
+    return Signer(apex, (), SigningTime.at(0), Lifetime(0, 0))
 
 
-_HEAD: Final = struct.Struct("!HBBIIIH")
+_HEAD: Final = struct.Struct("!HBBI8sH")
 """The fixed RRSIG fields that precede the signer's name."""
 
 

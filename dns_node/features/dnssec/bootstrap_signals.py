@@ -19,6 +19,7 @@ from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.config.schema import Settings
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import signals_of
 from dns_node.features.dnssec.signing_plans import find_zone, keep_primary_serial
 from dns_node.service.changes.request import Edits
@@ -123,7 +124,11 @@ def _search_signals(
 
 
 def plan_signals(
-    snapshot: LmdbReader, apex: WireName, signals: Signals, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader,
+    apex: WireName,
+    signals: Signals,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
 ) -> Edits | None:
     """Return the edits that write *signals* to the zone at *apex*, or None if this cluster no
     longer signs it."""
@@ -139,7 +144,7 @@ def plan_signals(
     nodes = {owner: dict(snapshot.node(header.zone_id, owner) or {}) for owner in (apex, *signals)}
     nodes[apex][SOA] = next_soa(nodes[apex][SOA])
     operations.append(
-        sign_nodes(snapshot, apex, header.zone_id, zone_keys, nodes, now_s, signals=signals)
+        sign_nodes(snapshot, apex, header.zone_id, zone_keys, nodes, now, signals=signals)
     )
     conditions = ZoneIs(apex, header.zone_id, header.serial), SecretIs(name, snapshot.secret(name))
     reason = "signals for the first DS record of other zones"

@@ -12,6 +12,7 @@ from twisted.internet.threads import deferToThread
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.hosted_parent import (
     compute_due_ds,
     find_cut,
@@ -77,23 +78,23 @@ async def change_signing(
     await store.begin()
     if refusal := await store.refuse_if_behind():
         return refusal
-    now_s, keys = store.now_ms() // 1000, store.keys()
+    now, keys = store.signing_time(), store.keys()
     plan: Plan
     if order == "off" and (options.is_forced or _is_without_our_signatures(api, apex)):
         plan = partial(plan_unsigning, apex=apex, keys=keys)
     elif order == "off":
         found = await find_parent_ds(api, apex)
-        plan = partial(_plan_off, api=api, apex=apex, now_s=now_s, found=found)
+        plan = partial(_plan_off, api=api, apex=apex, now=now, found=found)
     elif order in ("nsec", "nsec3", "opt-out"):
-        plan = partial(plan_denial, apex=apex, how=order, keys=keys, now_s=now_s)
+        plan = partial(plan_denial, apex=apex, how=order, keys=keys, now=now)
     elif order in ("zonemd", "no-zonemd"):
-        plan = partial(plan_digest, apex=apex, has_digest=order == "zonemd", keys=keys, now_s=now_s)
+        plan = partial(plan_digest, apex=apex, has_digest=order == "zonemd", keys=keys, now=now)
     elif order in ("manual", "automatic"):
         is_manual = order == "manual"
-        plan = partial(plan_mode, apex=apex, is_manual=is_manual, keys=keys, now_s=now_s)
+        plan = partial(plan_mode, apex=apex, is_manual=is_manual, keys=keys, now=now)
     elif order in KEY_ORDERS:
         plan_key = plan_adding_key if order == "add-key" else plan_removing_key
-        plan = partial(plan_key, apex=apex, dnskey=wish.other_key, keys=keys, now_s=now_s)
+        plan = partial(plan_key, apex=apex, dnskey=wish.other_key, keys=keys, now=now)
     elif order == "step":
         if not options.is_forced and (outdated := find_outdated(api.members())):
             return Refused.because(
@@ -102,14 +103,14 @@ async def change_signing(
                 "still serve the keys of an earlier step",
             )
         above = await _find_parent_set(api, apex, is_forced=options.is_forced)
-        plan = partial(plan_ordered_step, apex=apex, keys=keys, now_s=now_s, parent=above)
+        plan = partial(plan_ordered_step, apex=apex, keys=keys, now=now, parent=above)
     else:
         make_plan: Callable[..., Edits | None] = (
             plan_lifetime if order == "lifetime" else plan_rollover
         )
         if order == "on":
             make_plan = partial(plan_signing, is_forced=options.is_forced)
-        plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now_s=now_s)
+        plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now=now)
     foreign = []
     if order in ("on", "off"):
         foreign = await store.plan(actor.name, partial(find_foreign_keys, apex=apex, keys=keys))
@@ -129,10 +130,10 @@ async def change_signing(
 
 
 def _plan_off(
-    snapshot: LmdbReader, api: NodeApi, apex: WireName, now_s: int, found: ParentDs
+    snapshot: LmdbReader, api: NodeApi, apex: WireName, now: SigningTime, found: ParentDs
 ) -> Edits | None:
     found = with_due_ds(snapshot, api, apex, found)
-    return plan_off_if_alone(snapshot, apex, api.store.keys(), now_s, found)
+    return plan_off_if_alone(snapshot, apex, api.store.keys(), now, found)
 
 
 def with_due_ds(snapshot: LmdbReader, api: NodeApi, apex: WireName, found: ParentDs) -> ParentDs:

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dns_node.cluster.operations.conditions import SecretIs
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.signing_plans import plan_keys, plan_unsigning, require_zone_keys
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.zone_signing import find_keys, knows_delegations, put_keys
@@ -18,7 +19,11 @@ from dns_node.wire.rrset import WireName
 
 
 def plan_off(
-    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now_s: int, parent: ParentDs
+    snapshot: LmdbReader,
+    apex: WireName,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
+    parent: ParentDs,
 ) -> Edits:
     """Return the edits that unsign the zone at *apex* if its *parent* has no DS record, or
     otherwise ask the parent to remove that record. Raises InputError if neither is possible."""
@@ -26,7 +31,7 @@ def plan_off(
     if zone_keys is not None and zone_keys.delegation == ENDING:
         # Caches may still have a DS record that the parent has just removed.
         reason = f"{name} still waits for its parent zone"
-        return plan_keys(snapshot, apex, zone_keys, keys, now_s, reason, is_whole=False)
+        return plan_keys(snapshot, apex, zone_keys, keys, now, reason, is_whole=False)
     if parent.problem and (zone_keys is not None or snapshot.zone(apex) is not None):
         hint = "add force if you are sure that the parent zone has no DS record for it"
         raise InputError([Problem("", f"{parent.problem}; {hint}")])
@@ -38,16 +43,16 @@ def plan_off(
             "TTL: until then, validating resolvers need the signatures"
         )
         raise InputError([Problem("", what)])
-    ending = begin_ending(require_zone_keys(snapshot, apex, keys), parent.ttl_s, now_s * 1000)
+    ending = begin_ending(require_zone_keys(snapshot, apex, keys), parent.ttl_s, now.ms)
     reason = f"{name} asks the parent zone to remove its DS record"
-    return plan_keys(snapshot, apex, ending, keys, now_s, reason, is_whole=False)
+    return plan_keys(snapshot, apex, ending, keys, now, reason, is_whole=False)
 
 
 def plan_delegation(
     snapshot: LmdbReader,
     apex: WireName,
     keys: Mapping[str, bytes],
-    now_s: int,
+    now: SigningTime,
     parent: ParentDs | None,
 ) -> Edits | None:
     """Return the edits for the next step in getting the zone's DS record added to or removed from
@@ -55,9 +60,9 @@ def plan_delegation(
     before, name = find_keys(snapshot, apex, keys), name_text(apex)
     if before is None or not knows_delegations(snapshot):
         return None
-    if may_end(before, now_s * 1000, parent):
+    if may_end(before, now.ms, parent):
         return plan_unsigning(snapshot, apex, keys)
-    after = follow_parent(before, now_s * 1000, parent)
+    after = follow_parent(before, now.ms, parent)
     if after == before:
         return None
     if own_rrsets(apex, after) == own_rrsets(apex, before):
@@ -66,4 +71,4 @@ def plan_delegation(
         is_same = SecretIs(secret, snapshot.secret(secret))
         return Edits((put_keys(snapshot, apex, after, keys),), (is_same,), reason)
     reason = f"{name} asks the parent zone for a DS record"
-    return plan_keys(snapshot, apex, after, keys, now_s, reason, is_whole=False)
+    return plan_keys(snapshot, apex, after, keys, now, reason, is_whole=False)

@@ -15,6 +15,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import KSK, SigningKey
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.dnssec.awaited_zones import is_awaited
 from dns_node.features.dnssec.commands import change_zone, find_parent_ds, with_due_ds
@@ -95,7 +96,7 @@ async def edit_key(
     def plan(parent: ParentDs | None, snapshot: LmdbReader) -> Edits | None:
         if parent is not None and not options.is_forced:
             parent = with_due_ds(snapshot, api, apex, parent)
-        return _plan_edit(snapshot, apex, edit, store.keys(), store.now_ms() // 1000, parent)
+        return _plan_edit(snapshot, apex, edit, store.keys(), store.signing_time(), parent)
 
     try:
         try:
@@ -112,8 +113,8 @@ def _refusal(apex: WireName, what: str, hint: str | Hint = "") -> InputError:
 
 
 def _plan_edit(
-    snapshot: LmdbReader, apex: WireName, edit: KeyEdit, keys: Mapping[str, bytes], now_s: int,
-    parent: ParentDs | None,
+    snapshot: LmdbReader, apex: WireName, edit: KeyEdit, keys: Mapping[str, bytes],
+    now: SigningTime, parent: ParentDs | None,
 ) -> Edits | None:  # fmt: skip
     header = find_zone(snapshot, apex)
     wish = KeyOptions(given=(edit.added,) if edit.added else ())
@@ -122,13 +123,13 @@ def _plan_edit(
         before = open_keys(snapshot, apex, keys)
     elif is_signed(snapshot.node(header.zone_id, apex)):
         if edit.added and edit.added.is_sep and edit.state == ACTIVE:
-            return plan_signing(snapshot, apex, wish, keys, now_s)
+            return plan_signing(snapshot, apex, wish, keys, now)
         raise _refusal(apex, "was signed elsewhere.", "First add its KSK, active and published.")
     elif is_awaited(snapshot, apex):
         raise _refusal(apex, "is about to be signed.", "Try again when it has its keys.")
     else:
         before = find_inactive_keys(snapshot, apex, keys)
-    if (after := _edited(apex, before, edit, now_s)) is None:
+    if (after := _edited(apex, before, edit, now)) is None:
         return None
     if (schema := snapshot.meta().schema) < CUSTOM_KEYS_SINCE and after.is_custom and after.keys:
         raise InputError([Problem("", Reason.TOO_NEW.message(CUSTOM_KEYS_SINCE, schema))])
@@ -139,9 +140,9 @@ def _plan_edit(
         edits = plan_unsigning(snapshot, apex, keys) if before.signing else Edits((), reason=reason)
         return _with_inactive_keys(snapshot, apex, edits, after, keys)
     if not before.signing:
-        return plan_first_keys(snapshot, apex, after, keys, now_s)
+        return plan_first_keys(snapshot, apex, after, keys, now)
     is_whole = _data_signers(before) != _data_signers(after)
-    return plan_keys(snapshot, apex, after, keys, now_s, reason, is_whole=is_whole)
+    return plan_keys(snapshot, apex, after, keys, now, reason, is_whole=is_whole)
 
 
 def _data_signers(zone_keys: ZoneKeys) -> set[bytes]:
@@ -165,9 +166,9 @@ def _with_inactive_keys(
     )
 
 
-def _edited(apex: WireName, before: ZoneKeys, edit: KeyEdit, now_s: int) -> ZoneKeys | None:
+def _edited(apex: WireName, before: ZoneKeys, edit: KeyEdit, now: SigningTime) -> ZoneKeys | None:
     """Return the keys after *edit*, or None if it changes nothing."""
-    keys, now_ms = list(before.keys), now_s * 1000
+    keys, now_ms = list(before.keys), now.ms
     old = next((key for key in keys if key.pair.tag == edit.tag), None)
     if edit.added:
         keys.append(_new_key(apex, before, edit.added, edit.state, now_ms))
@@ -182,7 +183,7 @@ def _edited(apex: WireName, before: ZoneKeys, edit: KeyEdit, now_s: int) -> Zone
         return None
     else:
         keys[keys.index(old)] = structs.replace(old, state=edit.state)
-    check_not_ending(apex, before, now_s)
+    check_not_ending(apex, before, now)
     if not before.is_custom and any(key.state != ACTIVE for key in before.keys):
         what = f"the cluster is replacing its keys: {describe_step(before, now_ms)}."
         raise _refusal(apex, what, "Single keys can be changed after that rollover.")

@@ -13,6 +13,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.signing import ZSK
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.dnssec.signing_plans import plan_keys, plan_rollover, require_zone_keys
 from dns_node.service.changes.request import Edits
@@ -63,10 +64,14 @@ def schedule_of(zone_keys: ZoneKeys) -> tuple[ScheduledRollover, ...]:
 
 
 def plan_lifetime(
-    snapshot: LmdbReader, apex: WireName, wish: KeyOptions, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader,
+    apex: WireName,
+    wish: KeyOptions,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
 ) -> Edits | None:
     """Return the edits that give the zone's keys the lifetime in *wish*, or None if they have it.
-    The first lifetime of a key counts from *now_s*. Raises InputError if it could have no effect.
+    The first lifetime of a key counts from *now*. Raises InputError if it could have no effect.
     """
     before, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
     chosen = [key for key in before.newest if wish.only in ("", key.pair.role)]
@@ -77,14 +82,14 @@ def plan_lifetime(
     if wish.lifetime_s:
         _check_schedulable(snapshot, name, before)
     changed = (
-        structs.replace(key, lifetime_s=wish.lifetime_s, since_ms=key.since_ms or now_s * 1000)
+        structs.replace(key, lifetime_s=wish.lifetime_s, since_ms=key.since_ms or now.ms)
         if key in chosen
         else key
         for key in before.keys
     )
     after = structs.replace(before, keys=tuple(changed))
     reason = f"new key lifetimes for {name}"
-    return plan_keys(snapshot, apex, after, keys, now_s, reason, is_whole=False)
+    return plan_keys(snapshot, apex, after, keys, now, reason, is_whole=False)
 
 
 def _check_schedulable(snapshot: LmdbReader, name: str, zone_keys: ZoneKeys) -> None:
@@ -105,14 +110,14 @@ def _check_schedulable(snapshot: LmdbReader, name: str, zone_keys: ZoneKeys) -> 
 
 
 def plan_scheduled(
-    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now: SigningTime
 ) -> Edits | None:
     """Return the edits that begin the rollover of the keys whose lifetime has ended, if any."""
     zone_keys = find_keys(snapshot, apex, keys)
     if zone_keys is None or zone_keys.is_rolling or zone_keys.delegation == EARLY:
         return None
-    due = [each.key for each in schedule_of(zone_keys) if each.next_ms <= now_s * 1000]
+    due = [each.key for each in schedule_of(zone_keys) if each.next_ms <= now.ms]
     if not due:
         return None
     wish = KeyOptions(only="" if len(due) == len(zone_keys.keys) else due[0])
-    return plan_rollover(snapshot, apex, wish, keys, now_s)
+    return plan_rollover(snapshot, apex, wish, keys, now)

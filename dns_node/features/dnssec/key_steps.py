@@ -7,6 +7,7 @@ from typing import Final
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.dns.dnssec.signing import ZSK
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.bootstrap_signals import find_places
 from dns_node.features.dnssec.delegation_steps import plan_delegation
 from dns_node.features.dnssec.key_schedule import plan_scheduled, schedule_of
@@ -41,16 +42,16 @@ def plan_next_step(
     snapshot: LmdbReader,
     apex: WireName,
     keys: Mapping[str, bytes],
-    now_s: int,
+    now: SigningTime,
     found: ParentDs | None,
 ) -> Edits | None:
     """Return the edits for the step that is due, if any. *found* is the result of asking the parent
     zone, or None if it was not asked."""
     parent = None if found is None or found.problem else found
     return (
-        plan_delegation(snapshot, apex, keys, now_s, parent)
-        or plan_step(snapshot, apex, keys, now_s, parent.agreed if parent else None)
-        or plan_scheduled(snapshot, apex, keys, now_s)
+        plan_delegation(snapshot, apex, keys, now, parent)
+        or plan_step(snapshot, apex, keys, now, parent.agreed if parent else None)
+        or plan_scheduled(snapshot, apex, keys, now)
     )
 
 

@@ -12,6 +12,7 @@ from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.keys import ZoneKey
 from dns_node.dns.dnssec.signing import FLAGS, name_of
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.delegation_steps import plan_off
 from dns_node.features.dnssec.signing_plans import plan_keys, require_zone_keys
 from dns_node.service.changes.request import Edits
@@ -54,7 +55,7 @@ def edit_other_key(change: PendingChange) -> Edits:
         what = f"its DNSKEY records always have the TTL {KEY_TTL_S}."
         raise InputError([Problem(name_text(apex), what, "Leave out the TTL.")])
     plan = plan_adding_key if isinstance(edit, Add) else plan_removing_key
-    return plan(snapshot, apex, dnskeys[0], change.keys, change.now_ms // 1000) or Edits(())
+    return plan(snapshot, apex, dnskeys[0], change.keys, change.now) or Edits(())
 
 
 def _may_sign(change: PendingChange, edit: Add | Remove) -> bool:
@@ -65,7 +66,11 @@ def _may_sign(change: PendingChange, edit: Add | Remove) -> bool:
 
 
 def plan_adding_key(
-    snapshot: LmdbSnapshot, apex: WireName, dnskey: bytes, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbSnapshot,
+    apex: WireName,
+    dnskey: bytes,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
 ) -> Edits | None:
     """Return the edits that publish another signer's *dnskey*, or None if it is published already.
     Raises InputError if the key does not fit the zone."""
@@ -81,7 +86,7 @@ def plan_adding_key(
         raise InputError([problem])
     changed = replace(zone_keys, other_keys=(*zone_keys.other_keys, dnskey))
     reason = f"{name} publishes a key of another signer"
-    return plan_keys(snapshot, apex, changed, keys, now_s, reason, is_whole=False)
+    return plan_keys(snapshot, apex, changed, keys, now, reason, is_whole=False)
 
 
 def _find_problem(name: str, zone_keys: ZoneKeys, dnskey: bytes) -> Problem | None:
@@ -106,7 +111,11 @@ def _find_problem(name: str, zone_keys: ZoneKeys, dnskey: bytes) -> Problem | No
 
 
 def plan_removing_key(
-    snapshot: LmdbSnapshot, apex: WireName, dnskey: bytes, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbSnapshot,
+    apex: WireName,
+    dnskey: bytes,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
 ) -> Edits:
     """Return the edits that withdraw another signer's *dnskey*; InputError if it is unknown."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
@@ -115,11 +124,15 @@ def plan_removing_key(
         raise InputError([Problem(name, what, Hint(f"DNSSEC {name} lists them."))])
     changed = replace(zone_keys, other_keys=tuple(k for k in zone_keys.other_keys if k != dnskey))
     reason = f"{name} withdraws a key of another signer"
-    return plan_keys(snapshot, apex, changed, keys, now_s, reason, is_whole=False)
+    return plan_keys(snapshot, apex, changed, keys, now, reason, is_whole=False)
 
 
 def plan_off_if_alone(
-    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now_s: int, parent: ParentDs
+    snapshot: LmdbReader,
+    apex: WireName,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
+    parent: ParentDs,
 ) -> Edits | None:
     """Plan turning off DNSSEC for the zone at *apex* (see `plan_off`). Raises InputError if the
     zone has another signer."""
@@ -131,7 +144,7 @@ def plan_off_if_alone(
             page="Remove its keys first.",
         )
         raise InputError([Problem(name_text(apex), what, hint)])
-    return plan_off(snapshot, apex=apex, keys=keys, now_s=now_s, parent=parent)
+    return plan_off(snapshot, apex=apex, keys=keys, now=now, parent=parent)
 
 
 def find_foreign_keys(

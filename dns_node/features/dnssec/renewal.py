@@ -79,13 +79,13 @@ class SignatureRenewer:
     async def renew(self) -> bool:
         """Renew the signatures of the zones in which they expire first."""
         store, zones = self._api.store, await self._renewals.next_zones()
-        keys, now_s = store.keys(), store.now_ms() // 1000
+        keys, now = store.keys(), store.signing_time()
         reached: dict[WireName, WireName | None] = {}
 
         def plan(snapshot: LmdbReader, apex: WireName) -> Edits | None:
             # Detect a bad key now, rather than when the next change is refused.
             check_keys(apex, open_keys(snapshot, apex, keys).signing)
-            edits, reached[apex] = plan_renewal(snapshot, apex, keys, now_s, zones[apex].after)
+            edits, reached[apex] = plan_renewal(snapshot, apex, keys, now, zones[apex].after)
             return edits
 
         outcomes = await change_zones(self._api, self._seconds, list(zones), plan) if zones else {}
@@ -129,10 +129,10 @@ class SignatureRenewer:
         def plan(snapshot: LmdbReader, apex: WireName) -> Edits | None:
             if snapshot.secret(secret_name(apex)) != zones[apex].version[0]:
                 return None  # The parent's reply may be older than the keys; the zone is due again.
-            now_s = store.now_ms() // 1000
-            edits = plan_arrived(snapshot, apex, keys, now_s)
+            now = store.signing_time()
+            edits = plan_arrived(snapshot, apex, keys, now)
             if edits is None and may_step:
-                return plan_next_step(snapshot, apex, keys, now_s, parents.get(apex))
+                return plan_next_step(snapshot, apex, keys, now, parents.get(apex))
             return edits
 
         began_ms = store.now_ms()

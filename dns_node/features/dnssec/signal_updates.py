@@ -64,6 +64,6 @@ class SignalPublisher:
         store, actor = self._api.store, Actor.of_node("signer", self._api.node_id)
         left = iter(signals.items())
         while some := dict(islice(left, SIGNALS_MAX)):
-            now_s = store.now_ms() // 1000
-            plan = partial(plan_signals, apex=apex, signals=some, keys=store.keys(), now_s=now_s)
+            now = store.signing_time()
+            plan = partial(plan_signals, apex=apex, signals=some, keys=store.keys(), now=now)
             require_done(await change_zone(store, actor, apex, plan))

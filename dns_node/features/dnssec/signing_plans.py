@@ -18,6 +18,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.signing import as_published
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.owner import Secondary, is_secondary, owner_of, primary_serial
 from dns_node.dns.zone.signed import is_signed
@@ -97,7 +98,7 @@ def plan_signing(
     apex: WireName,
     wish: KeyOptions,
     keys: Mapping[str, bytes],
-    now_s: int,
+    now: SigningTime,
     *,
     is_forced: bool = False,
 ) -> Edits | None:
@@ -119,7 +120,7 @@ def plan_signing(
     if had is not None and had.delegation == ENDING and not wish.given and wish.fits(had):
         reason = f"{name_text(apex)} stays signed"
         kept = with_delegation(had, OFFERED)
-        return plan_keys(snapshot, apex, kept, keys, now_s, reason, is_whole=False)
+        return plan_keys(snapshot, apex, kept, keys, now, reason, is_whole=False)
     given = {key.dnskey[2:] for key in wish.given}
     if had and had.delegation != ENDING and given and given <= {k.dnskey[2:] for k in had.signing}:
         return None
@@ -129,7 +130,7 @@ def plan_signing(
     note: tuple[Operation, ...] = delete_signing_request(snapshot, apex)
     ttl_s = _longest_ttl_s(snapshot, header)
     if published and wish.given and (is_known or not is_forced):
-        zone_keys = take_over(apex, wish.given, published, ttl_s, now_s * 1000, is_forced=is_forced)
+        zone_keys = take_over(apex, wish.given, published, ttl_s, now.ms, is_forced=is_forced)
         is_hashed = NSEC3PARAM in (snapshot.node(header.zone_id, apex) or {})
         zone_keys = msgspec.structs.replace(zone_keys, is_hashed=is_hashed)
     else:
@@ -137,11 +138,11 @@ def plan_signing(
         if wish.denial:
             zone_keys = _with_denial(zone_keys, wish.denial)
         if knows_delegations(snapshot):
-            zone_keys = begin_early(zone_keys, ttl_s, now_s * 1000)
+            zone_keys = begin_early(zone_keys, ttl_s, now.ms)
         if is_signed(snapshot.node(header.zone_id, apex)):
             note = (PutKey(signing_key(apex), REPLACING),)
     reason = f"{name_text(apex)} is signed from now on"
-    edits = plan_keys(snapshot, apex, zone_keys, keys, now_s, reason)
+    edits = plan_keys(snapshot, apex, zone_keys, keys, now, reason)
     return replace(edits, operations=(*edits.operations, *note))
 
 
@@ -206,20 +207,24 @@ def find_inactive_keys(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, 
 
 
 def plan_first_keys(
-    snapshot: LmdbReader, apex: WireName, zone_keys: ZoneKeys, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader,
+    apex: WireName,
+    zone_keys: ZoneKeys,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
 ) -> Edits:
     """Return the edits that sign the unsigned zone at *apex* with exactly *zone_keys*. Raises
     InputError if the zone can't be signed."""
     header = find_zone(snapshot, apex)
     _check_signable(snapshot, apex, header, keys, is_known=False)
     if knows_delegations(snapshot):
-        zone_keys = begin_early(zone_keys, _longest_ttl_s(snapshot, header), now_s * 1000)
+        zone_keys = begin_early(zone_keys, _longest_ttl_s(snapshot, header), now.ms)
     reason = f"{name_text(apex)} is signed from now on"
-    return plan_keys(snapshot, apex, zone_keys, keys, now_s, reason)
+    return plan_keys(snapshot, apex, zone_keys, keys, now, reason)
 
 
 def plan_arrived(
-    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now: SigningTime
 ) -> Edits | None:
     """Return the edits that sign a new zone whose signing was requested before it existed, or None
     for any other zone."""
@@ -229,7 +234,7 @@ def plan_arrived(
     if is_ours(snapshot, apex, header, keys):
         return Edits(delete_signing_request(snapshot, apex))
     signing = open_keys(snapshot, apex, keys).signing if _published(snapshot, apex, header) else ()
-    return plan_signing(snapshot, apex, KeyOptions(given=tuple(signing)), keys, now_s)
+    return plan_signing(snapshot, apex, KeyOptions(given=tuple(signing)), keys, now)
 
 
 def _published(snapshot: LmdbReader, apex: WireName, header: ZoneHeader) -> tuple[bytes, ...]:
@@ -242,7 +247,7 @@ def plan_keys(
     apex: WireName,
     zone_keys: ZoneKeys,
     keys: Mapping[str, bytes],
-    now_s: int,
+    now: SigningTime,
     reason: str,
     *,
     is_whole: bool = True,
@@ -253,17 +258,17 @@ def plan_keys(
     header = find_zone(snapshot, apex)
     name = secret_name(apex)
     if header.names > SIGNED_AT_ONCE and is_whole:
-        return _plan_large(snapshot, apex, zone_keys, now_s, reason)
+        return _plan_large(snapshot, apex, zone_keys, now, reason)
     kept = put_keys(snapshot, apex, zone_keys, keys)
     if is_whole:
         nodes = {owner: dict(node) for owner, node in snapshot.walk(header.zone_id)}
         if concerns_many(snapshot, apex, header.zone_id, zone_keys, nodes):
-            return _plan_large(snapshot, apex, zone_keys, now_s, reason)
+            return _plan_large(snapshot, apex, zone_keys, now, reason)
     else:
         nodes = {apex: dict(snapshot.node(header.zone_id, apex) or {})}
     nodes[apex][SOA] = next_soa(nodes[apex][SOA])
     signed = sign_nodes(
-        snapshot, apex, header.zone_id, zone_keys, nodes, now_s, has_digest=has_digest
+        snapshot, apex, header.zone_id, zone_keys, nodes, now, has_digest=has_digest
     )
     operations: tuple[Operation, ...] = (kept, signed, *keep_primary_serial(apex, header))
     conditions = (
@@ -274,11 +279,15 @@ def plan_keys(
 
 
 def _plan_large(
-    snapshot: LmdbSnapshot, apex: WireName, zone_keys: ZoneKeys | None, now_s: int, reason: str
+    snapshot: LmdbSnapshot,
+    apex: WireName,
+    zone_keys: ZoneKeys | None,
+    now: SigningTime,
+    reason: str,
 ) -> Edits:
     """Return the edits that sign a large zone with *zone_keys*, or unsign it if that is None."""
     header, secret = find_zone(snapshot, apex), snapshot.secret(secret_name(apex))
-    planned_at_ms = None if zone_keys is None else now_s * 1000
+    planned_at_ms = None if zone_keys is None else now.ms
     large = LargeZone(
         apex, header.zone_id, header.names, zone_keys, secret, header.origin, planned_at_ms
     )
@@ -305,14 +314,18 @@ def require_zone_keys(
 
 
 def plan_rollover(
-    snapshot: LmdbReader, apex: WireName, wish: KeyOptions, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader,
+    apex: WireName,
+    wish: KeyOptions,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
 ) -> Edits:
     """Return the edits that start a key rollover of the zone at *apex*, as specified by *wish*.
     Raises InputError if a rollover is in progress or this cluster does not sign the zone."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
-    check_not_ending(apex, zone_keys, now_s)
+    check_not_ending(apex, zone_keys, now)
     if zone_keys.is_rolling:
-        what = f"its key is being replaced already: {describe_step(zone_keys, now_s * 1000)}."
+        what = f"its key is being replaced already: {describe_step(zone_keys, now.ms)}."
         raise InputError([Problem(name, what)])
     check_algorithms(snapshot, apex, wish)
     before = zone_keys.keys[-1].pair.algorithm
@@ -332,16 +345,14 @@ def plan_rollover(
     header = find_zone(snapshot, apex)
     others = (*_published(snapshot, apex, header), *(key.dnskey for key in zone_keys.signing))
     fresh = make_keys(algorithm, wish.roles(is_separate=zone_keys.is_separate), others)
-    rolling = begin_rollover(zone_keys, fresh, _longest_ttl_s(snapshot, header), now_s * 1000)
-    return plan_keys(snapshot, apex, rolling, keys, now_s, f"a new key for {name}")
+    rolling = begin_rollover(zone_keys, fresh, _longest_ttl_s(snapshot, header), now.ms)
+    return plan_keys(snapshot, apex, rolling, keys, now, f"a new key for {name}")
 
 
-def check_not_ending(apex: WireName, zone_keys: ZoneKeys, now_s: int) -> None:
+def check_not_ending(apex: WireName, zone_keys: ZoneKeys, now: SigningTime) -> None:
     if zone_keys.delegation == ENDING:
         name = name_text(apex)
-        what = (
-            f"its signatures are about to be removed: {describe_ending(zone_keys, now_s * 1000)}."
-        )
+        what = f"its signatures are about to be removed: {describe_ending(zone_keys, now.ms)}."
         raise InputError(
             [
                 Problem(
@@ -361,7 +372,7 @@ def _with_denial(zone_keys: ZoneKeys, how: str) -> ZoneKeys:
 
 
 def plan_denial(
-    snapshot: LmdbReader, apex: WireName, how: str, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader, apex: WireName, how: str, keys: Mapping[str, bytes], now: SigningTime
 ) -> Edits:
     """Return the edits that switch the zone at *apex* to the denial of existence *how*: ``nsec``,
     ``nsec3`` or ``opt-out`` (NSEC3 with opt-out). Raises InputError unless this cluster signs the
@@ -372,11 +383,15 @@ def plan_denial(
         raise InputError([Problem(name_text(apex), what, "Replace its keys first.")])
     text = {"nsec": "NSEC", "nsec3": "NSEC3", "opt-out": "NSEC3 and opt-out"}[how]
     reason = f"{name_text(apex)} denies names with {text} from now on"
-    return plan_keys(snapshot, apex, changed, keys, now_s, reason)
+    return plan_keys(snapshot, apex, changed, keys, now, reason)
 
 
 def plan_digest(
-    snapshot: LmdbReader, apex: WireName, has_digest: bool, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader,
+    apex: WireName,
+    has_digest: bool,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
 ) -> Edits:
     """Return the edits that add or remove the ZONEMD record of the zone at *apex*. Raises
     InputError if this cluster does not sign the zone, or it is too large for a digest."""
@@ -391,26 +406,30 @@ def plan_digest(
         raise InputError([Problem(name, what)])
     reason = f"{name} has {'a' if has_digest else 'no'} ZONEMD record from now on"
     return plan_keys(
-        snapshot, apex, zone_keys, keys, now_s, reason, is_whole=False, has_digest=has_digest
+        snapshot, apex, zone_keys, keys, now, reason, is_whole=False, has_digest=has_digest
     )
 
 
 def plan_mode(
-    snapshot: LmdbReader, apex: WireName, is_manual: bool, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbReader,
+    apex: WireName,
+    is_manual: bool,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
 ) -> Edits:
     """Return the edits that make the zone's key rollovers manual or automatic. If *is_manual* is
     true, each step waits for a command from the operator."""
     changed = msgspec.structs.replace(require_zone_keys(snapshot, apex, keys), is_manual=is_manual)
     how = "when they are told to" if is_manual else "by themselves"
     reason = f"rollovers of {name_text(apex)} go on {how}"
-    return plan_keys(snapshot, apex, changed, keys, now_s, reason, is_whole=False)
+    return plan_keys(snapshot, apex, changed, keys, now, reason, is_whole=False)
 
 
 def plan_step(
     snapshot: LmdbReader,
     apex: WireName,
     keys: Mapping[str, bytes],
-    now_s: int,
+    now: SigningTime,
     parent: ParentSet | None,
     *,
     is_ordered: bool = False,
@@ -424,29 +443,29 @@ def plan_step(
     if header is None or not is_ours(snapshot, apex, header, keys):
         return None
     before = open_keys(snapshot, apex, keys)
-    stepped = next_step(apex, before, now_s * 1000, parent)
+    stepped = next_step(apex, before, now.ms, parent)
     if stepped is None or (before.is_manual and not is_ordered and is_changing(before, stepped)):
         return None
-    why = describe_step(stepped, now_s * 1000) or "the rollover of its key is over"
+    why = describe_step(stepped, now.ms) or "the rollover of its key is over"
     is_whole = stepped.signing != before.signing
     reason = f"{name_text(apex)}: {why}"
-    return plan_keys(snapshot, apex, stepped, keys, now_s, reason, is_whole=is_whole)
+    return plan_keys(snapshot, apex, stepped, keys, now, reason, is_whole=is_whole)
 
 
 def plan_ordered_step(
     snapshot: LmdbReader,
     apex: WireName,
     keys: Mapping[str, bytes],
-    now_s: int,
+    now: SigningTime,
     parent: ParentSet | None,
 ) -> Edits:
     """Return the edits for a rollover step that the operator requested. Raises InputError if no
     step is due yet."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
-    check_not_ending(apex, zone_keys, now_s)
-    edits = plan_step(snapshot, apex, keys, now_s, parent, is_ordered=True)
+    check_not_ending(apex, zone_keys, now)
+    edits = plan_step(snapshot, apex, keys, now, parent, is_ordered=True)
     if edits is None:
-        why = describe_step(zone_keys, now_s * 1000)
+        why = describe_step(zone_keys, now.ms)
         what = f"the next step is not safe yet: {why}" if why else "no key is being replaced"
         raise InputError([Problem(name, f"{what}.")])
     return edits
@@ -494,7 +513,7 @@ def plan_unsigning(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, byte
         raise InputError([Problem(name_text(apex), "is not signed here.")])
     reason = f"{name_text(apex)} is no longer signed"
     if header.names > SIGNED_AT_ONCE:
-        edits = _plan_large(snapshot, apex, None, 0, reason)
+        edits = _plan_large(snapshot, apex, None, SigningTime.at(0), reason)
         return replace(edits, operations=(*edits.operations, *note))
     nodes = {owner: without_signing(node) for owner, node in snapshot.walk(header.zone_id)}
     nodes[apex][SOA] = next_soa(nodes[apex][SOA])
@@ -516,7 +535,7 @@ def plan_renewal(
     snapshot: LmdbReader,
     apex: WireName,
     keys: Mapping[str, bytes],
-    now_s: int,
+    now: SigningTime,
     after: WireName | None = None,
 ) -> tuple[Edits | None, WireName | None]:
     """Plan the next batch of signature renewals: up to `RENEWED_MAX` names following *after*.
@@ -532,7 +551,7 @@ def plan_renewal(
     apex_node = dict(snapshot.node(header.zone_id, apex) or {})
     is_hashed, lifetime = NSEC3PARAM in apex_node, lifetime_for(apex_node[SOA])
     for scanned, (owner, node) in enumerate(snapshot.walk(header.zone_id, after), 1):
-        if is_due(node, lifetime, now_s):
+        if is_due(node, lifetime, now):
             due[owner] = dict(node)
             above = len(labels(owner)) - len(labels(apex)) if is_hashed else 1
             concerned += max(1, above)
@@ -542,7 +561,7 @@ def plan_renewal(
     # After a restore, the retired serial is later than the zone's.
     retired = snapshot.retired_serial(apex)
     in_overlays = (node for each in header.overlays for _, node in snapshot.walk(each.published_id))
-    has_overlays_due = last is None and any(is_due(node, lifetime, now_s) for node in in_overlays)
+    has_overlays_due = last is None and any(is_due(node, lifetime, now) for node in in_overlays)
     if (
         not due
         and not has_overlays_due
@@ -550,7 +569,7 @@ def plan_renewal(
     ):
         return None, last
     due[apex] = {**apex_node, SOA: next_soa(apex_node[SOA], retired)}
-    signed = sign_nodes(snapshot, apex, header.zone_id, open_keys(snapshot, apex, keys), due, now_s)
+    signed = sign_nodes(snapshot, apex, header.zone_id, open_keys(snapshot, apex, keys), due, now)
     is_same = ZoneIs(apex, header.zone_id, header.serial)
     operations = (signed, PutPublished(apex)) if has_overlays_due else (signed,)
     return Edits(operations, (is_same,), "signatures renewed"), last

@@ -18,6 +18,7 @@ from dns_node.dns.dnssec.signing import (
     as_published,
     check_keys,
 )
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.nodes import PlainNodes
 from dns_node.dns.zone.nsec3_chain import PARAMETERS_RRSET, Nsec3Zone
@@ -81,7 +82,7 @@ class Takeover:
         that the cluster can keep when it takes over."""
         keys = take_over(self.apex, self.keys.active, self.keys.published, 0, 0)
         lifetime = lifetime_for(contents.nodes[self.apex][SOA])
-        signer = Signer(self.apex, keys.signing, now_s, lifetime)
+        signer = Signer(self.apex, keys.signing, SigningTime.at(now_s * 1000), lifetime)
         kind = SignedZone if self.keys.denial == "nsec" else Nsec3Zone
         signed = kind(MemoryRows({}), 0, signer, contents.nodes, self._key_records.values()).sign()
         return replace(contents, nodes=PlainNodes({o: node for o, node in signed.items() if node}))

@@ -26,6 +26,7 @@ from dns_node.cluster.operations.staging import StageRows
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.node_row import compose_node
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.large_work import FairSemaphore
@@ -75,7 +76,7 @@ class SignedStore(Protocol):
         """Return a snapshot of the latest revision."""
         ...
 
-    def now_ms(self) -> int:
+    def signing_time(self) -> SigningTime:
         """Return the time of the cluster."""
         ...
 
@@ -193,7 +194,7 @@ class LargeSigning:
             # The original edits were already authorized, and preconditions cover those permissions.
             actor = replace(actor, rules=None, account=None, reader=actor)
         for each in started:
-            await self._write_rows(each, note)
+            await self._write_rows(each, note, edits.is_afresh)
 
         async def plan() -> Edits:
             return complete(edits, {each.zone.apex: await self._catch_up(each) for each in started})
@@ -202,13 +203,13 @@ class LargeSigning:
         zones = [Resource.zone(each.apex) for each in edits.large]
         return await _retry(partial(self._store.change_as_planned, actor, zones, plan, options))
 
-    async def _write_rows(self, ahead: StagedZone, note: ProgressCallback) -> None:
+    async def _write_rows(self, ahead: StagedZone, note: ProgressCallback, is_afresh: bool) -> None:
         """Sign a zone and stage its rows, which are not served yet."""
         zone, done = ahead.zone, 0
         total = zone.names * (2 if zone.keys is not None and zone.keys.is_hashed else 1)
         keys = b"" if zone.keys is None else compose_keys(zone.keys)
         order = SigningRequest(
-            zone.apex, zone.zone_id, zone.names, keys, self._store.now_ms() // 1000
+            zone.apex, zone.zone_id, zone.names, keys, self._store.signing_time(), is_afresh
         )
         for owner, node in zone.changed.items():
             order.changed[owner] = compose_node(owner, node) if node else b""
@@ -238,10 +239,10 @@ class LargeSigning:
         """Sign and stage the names that were edited while the zone was being signed. Repeat until
         the rest fits into the final command, and return that rest."""
         while True:
-            now_ms, keys = self._store.now_ms(), self._store.keys()
+            now, keys = self._store.signing_time(), self._store.keys()
             work = partial(
                 find_remainder, zone=ahead.zone, stage=ahead.stage, since=ahead.since, keys=keys,
-                now_ms=now_ms,
+                now=now,
             )  # fmt: skip
             left = await self._store.plan(SIGNER.interface, work)
             if len(left.nodes.nodes) <= CAUGHT_UP:

@@ -19,6 +19,7 @@ from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
 from dns_node.dns.zone.signed import is_signed
 from dns_node.service.changes.mass_removal import Loss
@@ -45,7 +46,12 @@ CAUGHT_UP: Final = 100
 
 
 def find_large(
-    snapshot: LmdbSnapshot, edits: Edits, keys: Mapping[str, bytes], now_s: int, *, is_forced: bool
+    snapshot: LmdbSnapshot,
+    edits: Edits,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
+    *,
+    is_forced: bool,
 ) -> Edits:
     """Return *edits* with `Edits.large` listing the zones that must be signed in advance. Raises
     InputError if a zone can't be signed."""
@@ -59,7 +65,7 @@ def find_large(
             if zone is not None:  # The stored record of the file's contents is unsigned.
                 operations.append(msgspec.structs.replace(operation, mode="adopt"))
         elif isinstance(operation, RestoreZone):
-            zone = _find_restored(snapshot, operation, keys, now_s)
+            zone = _find_restored(snapshot, operation, keys, now)
         if zone is None:
             operations.append(operation)
             continue
@@ -126,7 +132,7 @@ def _find_file(
 
 
 def _find_restored(
-    snapshot: LmdbSnapshot, operation: RestoreZone, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbSnapshot, operation: RestoreZone, keys: Mapping[str, bytes], now: SigningTime
 ) -> LargeZone | None:
     """Return the `LargeZone` to sign in advance if the contents that *operation* restores can't be
     signed in one command, otherwise None. Raises InputError if restoring them would turn signing
@@ -150,7 +156,7 @@ def _find_restored(
     is_same = all(each.rdatas == node[each.rrtype].rdatas for each in own if each.rrtype in node)
     if not is_same or (NSEC3PARAM in node) != zone_keys.is_hashed:
         raise _undo_error(apex, "it changed how the zone is signed.", "nsec, nsec3 and roll")
-    due = find_due(snapshot, apex, dead.header.zone_id, now_s)
+    due = find_due(snapshot, apex, dead.header.zone_id, now)
     if len(due) < SIGNED_AT_ONCE and not zone_keys.is_rolling:
         return None  # `sign_command` does it.
     secret = snapshot.secret(secret_name(apex))
@@ -225,7 +231,7 @@ def find_remainder(
     stage: bytes,
     since: int,
     keys: Mapping[str, bytes],
-    now_ms: int,
+    now: SigningTime,
 ) -> Remainder:
     """Sign the names of *zone* that changed after revision *since*, and build the operations that
     publish them together with the already signed rows in *stage*.
@@ -261,14 +267,14 @@ def find_remainder(
     else:
         published = None if header is None else snapshot.node(header.zone_id, apex)
         nodes = sign_nodes(
-            snapshot, apex, rows.zone_id, zone.keys, changed, now_ms // 1000,
+            snapshot, apex, rows.zone_id, zone.keys, changed, now,
             has_digest=ZONEMD in (published or {}),
         )  # fmt: skip
     publish = PublishRows(stage, apex, "sign", rows.tally.digest, "", zone.origin)
     operations: tuple[Operation, ...] = (publish, nodes)
     name = secret_name(apex)
     if zone.keys is not None and zone.planned_at_ms is not None:
-        postponed = _postpone(zone.keys, now_ms - zone.planned_at_ms)
+        postponed = _postpone(zone.keys, max(0, now.ms - zone.planned_at_ms))
         operations = (put_keys(snapshot, apex, postponed, keys), *operations)
     is_now = ZoneIs(apex, None) if header is None else ZoneIs(apex, header.zone_id, header.serial)
     conditions = is_now, _has_same_keys(snapshot, name, zone.secret, keys)

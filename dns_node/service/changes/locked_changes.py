@@ -188,7 +188,7 @@ class LockedChanges:
         store, given = self._store, self._store.change_context()
         operations = request.operations if isinstance(request, Edits) else ()
         if not change.options.is_forced and should_hold_names_only(
-            store.shared_snapshot(), change.actor, operations, given.settings, given.now_ms
+            store.shared_snapshot(), change.actor, operations, given.settings, given.now.ms
         ):
             change.options = structs.replace(change.options, is_name_only=True)
         options = change.options

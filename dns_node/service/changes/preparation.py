@@ -26,6 +26,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.stored_messages import Note
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
 from dns_node.service.changes.compose import compose, suggest_zones
@@ -90,7 +91,7 @@ class ChangeContext(msgspec.Struct, frozen=True):
     keys by id, the local host, and the features' validation hooks."""
 
     settings: Settings
-    now_ms: int
+    now: SigningTime
     keys: Mapping[str, bytes]
     host: Host
     validation: Validation
@@ -140,10 +141,10 @@ def prepare(
     asked, meta, validation = _edits_for(snapshot, request), snapshot.meta(), given.validation
     actor, granted = grant_for_update(snapshot, actor, asked.operations)
     if actor.grantors:
-        actor, asked = extend_self(snapshot, actor, asked, given.now_ms)
+        actor, asked = extend_self(snapshot, actor, asked, given.now.ms)
     edits = _for_schema(snapshot, asked, meta.schema)
     change = PendingChange(
-        snapshot, actor, edits, options, given.settings, given.now_ms, given.host, given.keys,
+        snapshot, actor, edits, options, given.settings, given.now, given.host, given.keys,
         given.must_be_quick,
     )  # fmt: skip
     for rewrite in validation.rewrites:
@@ -153,7 +154,7 @@ def prepare(
         return Done(snapshot.revision(), has_changed=False)
 
     rights = authorize(
-        snapshot, actor, edits.operations, given.now_ms,
+        snapshot, actor, edits.operations, given.now.ms,
         is_forced=options.is_forced, is_name_only=options.is_name_only,
     )  # fmt: skip
     if rights.problems:
@@ -219,9 +220,9 @@ def _answer_without_effect(change: PendingChange, validation: Validation) -> Ans
 def _seal_and_find_large(change: PendingChange) -> PendingChange:
     """Return *change* with the passwords in its settings encrypted, and with `Edits.large` listing
     the zones that must be signed in advance."""
-    snapshot, keys, now_s = change.snapshot, change.keys, change.now_ms // 1000
+    snapshot, keys = change.snapshot, change.keys
     edits = seal_settings(snapshot, change.edits, keys)
-    edits = find_large(snapshot, edits, keys, now_s, is_forced=change.options.is_forced)
+    edits = find_large(snapshot, edits, keys, change.now, is_forced=change.options.is_forced)
     return structs.replace(change, edits=edits)
 
 
@@ -252,13 +253,13 @@ def _sign(
         snapshot, edits.operations, change.settings, change.host, is_name_only=options.is_name_only
     )
     command = compose(change.actor, edits, options, now_ms, operation_id, assumed, *new_zones)
-    signed = sign_command(snapshot, command, change.keys, now_ms // 1000)
+    signed = sign_command(snapshot, command, change.keys, change.now)
     if isinstance(signed, Edits):
         signed = replace(signed, loss=edits.loss or signed.loss)
         return _refuse_mass_removal(change, signed.loss or NO_LOSS) or signed
     if not isinstance(signed, Command):
         return answer_to(signed)
-    return sign_overlays(snapshot, signed, change.keys, now_ms // 1000)
+    return sign_overlays(snapshot, signed, change.keys, change.now, is_afresh=edits.is_afresh)
 
 
 def _derive(

@@ -32,6 +32,7 @@ from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.service.access.message_filter import MessageFilter
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, Visibility, answer_to
@@ -225,6 +226,10 @@ class ReplicatedStore:
     def now_ms(self) -> int:
         """Return the time of the cluster (Unix, milliseconds)."""
         return self._replica.progress.now_ms()
+
+    def signing_time(self) -> SigningTime:
+        """Return the time of the cluster, and how far it can be trusted."""
+        return self._replica.progress.read_time()
 
     def environment(self) -> str:
         """Return the path of the open LMDB environment. Raises StoreError while the store is
@@ -558,7 +563,7 @@ class ReplicatedStore:
     def change_context(self) -> ChangeContext:
         """Return the settings, time and keys with which this node prepares changes."""
         return ChangeContext(
-            self._settings(), self.now_ms(), self.keys(), self.host, self._validation
+            self._settings(), self.signing_time(), self.keys(), self.host, self._validation
         )
 
     def find_consequences(

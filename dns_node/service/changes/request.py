@@ -162,7 +162,7 @@ class Edits:
     the change is proposed. Each of the *large* zones has an empty `PutSigned` placeholder among the
     operations. *has_serial*: the operations set the zone's serial explicitly, so it is not raised
     to the current date. *notes* are added to the answer when a plan (`locked_changes.Plan`)
-    succeeds.
+    succeeds. *is_afresh*: the views and the *large* zones that are signed keep no signature.
     """
 
     operations: tuple[Operation, ...]
@@ -172,6 +172,7 @@ class Edits:
     large: tuple[LargeZone, ...] = ()
     has_serial: bool = False
     notes: tuple[Message, ...] = ()
+    is_afresh: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,6 +20,7 @@ from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay, Put
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.dns.dnssec.signing import Signer
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.differences import merge
 from dns_node.dns.zone.nsec_chain import Nodes, SignedRows, signals_of, without_signing
 from dns_node.dns.zone.overlay import OverlayReader, published_row
@@ -47,10 +48,16 @@ _SIGNED: Final = (PutSigned, PublishRows, RestoreZone)
 
 
 def sign_overlays(
-    snapshot: LmdbSnapshot, command: Command, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbSnapshot,
+    command: Command,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
+    *,
+    is_afresh: bool,
 ) -> Command:
     """Extend *command*, whose changes to base zones are already signed, with signed records for the
-    views and pools of those zones. It is returned unchanged if they have none."""
+    views and pools of those zones. It is returned unchanged if they have none. With *is_afresh*,
+    the views and pools keep none of their own signatures."""
     apexes = dict.fromkeys(_find_with_overlays(snapshot, command.operations))
     if not apexes:
         return command  # The common case.
@@ -71,7 +78,9 @@ def sign_overlays(
         if not is_signed(apex_node) or not is_signed_by(apex_node, zone_keys):
             continue
         is_whole = change.apex in asked or name in effects.secrets
-        zone = _OverlaidZone(snapshot, change, zone_keys, now_s, is_whole=is_whole)
+        zone = _OverlaidZone(
+            snapshot, change, zone_keys, now, is_whole=is_whole, is_afresh=is_afresh
+        )
         more.append(PutPublished(change.apex, tuple(zone.derive())))
         header = snapshot.zone(change.apex)
         version = (None,) if header is None else (header.zone_id, header.serial)
@@ -103,9 +112,10 @@ class _OverlaidZone:
         snapshot: LmdbSnapshot,
         change: ZoneChange,
         keys: ZoneKeys,
-        now_s: int,
+        now: SigningTime,
         *,
         is_whole: bool,
+        is_afresh: bool,
     ):
         assert change.rows is not None
         self._snapshot, self._keys, self._overlays = snapshot, keys, change.overlays
@@ -115,9 +125,9 @@ class _OverlaidZone:
         is_same = before is not None and before.zone_id == self._zone_id
         self._is_whole = is_whole or not is_same or not is_signed(self._stored(self.apex))
         self._signer = Signer(
-            self.apex, keys.signing, now_s, lifetime_for(self._base(self.apex)[SOA])
+            self.apex, keys.signing, now, lifetime_for(self._base(self.apex)[SOA])
         )
-        self._published_id = 0
+        self._published_id, self._is_afresh = 0, is_afresh
 
     def _stored(self, owner: WireName) -> Node:
         return self._snapshot.node(self._zone_id, owner) or {}
@@ -146,6 +156,9 @@ class _OverlaidZone:
 
     def _published(self, owner: WireName) -> Node:
         return self._snapshot.node(self._published_id, owner) or {}
+
+    def _reusable(self, owner: WireName) -> Node:
+        return {} if self._is_afresh else self._published(owner)
 
     def _find_own(self, change: OverlayChange) -> Nodes:
         """Return the overlay's own unsigned records at the affected names."""
@@ -180,7 +193,7 @@ class _OverlaidZone:
     def sign(self, owner: WireName, rrset: RRset, known: tuple[bytes, ...]) -> tuple[bytes, ...]:
         """Return the signatures for *rrset*, reusing existing ones from the base zone or the
         overlay."""
-        others = (node.get(rrset.rrtype) for node in (self._base(owner), self._published(owner)))
+        others = (node.get(rrset.rrtype) for node in (self._base(owner), self._reusable(owner)))
         return self._signer.sign(owner, rrset, _signatures_for(rrset, others))
 
     def _sign_pools(self, own: Nodes) -> Nodes:
@@ -188,7 +201,7 @@ class _OverlaidZone:
 
     def _sign_pool(self, owner: WireName, pool: Node) -> Node:
         def sign(rrset: RRset) -> RRset:
-            row = self._published(owner)
+            row = self._reusable(owner)
             before = (*(choice.rrset for choice in parse_choices(row)), *parse_view_members(row))
             known = _signatures_for(rrset, before)
             return rrset.with_signatures(self._signer.sign(owner, rrset, known))

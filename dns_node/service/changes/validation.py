@@ -20,6 +20,7 @@ from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.effects import Effects
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.messages import Hint
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.consequences import Consequence, NewMistake
 from dns_node.service.changes.derivation import DERIVED_LOCK, DerivedEdits, Inputs
@@ -39,7 +40,7 @@ LAST: Final = 100
 
 class PendingChange(msgspec.Struct, frozen=True):
     """A change that is being prepared. *snapshot* is the store before the change, *settings* are
-    the effective settings (which may lag slightly behind the store), and *now_ms* is the cluster
+    the effective settings (which may lag slightly behind the store), and *now* is the cluster
     time."""
 
     snapshot: LmdbSnapshot
@@ -47,12 +48,17 @@ class PendingChange(msgspec.Struct, frozen=True):
     edits: Edits
     options: Options
     settings: Settings
-    now_ms: int
+    now: SigningTime
     host: Host
     keys: Mapping[str, bytes] = {}
     """The cluster keys by id."""
     must_be_quick: bool = False
     """Whether other work waits meanwhile; see `NotQuickError`."""
+
+    @property
+    def now_ms(self) -> int:
+        """The cluster time (Unix, milliseconds)."""
+        return self.now.ms
 
 
 class AcceptedChange(msgspec.Struct, frozen=True):

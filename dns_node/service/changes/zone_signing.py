@@ -25,7 +25,8 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint
-from dns_node.dns.dnssec.signing import Lifetime, Signer, keyless_signer
+from dns_node.dns.dnssec.signing import Signer, keyless_signer
+from dns_node.dns.dnssec.validity import Lifetime, SigningTime
 from dns_node.dns.zone.nsec3_chain import FREE_NAMES, LABELS_MAX, Nsec3Zone, OptOutZone
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, Nodes, SignedZone, without_signing
 from dns_node.dns.zone.signed import is_signed
@@ -156,21 +157,24 @@ def sign_nodes(
     zone_id: int,
     keys: ZoneKeys,
     changed: Nodes,
-    now_s: int,
+    now: SigningTime,
     *,
     has_digest: bool | None = None,
     signals: Nodes | None = None,
+    is_afresh: bool = False,
 ) -> PutSigned:
     """Sign the unsigned nodes in *changed* with *keys*, and return the operation that writes them
     to the zone at *apex*.
 
     *has_digest* says whether the zone gets a ZONEMD record; None keeps its current state. *signals*
     holds replacements for the DNSSEC bootstrapping records (RFC 9615) at changed names; see
-    `SignedZone`.
+    `SignedZone`. With *is_afresh*, no existing signature is reused.
     """
     stored = snapshot.node(zone_id, apex) or {}
     lifetime = lifetime_for((changed.get(apex) or stored)[SOA])
-    signer = Signer(apex, keys.signing, now_s, lifetime, verifies_existing=keys.is_adopted)
+    signer = Signer(
+        apex, keys.signing, now, lifetime, verifies_existing=keys.is_adopted, is_afresh=is_afresh
+    )
     if has_digest is None:
         has_digest = ZONEMD in stored
     own = (*own_rrsets(apex, keys), *([NO_DIGEST] if has_digest else []))
@@ -284,7 +288,7 @@ def _find_signed(
 
 
 def sign_command(
-    snapshot: LmdbSnapshot, command: Command, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbSnapshot, command: Command, keys: Mapping[str, bytes], now: SigningTime
 ) -> Command | Outcome | Edits:
     """Return *command* with its changes to zones that this cluster signs replaced by signed rows.
 
@@ -293,7 +297,7 @@ def sign_command(
     zones must be signed first. Raises InputError if this node lacks the keys, or if the command
     edits records that the signer manages.
     """
-    command = _renew_restored(snapshot, command, keys, now_s)
+    command = _renew_restored(snapshot, command, keys, now)
     zones = list(find_zones(snapshot, command.operations))
     signed = _find_signed(snapshot, zones, keys)
     if not signed:
@@ -345,7 +349,7 @@ def sign_command(
             rest := each.remainder_after_signing() if found and found[1].zone_id in signed else each
         )
     )
-    fresh = tuple(_sign_zone(snapshot, *pair, now_s) for pair in changes)
+    fresh = tuple(_sign_zone(snapshot, *pair, now) for pair in changes)
     conditions = tuple(ZoneIs(each.apex, *_version(snapshot, each.apex)) for each in fresh)
     return msgspec.structs.replace(
         command,
@@ -456,7 +460,7 @@ def _count_names(change: ZoneChange) -> int:
 
 
 def _renew_restored(
-    snapshot: LmdbSnapshot, command: Command, keys: Mapping[str, bytes], now_s: int
+    snapshot: LmdbSnapshot, command: Command, keys: Mapping[str, bytes], now: SigningTime
 ) -> Command:
     """Return *command* with expired or soon-to-expire signatures renewed in the zones that it
     restores, and with serials later than those of the zones they replace."""
@@ -471,31 +475,31 @@ def _renew_restored(
         ):
             continue
         due, header = (
-            find_due(snapshot, dead.apex, dead.header.zone_id, now_s),
+            find_due(snapshot, dead.apex, dead.header.zone_id, now),
             snapshot.zone(dead.apex),
         )
         if due or header is not None:
             zone_keys, zone_id = open_keys(snapshot, dead.apex, keys), dead.header.zone_id
             node = snapshot.node(zone_id, dead.apex) or {}
             due[dead.apex] = {**node, SOA: later_soa(node[SOA], header)}
-            operations.append(sign_nodes(snapshot, dead.apex, zone_id, zone_keys, due, now_s))
+            operations.append(sign_nodes(snapshot, dead.apex, zone_id, zone_keys, due, now))
     if len(operations) == len(command.operations):
         return command
     return msgspec.structs.replace(command, operations=tuple(operations))
 
 
 def find_due(
-    snapshot: LmdbSnapshot, apex: WireName, zone_id: int, now_s: int
+    snapshot: LmdbSnapshot, apex: WireName, zone_id: int, now: SigningTime
 ) -> dict[WireName, Node]:
     """Return up to `SIGNED_AT_ONCE` nodes whose signatures are due for renewal."""
     lifetime = lifetime_for((snapshot.node(zone_id, apex) or {})[SOA])
-    rows = ((o, dict(node)) for o, node in snapshot.walk(zone_id) if is_due(node, lifetime, now_s))
+    rows = ((o, dict(node)) for o, node in snapshot.walk(zone_id) if is_due(node, lifetime, now))
     return dict(islice(rows, SIGNED_AT_ONCE))
 
 
-def is_due(node: Node, lifetime: Lifetime, now_s: int) -> bool:
+def is_due(node: Node, lifetime: Lifetime, now: SigningTime) -> bool:
     """Return whether signatures of *node* have to be renewed."""
-    return any(lifetime.is_due(s, now_s) for each in node.values() for s in each.signatures)
+    return any(lifetime.is_due(s, now) for each in node.values() for s in each.signatures)
 
 
 def next_soa(soa: RRset, retired: int | None = None) -> RRset:
@@ -523,9 +527,11 @@ def _version(snapshot: StoreSnapshot, apex: WireName) -> tuple[int, int]:
     return header.zone_id, header.serial
 
 
-def _sign_zone(snapshot: LmdbSnapshot, change: ZoneChange, keys: ZoneKeys, now_s: int) -> PutSigned:
+def _sign_zone(
+    snapshot: LmdbSnapshot, change: ZoneChange, keys: ZoneKeys, now: SigningTime
+) -> PutSigned:
     assert change.rows is not None
-    return sign_nodes(snapshot, change.apex, change.rows.zone_id, keys, _nodes_of(change), now_s)
+    return sign_nodes(snapshot, change.apex, change.rows.zone_id, keys, _nodes_of(change), now)
 
 
 def find_zones(snapshot: LmdbSnapshot, operations: Iterable[Operation]) -> Iterator[ZoneFound]:

@@ -7,7 +7,7 @@ SOA record itself is never adjusted.
 
 from typing import Final
 
-from dns_node.dns.dnssec.signing import Lifetime
+from dns_node.dns.dnssec.validity import Lifetime
 from dns_node.wire.rrset import RRset
 from dns_node.wire.soa import soa_timers
 

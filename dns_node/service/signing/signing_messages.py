@@ -10,6 +10,7 @@ from typing import IO, Final, TypeVar
 import msgspec
 
 from dns_node.diagnostics.errors import StoreError
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import Nodes
 from dns_node.system.process import exit_reason, start_helper
 from dns_node.wire.rrset import WireName
@@ -25,6 +26,7 @@ class SigningRequest(msgspec.Struct, array_like=True):
     """A request to sign the rows stored under *zone_id* as the zone at *apex*.
 
     *names* is the number of names. *keys* are the private keys, or b'' to remove the signatures.
+    With *is_afresh*, no existing signature is reused.
     *apex_row* is the apex node in storage format. The nodes in *changed*, also in storage format,
     override the stored ones; b'' deletes the owner.
     """
@@ -33,7 +35,8 @@ class SigningRequest(msgspec.Struct, array_like=True):
     zone_id: int
     names: int
     keys: bytes
-    now_s: int
+    now: SigningTime
+    is_afresh: bool
     apex_row: bytes = b""
     changed: dict[WireName, bytes] = {}
 

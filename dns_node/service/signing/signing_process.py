@@ -64,7 +64,8 @@ class PartSigner:
         self._apex, self._apex_node = order.apex, parse_node(order.apex_row)
         self._keys = parse_keys(order.keys) if order.keys else None
         keys = self._keys.signing if self._keys else ()
-        self._signer = Signer(order.apex, keys, order.now_s, lifetime_for(self._apex_node[SOA]))
+        lifetime = lifetime_for(self._apex_node[SOA])
+        self._signer = Signer(order.apex, keys, order.now, lifetime, is_afresh=order.is_afresh)
 
     def sign(self, part: Part) -> Signed:
         """Return the rows of *part*, signed."""

@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 
 from dns_node.cluster.operations.records import Add
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS
 from dns_node.features.dnssec.renewal import SignatureRenewer
@@ -119,5 +120,5 @@ def test_signatures_are_renewed_however_often_the_zone_changes(tmp_path, monkeyp
     assert rivals and are_done(rivals)
     with node.store.snapshot() as snapshot:
         zone_id = snapshot.zone(apex).zone_id
-        assert not find_due(snapshot, apex, zone_id, later_ms // 1000)
+        assert not find_due(snapshot, apex, zone_id, SigningTime.at(later_ms))
     node.close()

@@ -9,6 +9,7 @@ import pytest
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.records import Add
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.key_values.key_space import check_quota, describe_shortage
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Done, Refused
@@ -140,7 +141,13 @@ def test_checking_the_room_does_not_read_the_notes_of_other_zones(node):
         operations = (comment(0, "why", "b"), PutKey("k", "v"))
         with node.store.snapshot() as snapshot:
             change = PendingChange(
-                snapshot, ME, Edits(operations), NO_OPTIONS, node.settings, NOW_MS, Host()
+                snapshot,
+                ME,
+                Edits(operations),
+                NO_OPTIONS,
+                node.settings,
+                SigningTime.at(NOW_MS),
+                Host(),
             )
             return count_calls(lambda: check_quota(change))
 

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.diagnostics.errors import InputError
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.pool import Pool, PoolMember, compose_pool
 from dns_node.dns.zone.pool_checks import PoolCheck
 from dns_node.dns.zone.pool_choices import POOL, POOLS
@@ -56,7 +57,15 @@ def is_allowed(node, operation, actor=ME):
         edits = Edits((operation,))
         try:
             check_pools(
-                PendingChange(snapshot, actor, edits, NO_OPTIONS, node.settings, NOW_MS, Host())
+                PendingChange(
+                    snapshot,
+                    actor,
+                    edits,
+                    NO_OPTIONS,
+                    node.settings,
+                    SigningTime.at(NOW_MS),
+                    Host(),
+                )
             )
         except InputError:
             return False

@@ -14,6 +14,7 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zone_files import hand_over
 from dns_node.dns.dnssec.keys import P256
 from dns_node.dns.dnssec.signing import read_key
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.owner import RELEASED, Secondary, owner_of, primary_serial
 from dns_node.dns.zone.signed import is_signed
@@ -184,7 +185,7 @@ def test_renewed_signatures_don_t_hide_what_is_new_at_the_primary(site, monkeypa
     later_ms = NOW_MS + USED_S * 1000
     monkeypatch.setattr(site.node.replica.progress, "now_ms", lambda: later_ms)
     with site.node.store.snapshot() as snapshot:
-        edits, _ = plan_renewal(snapshot, APEX, site.node.store.keys(), later_ms // 1000)
+        edits, _ = plan_renewal(snapshot, APEX, site.node.store.keys(), SigningTime.at(later_ms))
     site.do(*edits.operations, conditions=edits.preconditions)
     assert (site.header().serial, primary_serial(site.header())) == (7, 5)
     assert site.check() is Version.SAME
