@@ -1,6 +1,6 @@
 """Tracks the serials of secondary servers, and schedules NOTIFY messages and SOA checks (RFC 1996).
 
-No I/O: the caller passes the time and sends the returned tasks.
+No I/O: the caller passes the time of a monotonic clock, and sends the returned tasks.
 """
 
 import heapq

@@ -53,9 +53,12 @@ class SecondaryState(Struct, frozen=True):
         return 0 if since_ms is None else max(0, now_ms - since_ms) // 1000
 
 
-def describe_states(notices: NotifyScheduler, node: str) -> list[SecondaryState]:
+def describe_states(
+    notices: NotifyScheduler, node: str, unix_offset_s: float = 0.0
+) -> list[SecondaryState]:
     """Return the replication status of up to `SERVERS_SHOWN` secondary servers in *notices*,
-    starting with those that are behind."""
+    starting with those that are behind.  Adding *unix_offset_s* to a time of the scheduler gives
+    Unix time."""
     found: dict[Secondary, dict[WireName, NotifyState]] = {}
     for apex, copies in notices.zones.items():
         for server, copy in copies.items():
@@ -66,13 +69,17 @@ def describe_states(notices: NotifyScheduler, node: str) -> list[SecondaryState]
         name = show_server(server)
         if server.view_name and views[name] > 1:  # One server has several views, with a key each.
             name += f" view {server.view_name}"
-        states.append(_describe(name, server, zones, node))
+        states.append(_describe(name, server, zones, node, unix_offset_s))
     states.sort(key=lambda state: (not state.behind, not state.is_listed, state.server))
     return states[:SERVERS_SHOWN]
 
 
 def _describe(
-    name: str, server: Secondary, copies: dict[WireName, NotifyState], node: str
+    name: str,
+    server: Secondary,
+    copies: dict[WireName, NotifyState],
+    node: str,
+    unix_offset_s: float,
 ) -> SecondaryState:
     behind = {apex: copy for apex, copy in copies.items() if copy.behind_since_s is not None}
     since_s = min((copy.behind_since_s or 0.0 for copy in behind.values()), default=None)
@@ -86,7 +93,7 @@ def _describe(
         server.is_listed,
         len(copies),
         len(behind),
-        None if since_s is None else int(since_s * 1000),
+        None if since_s is None else max(0, int((since_s + unix_offset_s) * 1000)),
         errors[-1][:_CHARACTERS_MAX] if errors else "",
         [
             SecondaryZone(name_text(apex)[:_CHARACTERS_MAX], copy.serial, copy.wanted)

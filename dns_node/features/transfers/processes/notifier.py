@@ -96,7 +96,8 @@ class Notifier:
                     self._schedule_requested()
                     self._send()
                 if time.monotonic() - reported_s > REPORT_S:
-                    self._report(describe_states(self._notices, self._node))
+                    unix_offset_s = time.time() - time.monotonic()
+                    self._report(describe_states(self._notices, self._node, unix_offset_s))
                     reported_s = time.monotonic()
             except StoreError as error:
                 _log.debug("NOTIFY is postponed: %s", error)
@@ -133,7 +134,7 @@ class Notifier:
                 self._want(snapshot, apex)
 
     def _want(self, snapshot: LmdbSnapshot, apex: WireName) -> None:
-        header, now_s = snapshot.zone(apex), time.time()
+        header, now_s = snapshot.zone(apex), time.monotonic()
         servers = [] if header is None else self._find_servers(snapshot, apex, header)
         self._notices.keep_only(apex, servers)
         for server in servers:
@@ -154,7 +155,7 @@ class Notifier:
                 part = list(islice(snapshot.search_zones(b"", after), ZONES_AT_ONCE))
                 for apex, header in filter(None, part):
                     number += apex not in (recent or ())
-                    due_s = time.time()
+                    due_s = time.monotonic()
                     due_s += number / CHECKS_PER_S if apex not in (recent or ()) else 0.0
                     for server in self._find_servers(snapshot, apex, header):
                         self._notices.check(server, apex, header.serial, due_s)
@@ -215,14 +216,14 @@ class Notifier:
 
     def _send(self) -> None:
         free_slots = ASKED_AT_ONCE - len(self._tasks)
-        for task in self._notices.take_due(time.time(), free_slots):
+        for task in self._notices.take_due(time.monotonic(), free_slots):
             sending = asyncio.ensure_future(self._run_task(self._notices, task))
             self._tasks.add(sending)
             sending.add_done_callback(self._tasks.discard)
 
     async def _run_task(self, notices: NotifyScheduler, task: Task) -> None:
         reply = await self._asker.ask(task, self._keys())
-        notices.on_reply(task, reply, time.time())
+        notices.on_reply(task, reply, time.monotonic())
 
 
 def _find_changed(snapshot: LmdbSnapshot, since: int, revision: int) -> set[WireName] | None:

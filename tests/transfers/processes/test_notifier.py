@@ -1,0 +1,56 @@
+"""The notifier, with a secondary server on a loopback port."""
+
+import asyncio
+import socket
+import time
+from contextlib import closing
+
+import dns.message
+import dns.opcode
+import pytest
+
+from dns_node.features.transfers.processes.current_views import CurrentViews
+from dns_node.features.transfers.processes.exchange_control import NotifyOrders
+from dns_node.features.transfers.processes.notifier import Notifier
+from dns_node.transfers.secondary_state import BEHIND_S_MAX
+from tests.cluster.operations.commands import add
+from tests.service.overlay_node import APEX, ZONE, OverlayNode
+from tests.system_clock import YEAR_S, set_clock_error
+
+
+async def acknowledge_notify(secondary):
+    """Answer all messages on the socket *secondary*, without a serial, until one is a NOTIFY."""
+    while True:
+        octets, sender = await asyncio.get_running_loop().sock_recvfrom(secondary, 512)
+        message = dns.message.from_wire(octets)
+        secondary.sendto(dns.message.make_response(message).to_wire(), sender)
+        if message.opcode() == dns.opcode.NOTIFY:
+            return
+
+
+@pytest.mark.parametrize("ahead_s", [YEAR_S, -YEAR_S])
+def test_notify_and_lag_follow_a_corrected_clock(tmp_path, monkeypatch, ahead_s):
+    async def correct_clock(store, secondary):
+        states = asyncio.Queue()
+        notifier = Notifier(store, "0", CurrentViews(tmp_path), dict, states.put_nowait)
+        notifier.obey(NotifyOrders(True, (f"127.0.0.1:{secondary.getsockname()[1]}",)))
+        running = asyncio.ensure_future(notifier.run())
+        await acknowledge_notify(secondary)
+        set_clock_error(monkeypatch, 0)
+        await states.get()
+        notifier.request(APEX)
+        await acknowledge_notify(secondary)
+        (state,) = await states.get()
+        running.cancel()
+        return state
+
+    with (
+        closing(OverlayNode(tmp_path, monkeypatch)) as node,
+        socket.socket(type=socket.SOCK_DGRAM) as secondary,
+    ):
+        node.make(add(f"www.{ZONE} A 192.0.2.1"))
+        secondary.bind(("127.0.0.1", 0))
+        secondary.setblocking(False)
+        set_clock_error(monkeypatch, ahead_s)
+        state = asyncio.run(asyncio.wait_for(correct_clock(node.store, secondary), 30))
+    assert 0 <= time.time() - state.behind_since_ms / 1000 < BEHIND_S_MAX
