@@ -11,15 +11,13 @@ of the clocks agrees with it, and whether it has jumped (`Clocks.read`).
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 
-from dns_node.dns.dnssec.validity import SigningTime
+from dns_node.dns.dnssec.validity import AGREED_MS, SigningTime
 
 WINDOW_S = 5.0
 """Window over which the largest clock offset of a peer is kept. Network delay only ever makes the
 sender's clock look slow."""
 SILENT_S = 15.0
 """A member's clock is ignored when no frame has arrived from that member for this long."""
-AGREED_MS = 300_000
-"""Clocks that differ by less than this agree; every wait of a key rollover has such a margin."""
 JUMP_MS = AGREED_MS
 """Cluster time has jumped if it gains or loses this much against the monotonic clock at once."""
 IDLE_MS_MAX = 8 * 86_400_000
@@ -157,6 +155,8 @@ class Clocks:
         ahead_ms = now_ms - now_s * 1000
         if self._ahead_ms is not None:
             has_jumped = abs(ahead_ms - self._ahead_ms) > JUMP_MS
+            if has_jumped and self._is_past(now_ms):  # The time before the jump is more credible.
+                self._trusted_ahead_ms = max(self._ahead_ms, self._trusted_ahead_ms or ahead_ms)
         else:
             has_jumped = trusted_ms is not None and not (
                 -JUMP_MS <= now_ms - trusted_ms <= IDLE_MS_MAX

@@ -6,6 +6,8 @@ from msgspec import Struct
 
 BACKDATED_S: Final = 3600
 """How long before it is made a signature becomes valid, for validators whose clocks are slow."""
+AGREED_MS: Final = 300_000
+"""Clocks that differ by less than this agree; every wait of a key rollover has such a margin."""
 VALID_S_MAX: Final = 100 * 86_400
 """A signature that has more time left than this was made while a clock was ahead."""
 
@@ -36,6 +38,17 @@ class SigningTime(Struct, frozen=True):
     def s(self) -> int:
         """The cluster time in seconds."""
         return self.ms // 1000
+
+    def continues(self, earlier: Self) -> bool:
+        """Return whether only time has passed since *earlier*: the clock has not jumped, and the
+        times that may be right have moved along with it."""
+        passed_ms = self.ms - earlier.ms
+        moved_ms = self.earliest_ms - earlier.earliest_ms, self.latest_ms - earlier.latest_ms
+        is_near = all(abs(each - passed_ms) <= AGREED_MS for each in moved_ms)
+        return is_near and (self.is_disputed, self.jumped_ms) == (
+            earlier.is_disputed,
+            earlier.jumped_ms,
+        )
 
 
 class Period(NamedTuple):

@@ -3,12 +3,15 @@
 from collections.abc import Callable, Mapping
 from typing import Final
 
+from dns_node.cluster.replication.cluster_time import is_confirmed
 from dns_node.cluster.replication.replica import Replica
+from dns_node.dns.dnssec.validity import AGREED_MS
 from dns_node.service.alarms import AlarmKind, Place, Subject
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 
 CLOCK: Final = AlarmKind("clock", place=Place("cluster"))
+DIFFERENCE: Final = CLOCK.about("difference")
 
 WRONG_MS: Final = 1000
 RIGHT_MS: Final = 500
@@ -22,24 +25,39 @@ class ClockWatch:
     """Detects members whose clocks differ from cluster time.
 
     Each check calls *note(subject, text, ended)* for each member. *text* is the alarm, or empty if
-    the clock is correct; *ended* is the message for when the alarm clears.
+    the clock is correct; *ended* is the message for when the alarm clears. If no majority of the
+    clocks confirms cluster time, no member is blamed, and there is one alarm about the difference.
     """
 
     def __init__(self, node: str, note: Callable[[Subject, str, str], None]):
         self._node, self._note = node, note
         self._streaks: dict[str, int] = {}
-        self._wrong: set[str] = set()
+        self._wrong: dict[str, int] = {}
+        """How far each clock that differs is ahead of cluster time, in milliseconds."""
+        self._is_confirmed = True
 
     def look(self, shown: Mapping[str, int], now_ms: int, members: Mapping[str, str]) -> None:
         """Update the alarms by comparing each member's clock reading in *shown* with the cluster
         time *now_ms*. A member without a reading keeps its previous alarm state."""
         for node in self._streaks.keys() - members.keys():
             del self._streaks[node]
-            self._wrong.discard(node)
+            self._wrong.pop(node, None)
             self._note(CLOCK.about(node), "", f"node {node} is no longer a member")
+        for node in members.keys() & shown.keys():
+            self._evaluate(node, shown[node] - now_ms)
+        if len(shown) > 1 and not self._wrong.keys().isdisjoint(shown):
+            agreeing = {node: ms if node in self._wrong else now_ms for node, ms in shown.items()}
+            self._is_confirmed = is_confirmed(now_ms, agreeing, members, 0)
         for node in members:
-            if node in shown:
-                self._evaluate(node, shown[node] - now_ms)
+            is_blamed = self._is_confirmed and node in self._wrong
+            ended = f"the clock of node {node} is right again"
+            if node in self._wrong:
+                ended = f"it is no longer clear that the clock of node {node} is the wrong one"
+            text = self._text(node, self._wrong[node]) if is_blamed else ""
+            self._note(CLOCK.about(node), text, ended)
+        is_open = self._wrong and not self._is_confirmed
+        text = self._describe_difference(shown) if is_open else ""
+        self._note(DIFFERENCE, text, "a majority of the clocks agrees again")
 
     def _evaluate(self, node: str, ahead_ms: int) -> None:
         is_known = node in self._wrong
@@ -47,9 +65,24 @@ class ClockWatch:
         streak = self._streaks[node] = 0 if is_wrong == is_known else self._streaks.get(node, 0) + 1
         if streak >= LOOKS:
             self._streaks[node] = 0
-            (self._wrong.add if is_wrong else self._wrong.discard)(node)
-        text = self._text(node, ahead_ms) if node in self._wrong else ""
-        self._note(CLOCK.about(node), text, f"the clock of node {node} is right again")
+        if is_wrong and (is_known or streak >= LOOKS):
+            self._wrong[node] = ahead_ms
+        elif streak >= LOOKS:
+            del self._wrong[node]
+
+    def _describe_difference(self, shown: Mapping[str, int]) -> str:
+        ahead_ms = dict.fromkeys(shown, 0) | self._wrong
+        order = sorted(ahead_ms, key=lambda node: ahead_ms[node])
+        first, last = order[0], order[-1]
+        difference_ms = ahead_ms[last] - ahead_ms[first]
+        text = (
+            f"the clocks of nodes {' and '.join(sorted((first, last)))} differ by "
+            f"{span_text(difference_ms / 1000)}, and no majority says which is right. Check both "
+            "(timedatectl, chronyc tracking)."
+        )
+        if difference_ms > AGREED_MS:
+            text += " Meanwhile, signatures are valid by both clocks, and key rollovers wait."
+        return text
 
     def _text(self, node: str, ahead_ms: int) -> str:
         whose = "this node" if node == self._node else "the node"

@@ -1,11 +1,19 @@
 """Cluster time, from the clocks of the voters."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.cluster.replication.cluster_time import SILENT_S, WINDOW_S, Clocks, median_time
+from dns_node.cluster.replication.cluster_time import (
+    DOUBTED_S,
+    SILENT_S,
+    WINDOW_S,
+    Clocks,
+    median_time,
+)
 
 VOTERS = dict.fromkeys("012", "voter")
+PAIR, ALONE = dict.fromkeys("01", "voter"), {"0": "voter"}
 NOW_MS = 1_790_000_000_000
 DAY_MS = 86_400_000
 
@@ -22,6 +30,13 @@ class Watcher:
 
     def hear(self, node, wrong_ms=0, late_ms=0):
         self.clocks.hear(node, self.true_ms() + wrong_ms - late_ms)
+
+    def span_days(self, roles=VOTERS):
+        """Return the errors of the earliest and the latest time that may be right."""
+        read = self.clocks.read(roles)
+        return tuple(
+            round((ms - self.true_ms()) / DAY_MS) for ms in (read.earliest_ms, read.latest_ms)
+        )
 
     def wrong_ms(self, roles=VOTERS):
         return self.clocks.now_ms(roles) - self.true_ms()
@@ -77,3 +92,68 @@ def test_a_clock_that_is_set_back_is_seen_soon():
         watcher.now_s += WINDOW_S / 10
         watcher.hear("1")
     assert watcher.clocks.show(VOTERS)["1"] == watcher.true_ms()
+
+
+@pytest.mark.parametrize(("days", "span"), [(-30, (-30, 0)), (365, (0, 365))])
+def test_two_clocks_that_disagree_may_both_be_right(days, span):
+    for roles in (PAIR, VOTERS):
+        watcher = Watcher()
+        watcher.hear("1", days * DAY_MS)
+        assert watcher.clocks.read(roles).is_disputed and watcher.span_days(roles) == span
+
+
+def test_a_majority_of_the_clocks_ends_all_doubt():
+    watcher = Watcher()
+    watcher.own_ms = 30 * DAY_MS
+    watcher.hear("1")
+    watcher.hear("2")
+    assert not watcher.clocks.read(VOTERS).is_disputed and watcher.span_days() == (0, 0)
+
+
+@pytest.mark.parametrize(("days", "span"), [(-30, (-30, 0)), (30, (0, 0))])
+def test_a_member_without_a_vote_can_only_make_signatures_begin_earlier(days, span):
+    watcher = Watcher()
+    watcher.hear("1", days * DAY_MS)
+    assert watcher.span_days({"0": "voter", "1": "learner"}) == span
+
+
+def test_a_clock_that_no_signature_can_cover_is_left_out():
+    watcher = Watcher()
+    watcher.hear("1", 75 * 365 * DAY_MS)
+    assert watcher.span_days(PAIR) == (0, 0)
+
+
+def test_a_partner_whose_clock_is_before_the_last_change_does_not_set_the_time_back():
+    watcher = Watcher()
+    watcher.clocks.start_from(watcher.true_ms() - DAY_MS)
+    watcher.hear("1", -30 * DAY_MS)
+    assert watcher.wrong_ms(PAIR) == 0
+
+
+@pytest.mark.parametrize("is_running", [False, True])
+def test_after_the_only_clock_goes_back_the_later_time_counts_too_for_a_week(is_running):
+    watcher = Watcher()
+    watcher.clocks.start_from(watcher.true_ms())
+    if is_running:
+        watcher.clocks.read(ALONE)
+    watcher.own_ms = -400 * DAY_MS
+    assert watcher.span_days(ALONE) == (-400, 0)
+    watcher.now_s += DOUBTED_S
+    assert watcher.span_days(ALONE) == (-400, -400)
+
+
+def test_a_clock_that_was_ahead_leaves_no_doubt_once_it_is_corrected():
+    watcher = Watcher()
+    watcher.clocks.start_from(watcher.true_ms())
+    for days in (365, 0):
+        watcher.own_ms = days * DAY_MS
+        read = watcher.clocks.read(ALONE)
+        assert read.jumped_ms == read.ms and watcher.span_days(ALONE) == (days, days)
+
+
+def test_time_that_passes_is_no_jump():
+    watcher = Watcher()
+    watcher.clocks.start_from(watcher.true_ms() - 6 * DAY_MS)
+    first = watcher.clocks.read(ALONE)
+    watcher.now_s += 10**8
+    assert watcher.clocks.read(ALONE).continues(first) and not first.jumped_ms

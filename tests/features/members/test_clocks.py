@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.features.members.clocks import LOOKS, ClockWatch, span_text
+from dns_node.features.members.clocks import CLOCK, DIFFERENCE, LOOKS, ClockWatch, span_text
 from dns_node.service.alarms import Alarms
 
 MEMBERS = dict.fromkeys("012", "voter")
@@ -25,7 +25,21 @@ def test_a_member_whose_clock_is_off_is_named():
     assert watching.look(_0=0, _1=1001, _2=-999, times=LOOKS - 1) == []
     [text] = watching.look(_0=0, _1=3 * 86_400_000, _2=-999, times=1)
     assert "the clock of node 1 is 3 days ahead of the time of the cluster" in text
-    assert len(watching.look(_0=-5000, _1=3000)) == 2
+
+
+@pytest.mark.parametrize("clocks", [{"_0": 0, "_1": 30_000}, {"_0": -5000, "_1": 3000, "_2": 0}])
+def test_without_a_majority_of_the_clocks_no_member_is_blamed(clocks):
+    watching = Watching()
+    watching.look(**clocks)
+    assert list(watching.alarms.by_subject()) == [DIFFERENCE]
+    assert watching.look(_0=0, _1=0, _2=0) == []
+
+
+def test_a_third_clock_decides_which_member_is_named():
+    watching = Watching()
+    watching.look(_0=0, _1=30_000)
+    watching.look(_0=0, _1=30_000, _2=0)
+    assert list(watching.alarms.by_subject()) == [CLOCK.about("1")]
 
 
 def test_a_clock_at_the_limit_gives_one_alarm_and_not_many():
