@@ -56,9 +56,10 @@ NEAR_S = 2 * STEP_S
 LATE_S = 7200
 """How late the parent zone has the new DS record."""
 PAUSES = {
-    "dns_node.features.dnssec.renewal": {"ROLLOVER_S": 0.3, "SignatureRenewer.step": 0.3},
+    "dns_node.features.dnssec.rollovers": {"ROLLOVER_S": 0.3, "RolloverSteps.step": 0.3},
+    "dns_node.cluster.replication.cluster_time": {"JUMP_MS": 1e15},
 }
-"""The leader sees quickly that time has passed."""
+"""The leader sees quickly that time has passed, and does not take that for a wrong clock."""
 
 pytestmark = [
     pytest.mark.slow,

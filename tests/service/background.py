@@ -6,6 +6,11 @@ from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import Clock
 from twisted.python.failure import Failure
 
+from dns_node.features.dnssec.renewal import SignatureRenewer
+from dns_node.features.dnssec.rollovers import RolloverSteps
+from dns_node.features.dnssec.step_findings import StepFindings
+from dns_node.features.dnssec.validity_watch import ValidityCheck
+from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.service.features import Feature, declarations
 from dns_node.service.scheduler import Task, TaskRunner
 
@@ -20,6 +25,15 @@ def runners_of(node, *parts, is_leading=True) -> list[TaskRunner]:
         for part in built
         for declared, function, _ in declarations([Feature("", (type(part),))], Task)
     ]
+
+
+def signer_tasks(node, seconds=lambda: 1000.0):
+    """Return the parts that renew signatures and take key steps, as a new leader has them."""
+    part = node.features.get
+    renewer = SignatureRenewer(seconds, node, part(ValidityCheck))
+    return renewer, RolloverSteps(
+        seconds, node, renewer, part(SecondarySerials), part(StepFindings)
+    )
 
 
 async def come_to_rest(node, *parts, is_leading=True) -> None:

@@ -10,7 +10,6 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.dns.zone.zone_text import zone_file_lines
 from dns_node.features.dnssec import commands as signing_orders
-from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.features.dnssec.signal_updates import SignalPublisher
 from dns_node.features.dnssec.signing_state import describe_signing
 from dns_node.service.changes.answer import Done
@@ -22,7 +21,7 @@ from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_type
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, VALIDATION, FakeNode, ask, session_at
-from tests.service.background import run_tasks
+from tests.service.background import run_tasks, signer_tasks
 
 HOUR_S, DAY_S = 3600, 86_400
 VERIFIERS = ("dnssec-verify", "ldns-verify-zone", "kzonecheck")
@@ -82,9 +81,11 @@ class SignedNode(FakeNode):
 
     def restart_tasks(self):
         """Start the signer's tasks without any memory, as a new leader does."""
-        self.tasks = [
-            part(lambda: self.now_s, self) for part in (SignatureRenewer, SignalPublisher)
-        ]
+        self.tasks = [*signer_tasks(self, self.seconds), SignalPublisher(self.seconds, self)]
+
+    def seconds(self):
+        """Return the time of the monotonic clock."""
+        return self.now_s
 
     def say(self, line):
         """Return the reply to a *line* of the console."""

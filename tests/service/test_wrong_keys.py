@@ -22,7 +22,6 @@ from dns_node.dns.dnssec.validity import Lifetime, SigningTime
 from dns_node.features.dnssec import key_options
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import KeyOptions, make_keys
-from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits
 from dns_node.service.changes.sealed_settings import seal_for_voters
@@ -33,7 +32,7 @@ from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, FakeNode
-from tests.service.background import run_tasks
+from tests.service.background import run_tasks, signer_tasks
 
 APEX, WWW = parse_name("de.example"), parse_name("www.de.example")
 RRSET = RRset(A, 60, (bytes(4),))
@@ -89,7 +88,7 @@ def test_a_signer_with_the_wrong_key_publishes_nothing_and_raises_an_alarm(node,
     before = records(node)
     answer = add(node, parse_name("new.de.example"))
     assert isinstance(answer, Refused) and "does not match its DNSKEY record" in answer.reasons[0]
-    run_tasks(node, SignatureRenewer(lambda: 1000.0, node))
+    run_tasks(node, *signer_tasks(node))
     [alarm] = node.alarms.texts()
     assert "de.example. can't be signed" in alarm and "does not match" in alarm
     assert records(node) == before

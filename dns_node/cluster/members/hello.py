@@ -13,7 +13,7 @@ from dns_node.store.layout import OLDEST_SCHEMA, STORE_SCHEMA
 FORMAT = 1
 KINDS = (
     "raft", "snapshot", "join", "key", "statistics", "lead", "pools", "traffic", "queries",
-    "policy", "refused",
+    "policy", "refused", "dnssec",
 )  # fmt: skip
 
 _Id = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{1,64}\Z")]

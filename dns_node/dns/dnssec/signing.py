@@ -114,6 +114,11 @@ def name_of(dnskey: bytes) -> bytes:
     return dnskey[3:4] + key_tag(dnskey).to_bytes(2, "big")
 
 
+def signer_of(signature: bytes) -> bytes:
+    """Return the `name_of` the key that has made the RRSIG record with the rdata *signature*."""
+    return signature[2:3] + signature[16:18]
+
+
 class BadSignatureError(DnsNodeError):
     """A new signature does not verify with the published key, so nothing was signed."""
 
@@ -230,7 +235,7 @@ class Signer:
     ) -> bytes | None:
         """Return the signature in *known* that *key* made, unless it is due for renewal."""
         for rdata in known:
-            if rdata[2:3] + rdata[16:18] != key.name or self._lifetime.is_due(rdata, self._now):
+            if signer_of(rdata) != key.name or self._lifetime.is_due(rdata, self._now):
                 continue
             if not self._verifies_existing:
                 return rdata
@@ -272,6 +277,16 @@ def _signed(head: bytes, owner: WireName, rrset: RRset) -> bytes:
     for rdata in rrset.rdatas:
         parts += (start, len(rdata).to_bytes(2, "big"), rdata)
     return b"".join(parts)
+
+
+def verifies(key: ZoneKey, apex: WireName, rrset: RRset) -> bool:
+    """Return whether *key* has made one of the signatures of *rrset* at *apex*."""
+    end = _HEAD.size + len(apex)
+    return any(
+        key.verifies_signature(rdata[end:], _signed(rdata[:end], apex, rrset))
+        for rdata in rrset.signatures
+        if signer_of(rdata) == name_of(key.rdata)
+    )
 
 
 class LoadedKey:

@@ -28,6 +28,7 @@ from dns_node.features.dnssec.signing_state import (
     describe_signing,
     with_hosted_parent,
 )
+from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings, StepFindings
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -36,7 +37,7 @@ from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.paging import read_name
 from dns_node.service.actions.results import Result, options_of
-from dns_node.service.changes.answer import Answer
+from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.signing.zone_keys import LIFETIME_S_MAX, LIFETIME_S_MIN
 from dns_node.service.status import find_outdated
 from dns_node.wire.names import ParseError
@@ -90,6 +91,8 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
     select the denial of existence. After `manual`, each rollover step waits for `step`; `automatic`
     reverts that. `zonemd` adds a digest of the whole zone, and `no-zonemd` removes it.
 
+    `resign` replaces all signatures and key records, with the keys that the cluster has stored.
+
     *algorithm* and *keys* apply to new keys: one key (`combined`), or a KSK and a ZSK (`separate`).
     If they are omitted, `roll` keeps the current choices. *only* limits `roll` to the KSK or the
     ZSK. *private_keys* imports the keys of a zone that was signed elsewhere, each as the algorithm,
@@ -103,6 +106,7 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
 
     order: Literal[
         "on",
+        "resign",
         "roll",
         "step",
         "manual",
@@ -178,44 +182,71 @@ def _right_to_sign(call: Call) -> list[Need]:
     return [Need("apex", plain(_read_apex(call)))]
 
 
-@action("GET /v1/zones/{zone}/dnssec", Signing, right=_right_to_read)
-async def show_signing(call: Call) -> SigningReport:
-    """Return whether a zone is signed, and its DS record."""
-    try:
-        return report_signing(call)
-    except InputError as error:
-        raise ActionError.of(Code.NOT_FOUND, str(error)) from error
+class SigningActions:
+    """The API actions for signing zones."""
+
+    def __init__(self, findings: StepFindings):
+        self._findings = findings
+
+    @action("GET /v1/zones/{zone}/dnssec", Signing, right=_right_to_read)
+    async def show_signing(self, call: Call) -> SigningReport:
+        """Return whether a zone is signed, and its DS record."""
+        try:
+            report = report_signing(call)
+            if report.state.step or report.state.is_early:
+                return report_signing(call, await self._find(call))
+            return report
+        except InputError as error:
+            raise ActionError.of(Code.NOT_FOUND, str(error)) from error
+
+    @action(
+        "POST /v1/zones/{zone}/dnssec",
+        Changed,
+        right=_right_to_sign,
+        query=ChangeOptions,
+        body=SigningOrder,
+        is_long=True,
+    )
+    async def order_signing(self, call: Call[ChangeOptions, SigningOrder]) -> Answer:
+        """Sign a zone, roll over its keys, change its signing options, or unsign it."""
+        asked = call.body
+        apex = _read_apex(call)
+        options = options_of(call, call.query)
+        wish = key_options_of(asked)
+        is_checked = asked.order == "step" and not options.is_forced
+        if is_checked and (obstacle := _find_obstacle(call, await self._find(call))):
+            return Refused.because(Code.CONFLICT, f"the next step is not safe yet; {obstacle}")
+        return await change_signing(
+            call.api, call.actor, apex, asked.order, wish, options, note_progress=call.progress
+        )
+
+    async def _find(self, call: Call) -> Findings:
+        return await self._findings.find(_read_apex(call))
 
 
-def report_signing(call: Call) -> SigningReport:
-    """Return the signing state of the zone in the request path. Raises InputError if the zone is
-    unknown."""
+def _find_obstacle(call: Call, findings: Findings) -> str:
+    """Return what has to happen before any step for the zone's keys is safe, or ''."""
+    if outdated := find_outdated(call.api.members()):
+        return f"first, these members must come back or be removed: {', '.join(outdated)}"
+    if call.api.store.signing_time().is_disputed:
+        return "first, the clocks of the members must agree"
+    if not findings.secondaries:
+        return ""
+    if not call.actor.may(Need("read"), call.api.store.now_ms()):
+        return "first, a secondary server must catch up"
+    return f"first, these secondary servers must catch up: {', '.join(findings.secondaries)}"
+
+
+def report_signing(call: Call, findings: Findings = NO_FINDINGS) -> SigningReport:
+    """Return the signing state of the zone in the request path, with the leader's *findings*.
+    Raises InputError if the zone is unknown."""
     apex, store = _read_apex(call), call.api.store
     with store.snapshot() as snapshot:
-        now_s, outdated = store.now_ms() // 1000, find_outdated(call.api.members())
-        state = describe_signing(snapshot, apex, store.keys(), now_s, outdated)
+        now_s, obstacle = store.now_ms() // 1000, _find_obstacle(call, findings)
+        state = describe_signing(snapshot, apex, store.keys(), now_s, obstacle, findings)
         state = with_hosted_parent(state, snapshot, apex, call.api.settings, store.keys())
         has_zone = snapshot.zone(apex) is not None
     return SigningReport(state, has_zone, store.large_signing.describe(apex))
-
-
-@action(
-    "POST /v1/zones/{zone}/dnssec",
-    Changed,
-    right=_right_to_sign,
-    query=ChangeOptions,
-    body=SigningOrder,
-    is_long=True,
-)
-async def order_signing(call: Call[ChangeOptions, SigningOrder]) -> Answer:
-    """Sign a zone, roll over its keys, change its signing options, or unsign it."""
-    asked = call.body
-    apex = _read_apex(call)
-    options = options_of(call, call.query)
-    wish = key_options_of(asked)
-    return await change_signing(
-        call.api, call.actor, apex, asked.order, wish, options, note_progress=call.progress
-    )
 
 
 def key_options_of(asked: SigningOrder) -> KeyOptions:

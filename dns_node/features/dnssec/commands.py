@@ -19,7 +19,7 @@ from dns_node.features.dnssec.hosted_parent import (
     find_managed_cut,
     join_hosted,
 )
-from dns_node.features.dnssec.key_options import KeyOptions
+from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.key_schedule import plan_lifetime
 from dns_node.features.dnssec.other_signers import (
     WARNINGS_MAX,
@@ -29,6 +29,7 @@ from dns_node.features.dnssec.other_signers import (
     plan_removing_key,
     warn_of_removed,
 )
+from dns_node.features.dnssec.resigning import plan_resigning
 from dns_node.features.dnssec.signing_plans import (
     plan_denial,
     plan_digest,
@@ -47,8 +48,7 @@ from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import find_parent_servers, is_private
 from dns_node.service.signing.parent_ds import ParentDs, ask_parent
-from dns_node.service.signing.zone_keys import WANTED, ParentSet, ds_rdata
-from dns_node.service.status import find_outdated
+from dns_node.service.signing.zone_keys import ENDING, WANTED, ParentSet, ds_rdata
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import WireName
@@ -95,13 +95,10 @@ async def change_signing(
     elif order in KEY_ORDERS:
         plan_key = plan_adding_key if order == "add-key" else plan_removing_key
         plan = partial(plan_key, apex=apex, dnskey=wish.other_key, keys=keys, now=now)
+    elif order == "resign" or (order == "on" and _is_repair(api, apex, wish, options)):
+        is_forced = options.is_forced
+        plan = partial(plan_resigning, apex=apex, keys=keys, now=now, is_forced=is_forced)
     elif order == "step":
-        if not options.is_forced and (outdated := find_outdated(api.members())):
-            return Refused.because(
-                Code.CONFLICT,
-                f"these members must come back or be removed first: {', '.join(outdated)}; they "
-                "still serve the keys of an earlier step",
-            )
         above = await _find_parent_set(api, apex, is_forced=options.is_forced)
         plan = partial(plan_ordered_step, apex=apex, keys=keys, now=now, parent=above)
     else:
@@ -112,7 +109,7 @@ async def change_signing(
             make_plan = partial(plan_signing, is_forced=options.is_forced)
         plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now=now)
     foreign = []
-    if order in ("on", "off"):
+    if order in ("on", "resign", "off"):
         foreign = await store.plan(actor.name, partial(find_foreign_keys, apex=apex, keys=keys))
     try:
         answer = await change_zone(store, actor, apex, plan, options, note_progress)
@@ -127,6 +124,14 @@ async def change_signing(
             warnings = await store.plan(actor.name, partial(_warn_of_children, apex=apex))
             answer = answer.with_notes(*map(store.message_filter(actor).filter, warnings))
     return answer
+
+
+def _is_repair(api: NodeApi, apex: WireName, wish: KeyOptions, options: Options) -> bool:
+    """Return whether ``on`` is forced for a zone that is signed here, which means ``resign``."""
+    if not options.is_forced or wish != ANY_KEYS:
+        return False
+    zone_keys = find_keys(api.store.shared_snapshot(), apex, api.store.keys())
+    return zone_keys is not None and zone_keys.delegation != ENDING
 
 
 def _plan_off(

@@ -1,11 +1,24 @@
 """Declares the parts of the ``dnssec`` feature."""
 
-from dns_node.features.dnssec import actions, other_signers, verbs
-from dns_node.features.dnssec.expiry_alarm import SignatureExpiry
+from dns_node.features.dnssec import other_signers, verbs
+from dns_node.features.dnssec.actions import SigningActions
 from dns_node.features.dnssec.renewal import SignatureRenewer
+from dns_node.features.dnssec.rollovers import RolloverSteps
 from dns_node.features.dnssec.signal_updates import SignalPublisher
+from dns_node.features.dnssec.step_findings import StepFindings
+from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
-    "dnssec", (actions, other_signers, verbs, SignatureExpiry, SignatureRenewer, SignalPublisher)
+    "dnssec",
+    (
+        SigningActions,
+        other_signers,
+        verbs,
+        ValidityCheck,
+        SignatureRenewer,
+        RolloverSteps,
+        StepFindings,
+        SignalPublisher,
+    ),
 )

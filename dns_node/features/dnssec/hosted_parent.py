@@ -16,7 +16,7 @@ from dns_node.cluster.operations.note_keys import delegation_key
 from dns_node.cluster.operations.note_values import parse_note
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import Problem
-from dns_node.dns.dnssec.signing import SigningKey, name_of
+from dns_node.dns.dnssec.signing import SigningKey, name_of, signer_of
 from dns_node.dns.zone.owner import belonging, is_foreign, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
@@ -162,7 +162,7 @@ def compute_due_ds(snapshot: StoreSnapshot, cut: Cut, keys: Mapping[str, bytes])
     published = node[DNSKEY].rdatas if DNSKEY in node else ()
     own_keys: list[bytes] = []
     if header is not None and published and is_ours(snapshot, apex, header, keys):
-        signers = {rdata[2:3] + rdata[16:18] for rdata in node[DNSKEY].signatures}
+        signers = set(map(signer_of, node[DNSKEY].signatures))
         own_keys = [key for key in published if name_of(key) in signers]
     own = _matching(apex, cut.ds, own_keys) | cut.ds.intersection(cut.note.ds)
     others = cut.ds - own

@@ -4,6 +4,8 @@ when the operator is told to act."""
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from dns_node.cluster.operations.conditions import SecretIs
+from dns_node.cluster.operations.needs import secret_name
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.dns.dnssec.signing import ZSK
@@ -11,11 +13,13 @@ from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.bootstrap_signals import find_places
 from dns_node.features.dnssec.delegation_steps import plan_delegation
 from dns_node.features.dnssec.key_schedule import plan_scheduled, schedule_of
+from dns_node.features.dnssec.server_lag import Lag, describe_behind
 from dns_node.features.dnssec.signing_plans import plan_step
 from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import find_keys, knows_delegations
+from dns_node.service.changes.zone_signing import find_keys, knows_delegations, put_keys
 from dns_node.service.known_views import find_visibility
 from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.signing.waits import restart_waits
 from dns_node.service.signing.zone_keys import (
     EARLY,
     ENDING,
@@ -30,6 +34,7 @@ from dns_node.service.signing.zone_keys import (
     waits_for_parent,
 )
 from dns_node.store.reader import LmdbReader
+from dns_node.transfers.secondary_state import BEHIND_S_MAX
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -53,6 +58,27 @@ def plan_next_step(
         or plan_step(snapshot, apex, keys, now, parent.agreed if parent else None)
         or plan_scheduled(snapshot, apex, keys, now)
     )
+
+
+def plan_new_waits(
+    snapshot: LmdbReader,
+    apex: WireName,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
+    caught_up_ms: int = 0,
+) -> Edits | None:
+    """Return the edits that start the zone's waits again, or None if their dates hold. A wait does
+    not hold if it began before the clock jumped, or before all servers had *caught_up_ms*."""
+    if (before := find_keys(snapshot, apex, keys)) is None:
+        return None
+    not_before_ms = max(ms for ms in (0, now.jumped_ms, caught_up_ms) if ms <= now.ms)
+    if (after := restart_waits(before, now.ms, not_before_ms)) == before:
+        return None
+    name = secret_name(apex)
+    why = "a server was behind" if not_before_ms == caught_up_ms > 0 else "the clock has jumped"
+    reason = f"the waits for the keys of {name_text(apex)} start again, because {why}"
+    is_same = SecretIs(name, snapshot.secret(name))
+    return Edits((put_keys(snapshot, apex, after, keys),), (is_same,), reason)
 
 
 def depends_on_parent(
@@ -106,6 +132,19 @@ def overdue_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: Pare
         f"ROLLOVER WAITS: {what} needs your action; DNSSEC {name} shows the next step.{cause}",
         f"{what} has been waiting for you to take the next step.{cause}",
     )
+
+
+def lag_alarm(apex: WireName, lag: Lag | None, now_s: float) -> str:
+    """Return the alarm text if secondary servers have held up the zone's keys for `BEHIND_S_MAX`,
+    or ''. *now_s* is monotonic."""
+    if lag is None or not lag.secondaries or now_s - lag.since_s < BEHIND_S_MAX:
+        return ""
+    what = (
+        f"the next step for the keys of {name_text(apex)} waits, because "
+        f"{describe_behind(lag.secondaries)}. Repair the zone transfer, or take the server out of "
+        "the zone's NS records and NOTIFY targets."
+    )
+    return AlarmText(f"ROLLOVER WAITS: {what}", what)
 
 
 def registrar_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int) -> str:

@@ -252,30 +252,38 @@ def plan_keys(
     *,
     is_whole: bool = True,
     has_digest: bool | None = None,
+    is_afresh: bool = False,
 ) -> Edits:
     """Return the edits that store *zone_keys* and sign the zone with them: the whole zone if
-    *is_whole*, otherwise only its apex. *has_digest* is as in `sign_nodes`."""
+    *is_whole*, otherwise only its apex. *has_digest* and *is_afresh* are as in `sign_nodes`."""
     header = find_zone(snapshot, apex)
     name = secret_name(apex)
     if header.names > SIGNED_AT_ONCE and is_whole:
-        return _plan_large(snapshot, apex, zone_keys, now, reason)
+        return replace(_plan_large(snapshot, apex, zone_keys, now, reason), is_afresh=is_afresh)
     kept = put_keys(snapshot, apex, zone_keys, keys)
     if is_whole:
         nodes = {owner: dict(node) for owner, node in snapshot.walk(header.zone_id)}
         if concerns_many(snapshot, apex, header.zone_id, zone_keys, nodes):
-            return _plan_large(snapshot, apex, zone_keys, now, reason)
+            return replace(_plan_large(snapshot, apex, zone_keys, now, reason), is_afresh=is_afresh)
     else:
         nodes = {apex: dict(snapshot.node(header.zone_id, apex) or {})}
-    nodes[apex][SOA] = next_soa(nodes[apex][SOA])
+    nodes[apex][SOA] = next_soa(nodes[apex][SOA], snapshot.retired_serial(apex))
     signed = sign_nodes(
-        snapshot, apex, header.zone_id, zone_keys, nodes, now, has_digest=has_digest
+        snapshot,
+        apex,
+        header.zone_id,
+        zone_keys,
+        nodes,
+        now,
+        has_digest=has_digest,
+        is_afresh=is_afresh,
     )
     operations: tuple[Operation, ...] = (kept, signed, *keep_primary_serial(apex, header))
     conditions = (
         ZoneIs(apex, header.zone_id, header.serial),
         SecretIs(name, snapshot.secret(name)),
     )
-    return Edits(operations, conditions, reason)
+    return Edits(operations, conditions, reason, is_afresh=is_afresh)
 
 
 def _plan_large(
@@ -487,7 +495,9 @@ def _check_signable(
 ) -> None:
     name, problems = name_text(apex), []
     if is_ours(snapshot, apex, header, keys):
-        hint: str | Hint = Hint(f"DNSSEC {name} roll replaces its keys or their algorithm.")
+        hint: str | Hint = Hint(
+            f"DNSSEC {name} resign renews its signatures, and roll replaces its keys."
+        )
         problems.append(Problem(name, "is signed already.", hint))
     elif is_signed(snapshot.node(header.zone_id, apex)) and not is_known:
         what = "was signed elsewhere, with another key."

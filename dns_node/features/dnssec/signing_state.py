@@ -1,11 +1,11 @@
 """Reports the DNSSEC status of a zone."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError
-from dns_node.dns.dnssec.signing import SigningKey, name_of
+from dns_node.dns.dnssec.signing import SigningKey, name_of, signer_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.dnssec.awaited_zones import is_awaited
 from dns_node.features.dnssec.hosted_parent import (
@@ -16,6 +16,7 @@ from dns_node.features.dnssec.hosted_parent import (
 )
 from dns_node.features.dnssec.key_schedule import ScheduledRollover, schedule_of
 from dns_node.features.dnssec.signing_plans import find_zone
+from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings
 from dns_node.service.changes.zone_signing import find_keys, is_ours, open_keys
 from dns_node.service.signing.delegation import describe_ending
 from dns_node.service.signing.signature_life import find_expiry_warning
@@ -26,6 +27,7 @@ from dns_node.service.signing.zone_keys import (
     describe_step,
     ds_rdata,
     needs_operator,
+    refers_only_to,
     time_text,
     waits_for_parent,
 )
@@ -82,10 +84,11 @@ def describe_signing(
     apex: WireName,
     keys: Mapping[str, bytes],
     now_s: int,
-    outdated: Sequence[str] = (),
+    obstacle: str = "",
+    findings: Findings = NO_FINDINGS,
 ) -> SigningState:
     """Return the DNSSEC status of the zone at *apex*. Only voters know the rollover step.
-    *outdated* are the members that are blocking the next step (`status.find_outdated`)."""
+    *obstacle* says what has to happen before any step is taken."""
     if snapshot.zone(apex) is None and is_awaited(snapshot, apex):
         step = "the zone is not there yet; it is signed as soon as it arrives"
         return _describe_awaited(apex, open_keys(snapshot, apex, keys), step)
@@ -115,9 +118,10 @@ def describe_signing(
     if zone_keys is None:
         return shown
     step = (describe_ending if shown.is_ending else describe_step)(zone_keys, now_ms)
-    if outdated and (step or shown.is_early):
-        away = f"first, these members must come back or be removed: {', '.join(outdated)}"
-        step = f"{step}; {away}" if step else away
+    if waits_for_parent(zone_keys) and not shown.is_ending:
+        step = _describe_removal(snapshot, apex, zone_keys, findings) or step
+    if obstacle and (step or shown.is_early):
+        step = f"{step}; {obstacle}" if step else obstacle
     advice = advise_rollover(apex) if zone_keys.is_deprecated else ""
     return replace(
         shown,
@@ -130,6 +134,24 @@ def describe_signing(
         is_manual=zone_keys.is_manual,
         ds_from_ms=zone_keys.delegation_ms if shown.is_early else 0,
     )
+
+
+def _describe_removal(
+    snapshot: LmdbReader, apex: WireName, zone_keys: ZoneKeys, findings: Findings
+) -> str:
+    """Return the step of a rollover if the parent zone has the new DS record beside others, or
+    ''."""
+    common, records = findings.common_ds, findings.parent_ds
+    if (cut := find_cut(snapshot, apex)) and cut.ds:
+        common = records = cut.ds
+    kept = [*zone_keys.for_parent, *zone_keys.other_ksks]
+    old = [ds for ds in sorted(records) if not any(refers_only_to(apex, [ds], [k]) for k in kept)]
+    has_new = any(refers_only_to(apex, [ds], zone_keys.for_parent) for ds in common)
+    if not has_new or not old:
+        return ""
+    listed = ", ".join(f"DS {rdata_text(DS, rdata)}" for rdata in old)
+    todo = f"the parent zone has the new DS record; remove the old one there: {listed}"
+    return f"YOUR TURN: {todo} (since {time_text(zone_keys.since_ms)})"
 
 
 def with_hosted_parent(
@@ -164,7 +186,7 @@ def _find_ds(apex: WireName, apex_node: Node) -> bytes:
     """Return the RDATA of the DS record, derived from published records because edges lack the
     keys."""
     # The keys of other signers don't sign here.
-    own = {rdata[2:3] + rdata[16:18] for rdata in apex_node[DNSKEY].signatures}
+    own = set(map(signer_of, apex_node[DNSKEY].signatures))
     if CDS in apex_node and not _is_ending(apex_node):
         return max(apex_node[CDS].rdatas, key=lambda ds: ds[2:3] + ds[:2] in own)
     # The flags 257 sort last.

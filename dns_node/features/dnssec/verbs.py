@@ -35,10 +35,12 @@ DNSSEC: Final = Verb(
     f"{', '.join(ALGORITHMS)}; the first is the default.\n\n"
     "To take over a zone that was signed elsewhere, load it, then use dns-node import-keys. With "
     "on force, signatures that were made elsewhere are replaced instead, whenever they arrive.\n\n"
+    "resign repairs a zone that does not validate: it replaces all signatures and key records, "
+    "using the keys that the cluster has stored. A rollover goes on.\n\n"
     "During a rollover, DNSSEC ZONE says what it waits for. You have to replace the DS record in "
     "the parent zone once, unless only the ZSK is replaced. The algorithm stays unless you name "
-    "another, or it uses SHA-1. step force also says that the parent zone has the new DS record, "
-    "if this node can't find out.\n\n"
+    "another, or it uses SHA-1. step force does not wait for servers that are behind, and also "
+    "says that the parent zone has the new DS record, if this node can't find out.\n\n"
     "With a lifetime, such as 90d, 26w or 1y, the cluster begins each rollover itself. An alarm "
     "tells you when the DS record has to be replaced. The default is unlimited.\n\n"
     "nsec3 hashes the names of the zone, against zone walking; nsec makes smaller answers. opt-out "
@@ -52,7 +54,8 @@ DNSSEC: Final = Verb(
 _OPTIONS: Final = (*NAMES, FORCE)
 _CHOICES: Final = (*ALGORITHMS, "separate", "combined")
 _EFFECTS: Final = {
-    "on": "sign", "roll": "begin a key rollover of", "step": "take the next rollover step of",
+    "on": "sign", "resign": "replace all signatures of",
+    "roll": "begin a key rollover of", "step": "take the next rollover step of",
     "manual": "wait for your order before each rollover step of",
     "automatic": "take rollover steps automatically for",
     "lifetime": "change the key lifetimes of",
@@ -90,7 +93,9 @@ _EXAMPLE_KEY: Final = "256 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4="
 )
 def show_signing(zone: Zone) -> Invocation:
     path = {"zone": name_text(zone)}
-    return Invocation(actions.show_signing, path, render=_describe, explain=_explain_missing)
+    return Invocation(
+        actions.SigningActions.show_signing, path, render=_describe, explain=_explain_missing
+    )
 
 
 def _explain_missing(error: Exception, call: Call) -> VerbReply | None:
@@ -110,6 +115,18 @@ def _explain_missing(error: Exception, call: Call) -> VerbReply | None:
 )
 def sign(zone: Zone, choice: Sequence[KeyChoice] = ()) -> Invocation:
     return _order(zone, "on", choice)
+
+
+@form(
+    DNSSEC,
+    "ZONE resign",
+    "sign a zone afresh with its stored keys, from any state",
+    example="DNSSEC example.com resign",
+    also=("ZONE re-sign",),
+    writes=_OPTIONS,
+)
+def resign(zone: Zone) -> Invocation:
+    return _order(zone, "resign")
 
 
 @form(
@@ -146,7 +163,7 @@ def set_lifetime(
 ) -> Invocation:
     body = actions.SigningOrder("lifetime", only=role, lifetime_s=time)
     path = {"zone": name_text(zone)}
-    return Invocation(actions.order_signing, path, body=body, render=_render_order)
+    return Invocation(actions.SigningActions.order_signing, path, body=body, render=_render_order)
 
 
 @form(
@@ -252,7 +269,7 @@ def _order(
         "private_keys": [each for each in choices if ":" in each],
     }
     path, body = {"zone": name_text(zone)}, msgspec.convert(fields, actions.SigningOrder)
-    return Invocation(actions.order_signing, path, body=body, render=_render_order)
+    return Invocation(actions.SigningActions.order_signing, path, body=body, render=_render_order)
 
 
 def _render_order(answer: Answer, call: Call[object, actions.SigningOrder]) -> VerbReply:

@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.awaited_zones import is_awaited
 from dns_node.service.alarms import refusal_text
 from dns_node.service.changes.answer import Answer, Done
@@ -50,7 +51,7 @@ class ZoneQueue:
     """The zones with keys that are due for a check, lowest *rank* first, then longest waiting.
 
     The queue is only a cache: a new one checks every zone. A zone is also due as soon as its keys
-    change or it is replaced. *seconds* is a monotonic clock.
+    change or it is replaced, and all are due when the clock jumps. *seconds* is a monotonic clock.
     """
 
     api: NodeApi
@@ -61,10 +62,21 @@ class ZoneQueue:
     _queued: dict[WireName, Visit] = field(default_factory=dict)
     _revision: int = -1
     _surveyed_s: float = 0.0
+    _time: SigningTime | None = None
 
     def clear(self) -> None:
         """Forget all zones."""
         self.visits, self.failures, self._queued, self._revision = {}, {}, {}, -1
+
+    def make_due(self, apex: WireName) -> None:
+        """Have the zone at *apex* checked soon, unless its last check has failed."""
+        if (visit := self.visits.get(apex)) is not None and apex not in self.failures:
+            visit.due_s = 0.0
+
+    def _follow_time(self, now: SigningTime) -> None:
+        """Have all zones checked again if other times are possible than at their last check."""
+        if self._time is None or not now.continues(self._time):
+            self.visits, self._queued, self._revision, self._time = {}, {}, -1, now
 
     def has_rank_below(self, rank: float) -> bool:
         """Return whether the first queued zone has a rank below *rank*."""
@@ -74,6 +86,7 @@ class ZoneQueue:
     async def next_zones(self) -> dict[WireName, Visit]:
         """Return the zones for the next change. They stay queued until `finish` is called."""
         store, now_s, now_ms = self.api.store, self.seconds(), self.api.store.now_ms()
+        self._follow_time(store.signing_time())
         revision = store.shared_snapshot().revision()
         if self._queued:
             is_stale = now_s - self._surveyed_s >= SURVEY_S

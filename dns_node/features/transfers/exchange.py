@@ -23,6 +23,7 @@ from dns_node.features.transfers.processes.current_views import FixedViews
 from dns_node.features.transfers.processes.exchange_control import (
     AccessPart,
     AddressesFound,
+    AskSerials,
     CatchUp,
     ConfigureNotify,
     ExchangeCommand,
@@ -33,10 +34,12 @@ from dns_node.features.transfers.processes.exchange_control import (
     RequestCounts,
     SecondaryReport,
     SendNotify,
+    SerialsFound,
     UpdatePart,
     UpdateResult,
 )
 from dns_node.features.transfers.processes.messages import SOCKET, ExchangeOutcome
+from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.rules import known_rules
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check, failure_of
@@ -85,6 +88,7 @@ class TransferServer:
         notices: NotifiedServers,
         zones: SecondaryZones,
         kerberos: KerberosService,
+        serials: SecondarySerials,
     ):
         self._api, self._member, self._workers = api, member, workers
         self._processes = ChannelProcesses(reactor, _MODULE, "exchanges", self._take)
@@ -97,6 +101,9 @@ class TransferServer:
         self._key_rules_transfer = self._has_access_lists = False
         self._parts: OrderedDict[int, bytearray] = OrderedDict()
         self._counts: dict[str, int] = {}
+        self._serials = serials
+        serials.is_in_use = True  # Until `look` finds otherwise.
+        serials.asking.add_listener(self._ask_serials)
 
     @reports(NodeStatus, "exchanged")
     def counts(self) -> dict[str, int]:
@@ -132,6 +139,7 @@ class TransferServer:
             }, {})  # fmt: skip
         else:
             self._api.alarms.note_failure(UPDATING, None)
+        self._serials.is_in_use = bool(wanted)
         self._announce(is_wanted=bool(wanted))
         self._processes.look(wanted)
         pid = self._processes.pids.get(SUBJECT)
@@ -148,6 +156,12 @@ class TransferServer:
 
     def _send(self, command: ExchangeCommand) -> None:
         self._processes.tell(SUBJECT, msgspec.to_builtins(command))
+
+    def _ask_serials(self, asked: AskSerials) -> None:
+        if SUBJECT in self._processes.pids and self._sent_state is not None:
+            self._send(asked)
+        else:
+            self._serials.take(SerialsFound(asked.number, None))
 
     def notify(self, apex: WireName) -> None:
         """Notify the secondary servers of the zone at *apex*, if this node is the leader."""
@@ -217,6 +231,8 @@ class TransferServer:
                 self._counts = counts
             case SecondaryReport() as report:
                 self._notices.take(report)
+            case SerialsFound() as found:
+                self._serials.take(found)
 
     async def _find_addresses(self, server: str) -> None:
         addresses = await find_addresses(self._api, parse_name(server))

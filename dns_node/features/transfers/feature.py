@@ -6,6 +6,7 @@ from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.exchange import TransferServer
 from dns_node.features.transfers.notify import NotifiedServers
 from dns_node.features.transfers.notify_requests import NotifyRequests
+from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.features.transfers.secondary_servers import SecondaryServerActions
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.features.transfers.view_serials import ViewSerials
@@ -20,6 +21,7 @@ FEATURE = Feature(
         CatalogUpdater,
         ViewSerials,
         NotifiedServers,
+        SecondarySerials,
         NotifyRequests,
         SecondaryServerActions,
         SecondaryZoneActions,

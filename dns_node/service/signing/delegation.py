@@ -34,7 +34,8 @@ from dns_node.service.signing.zone_keys import (
 def begin_early(keys: ZoneKeys, longest_ttl_s: int, now_ms: int) -> ZoneKeys:
     """Return *keys* in the state for a newly signed zone: CDS records are withheld until the
     unsigned records have expired from caches."""
-    return replace(keys, delegation=EARLY, delegation_ms=after_caches_ms(now_ms, longest_ttl_s))
+    until_ms = after_caches_ms(now_ms, longest_ttl_s)
+    return replace(keys, delegation=EARLY, delegation_ms=until_ms, since_ms=now_ms)
 
 
 def begin_ending(keys: ZoneKeys, ds_ttl_s: int, now_ms: int) -> ZoneKeys:

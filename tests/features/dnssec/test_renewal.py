@@ -9,7 +9,6 @@ from dns_node.cluster.operations.records import Add
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS
-from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.request import NO_OPTIONS, Edits
 from dns_node.service.changes.zone_signing import find_due
@@ -18,7 +17,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, TXT, A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode, ask, session_at
-from tests.service.background import run_tasks
+from tests.service.background import run_tasks, signer_tasks
 from tests.service.signed_node import are_done, compete, other_node
 
 
@@ -40,7 +39,7 @@ def test_no_step_of_a_rollover_is_taken_while_a_member_is_cut_off(tmp_path, sile
         with node.store.snapshot() as snapshot:
             return len(snapshot.node(snapshot.zone(apex).zone_id, apex)[DNSKEY].rdatas)
 
-    run_tasks(node, SignatureRenewer(lambda: 1000.0, node))
+    run_tasks(node, *signer_tasks(node))
     assert published() == (2 if silence_s < 60 else 1)
     lines = ask(session_at(node), "DNSSEC a.example").lines
     assert lines[-1].endswith("be removed: 1") == (silence_s > 60)
@@ -64,7 +63,7 @@ def test_a_rollover_goes_on_however_often_others_change_the_zone(tmp_path, monke
 
     monkeypatch.setattr(node.replica, "propose", change_first)
     node.replica.progress.now_ms = lambda: NOW_MS + 86_400_000
-    run_tasks(node, SignatureRenewer(lambda: 1000.0, node))
+    run_tasks(node, *signer_tasks(node))
     with node.store.snapshot() as snapshot:
         assert len(snapshot.node(snapshot.zone(apex).zone_id, apex)[DNSKEY].rdatas) == 2
     assert len(quicker) == 2 and not node.alarms.by_subject()
@@ -85,16 +84,16 @@ def test_the_console_says_whether_names_are_hidden(tmp_path):
 def test_a_zone_may_be_signed_before_it_is_there(tmp_path):
     node = FakeNode(tmp_path)
     node.store.keys = lambda: first_keyring()[1]
-    console, task = session_at(node), SignatureRenewer(lambda: 1000.0, node)
+    console, tasks = session_at(node), signer_tasks(node)
     early = ask(console, "DNSSEC a.example on").lines
     assert early[0].startswith("a.example. is not there yet"), early
     for name in ("b.example", "c.example"):
         ask(console, f"DNSSEC {name} on")
     ask(console, "DNSSEC c.example off force")
-    run_tasks(node, task)
+    run_tasks(node, *tasks)
     for name in ("a", "b", "c"):
         assert ask(console, f"ADD: www.{name}.example 60 A 192.0.2.1").exit_status == 0
-    run_tasks(node, task)
+    run_tasks(node, *tasks)
     signed = ask(console, "DNSSEC a.example").lines
     assert "signed here" in signed[0] and signed[1] == early[1]
     assert "signed here" in ask(console, "DNSSEC b.example").lines[0]
@@ -116,7 +115,7 @@ def test_signatures_are_renewed_however_often_the_zone_changes(tmp_path, monkeyp
         return Add(apex, TXT, 60, (b"\1%c" % number,))
 
     rivals = compete(node, monkeypatch, lambda command: True, rival, lost_locks=2)
-    run_tasks(node, SignatureRenewer(lambda: 1000.0, node))
+    run_tasks(node, *signer_tasks(node))
     assert rivals and are_done(rivals)
     with node.store.snapshot() as snapshot:
         zone_id = snapshot.zone(apex).zone_id

@@ -13,7 +13,6 @@ from dns_node.dns.zone.zone_text import zone_file_lines
 from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
-from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.features.dnssec.signing_state import describe_signing
 from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.request import NO_OPTIONS, Edits, Options
@@ -24,7 +23,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, NSEC, SOA, A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode
-from tests.service.background import run_tasks
+from tests.service.background import run_tasks, signer_tasks
 
 APEX, WWW = parse_name("example.com"), parse_name("www.example.com")
 DAY_MS = 86_400_000
@@ -87,7 +86,7 @@ def rrset(node, owner, rrtype):
 
 def look(node):
     """Have the duty look at all zones."""
-    run_tasks(node, SignatureRenewer(lambda: 1000.0, node))
+    run_tasks(node, *signer_tasks(node))
 
 
 def test_in_manual_mode_each_step_waits_for_a_word(node, clock):

@@ -4,8 +4,8 @@ import pytest
 
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.diagnostics.errors import StoreError
-from dns_node.features.dnssec.expiry_alarm import first_expiry_s
 from dns_node.features.dnssec.signing_plans import RENEWED_MAX
+from dns_node.features.dnssec.validity_faults import period_of
 from dns_node.wire.names import parse_name
 from tests.service.signed_node import DAY_S, SignedNode
 
@@ -28,7 +28,9 @@ def signed_by(command):
 
 
 def expired(node):
-    ends_s = {z: min(first_expiry_s(n, node.now_s) for n in node.nodes(z).values()) for z in ZONES}
+    ends_s = {
+        z: min(period_of(n, node.now_s).expiration_s for n in node.nodes(z).values()) for z in ZONES
+    }
     return [zone for zone, end_s in ends_s.items() if end_s <= node.now_s]
 
 

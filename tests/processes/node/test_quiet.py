@@ -9,7 +9,6 @@ from dns_node.cluster.operations.records import Add
 from dns_node.dns.zone.owner import Secondary
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS
-from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.features.transfers.secondary_zone_list import plan
 from dns_node.integrations.directadmin.comparison import PanelComparison
 from dns_node.service.changes.request import NO_OPTIONS, Edits
@@ -18,7 +17,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode, ask, session_at
-from tests.service.background import run_tasks
+from tests.service.background import run_tasks, signer_tasks
 
 PANEL = {
     "hostname": "da1.test", "account": "panel", "url": "https://da1.test:2222", "username": "admin",
@@ -82,7 +81,7 @@ def test_no_key_is_replaced_since_nobody_would_learn_the_new_one(node):
     node.replica.progress.now_ms = lambda: NOW_MS + 86_400_000
 
     def keys_after_a_look():
-        run_tasks(node, SignatureRenewer(lambda: 1000.0, node))
+        run_tasks(node, *signer_tasks(node))
         with node.store.snapshot() as snapshot:
             return len(snapshot.node(snapshot.zone(apex).zone_id, apex)[DNSKEY].rdatas)
 

@@ -5,12 +5,14 @@ import socket
 import time
 from contextlib import closing
 
+import dns.flags
 import dns.message
 import dns.opcode
+import dns.rrset
 import pytest
 
 from dns_node.features.transfers.processes.current_views import CurrentViews
-from dns_node.features.transfers.processes.exchange_control import NotifyOrders
+from dns_node.features.transfers.processes.exchange_control import NotifyOrders, ServerSerial
 from dns_node.features.transfers.processes.notifier import Notifier
 from dns_node.transfers.secondary_state import BEHIND_S_MAX
 from tests.cluster.operations.commands import add
@@ -54,3 +56,29 @@ def test_notify_and_lag_follow_a_corrected_clock(tmp_path, monkeypatch, ahead_s)
         set_clock_error(monkeypatch, ahead_s)
         state = asyncio.run(asyncio.wait_for(correct_clock(node.store, secondary), 30))
     assert 0 <= time.time() - state.behind_since_ms / 1000 < BEHIND_S_MAX
+
+
+def test_the_leader_asks_the_secondaries_of_each_zone_for_its_serial(tmp_path, monkeypatch):
+    async def ask(store, secondary, server):
+        notifier = Notifier(store, "0", CurrentViews(tmp_path), dict, print)
+        notifier.obey(NotifyOrders(False, (server,)))
+        assert await notifier.ask_serials([APEX]) is None
+        notifier.obey(NotifyOrders(True, (server,)))
+        asking = asyncio.ensure_future(notifier.ask_serials([b"\4gone\0", APEX]))
+        octets, sender = await asyncio.get_running_loop().sock_recvfrom(secondary, 512)
+        reply = dns.message.make_response(dns.message.from_wire(octets))
+        reply.flags |= dns.flags.AA
+        reply.answer.append(dns.rrset.from_text(f"{ZONE}.", 60, "IN", "SOA", ". . 77 1 1 1 1"))
+        secondary.sendto(reply.to_wire(), sender)
+        return await asking
+
+    with (
+        closing(OverlayNode(tmp_path, monkeypatch)) as node,
+        socket.socket(type=socket.SOCK_DGRAM) as secondary,
+    ):
+        node.make(add(f"www.{ZONE} A 192.0.2.1"))
+        secondary.bind(("127.0.0.1", 0))
+        secondary.setblocking(False)
+        server = f"127.0.0.1:{secondary.getsockname()[1]}"
+        found = asyncio.run(asyncio.wait_for(ask(node.store, secondary, server), 30))
+    assert found == [[], [ServerSerial(server, 77)]]

@@ -21,7 +21,6 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.features.dnssec import signing_plans
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
-from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.features.dnssec.signing_plans import plan_renewal
 from dns_node.features.transfers.processes.handover import read_handover
 from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone, Fetcher
@@ -39,7 +38,7 @@ from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode, ask, session_at
 from tests.resolver.signed_zone import SignedZone
 from tests.resolver.signing import key
-from tests.service.background import run_tasks
+from tests.service.background import run_tasks, signer_tasks
 from tests.transfers.processes.test_incoming import APEX, NS, OwnStore, a, reply, soa
 
 pytestmark = pytest.mark.usefixtures("forked_signers")
@@ -200,7 +199,7 @@ def test_a_copy_may_be_awaited_and_its_key_replaced(tmp_path):
     site.order("on")
     site.copy()
     assert not site.is_signed()
-    run_tasks(site.node, SignatureRenewer(lambda: 1000.0, site.node))
+    run_tasks(site.node, *signer_tasks(site.node))
     assert site.is_signed() and primary_serial(site.header()) == 5
     site.order("roll")
     site.change({"ns": 2})

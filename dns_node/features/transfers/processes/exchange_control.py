@@ -65,7 +65,17 @@ class AddressesFound(msgspec.Struct, frozen=True):
     addresses: tuple[str, ...]
 
 
-ExchangeCommand = AddressesFound | UpdateResult | AccessPart | ConfigureNotify | SendNotify
+class AskSerials(msgspec.Struct, frozen=True):
+    """Asks for the serials of the zones at *apexes* on their secondary servers. The reply is a
+    `SerialsFound` with this *number*."""
+
+    number: int = msgspec.field(name="ask_serials")
+    apexes: tuple[bytes, ...]
+
+
+ExchangeCommand = (
+    AskSerials | AddressesFound | UpdateResult | AccessPart | ConfigureNotify | SendNotify
+)
 
 
 class UpdatePart(msgspec.Struct, frozen=True):
@@ -123,8 +133,27 @@ class FindAddresses(msgspec.Struct, frozen=True):
     server: str = msgspec.field(name="find_addresses")
 
 
+class ServerSerial(msgspec.Struct, frozen=True):
+    """The *serial* of a zone on the secondary *server* (address and port), or None if it gave none.
+    *is_refused* means that it rejected the query, and *is_listed* is as in `Secondary`."""
+
+    server: str
+    serial: int | None
+    is_listed: bool = True
+    is_refused: bool = False
+
+
+class SerialsFound(msgspec.Struct, frozen=True):
+    """The reply to `AskSerials`: the answers for each zone, in the same order. *serials* is None
+    if the process does not know the secondary servers yet."""
+
+    number: int = msgspec.field(name="serials_for")
+    serials: list[list[ServerSerial]] | None
+
+
 ExchangeReport = (
     FindAddresses
+    | SerialsFound
     | UpdatePart
     | CatchUp
     | KerberosReport

@@ -52,6 +52,11 @@ class NameServerAddresses:
                 self._sought[name] = asyncio.ensure_future(self._seek(name))
         return addresses
 
+    async def wait(self, timeout_s: float) -> None:
+        """Wait for the lookups that are under way, but no longer than *timeout_s*."""
+        if self._sought:
+            await asyncio.wait(list(self._sought.values()), timeout=timeout_s)
+
     async def _seek(self, name: WireName) -> None:
         found: tuple[str, ...] = ()
         try:

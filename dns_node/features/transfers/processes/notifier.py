@@ -8,7 +8,7 @@ import asyncio
 import logging
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Final
 
@@ -17,9 +17,9 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.views import NO_VIEWS
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.features.transfers.processes.current_views import CurrentViews
-from dns_node.features.transfers.processes.exchange_control import NotifyOrders
+from dns_node.features.transfers.processes.exchange_control import NotifyOrders, ServerSerial
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
-from dns_node.features.transfers.processes.notify_client import NotifyClient
+from dns_node.features.transfers.processes.notify_client import REPLY_S, NotifyClient
 from dns_node.service.access.zone_access import existing_keys, read_access
 from dns_node.store.history import parse_history, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -28,7 +28,7 @@ from dns_node.store.setting_entries import ACCESS_PREFIX, access_apex
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.local_addresses import is_local_address
 from dns_node.transfers.notify_schedule import NotifyScheduler, Secondary, Task
-from dns_node.transfers.secondary_state import SecondaryState, describe_states
+from dns_node.transfers.secondary_state import SecondaryState, describe_states, show_server
 from dns_node.transports.source_addresses import Sources
 from dns_node.wire.names import end_of_name, name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -109,11 +109,10 @@ class Notifier:
     # ---- what has changed
 
     async def _follow(self) -> None:
-        orders = self._orders
         with self._store.snapshot() as snapshot:
             revision = snapshot.revision()
-            if (views := self._current_views.read(snapshot)) is not self._views:
-                self._views, self._notices, self._revision = views, NotifyScheduler(), -1
+            self._follow_views(snapshot)
+            notices = self._notices
             if revision == self._revision and not self._again:
                 return
             changed = _find_changed(snapshot, self._revision, revision)
@@ -123,8 +122,12 @@ class Notifier:
         self._again = set()
         if changed is None:
             await self._compare_all()
-        if orders is self._orders:
+        if notices is self._notices:  # Otherwise new orders or views have made it start over.
             self._revision = revision
+
+    def _follow_views(self, snapshot: LmdbSnapshot) -> None:
+        if (views := self._current_views.read(snapshot)) is not self._views:
+            self._views, self._notices, self._revision = views, NotifyScheduler(), -1
 
     def _schedule_requested(self) -> None:
         while self._requested:
@@ -217,9 +220,42 @@ class Notifier:
     def _send(self) -> None:
         free_slots = ASKED_AT_ONCE - len(self._tasks)
         for task in self._notices.take_due(time.monotonic(), free_slots):
-            sending = asyncio.ensure_future(self._run_task(self._notices, task))
-            self._tasks.add(sending)
-            sending.add_done_callback(self._tasks.discard)
+            self.start(self._run_task(self._notices, task))
+
+    def start(self, work: Awaitable[None]) -> None:
+        """Run *work*, which sends messages, in the background."""
+        sending = asyncio.ensure_future(work)
+        self._tasks.add(sending)
+        sending.add_done_callback(self._tasks.discard)
+
+    async def ask_serials(self, apexes: Sequence[WireName]) -> list[list[ServerSerial]] | None:
+        """Ask the secondaries of each zone for its serial now. Return their answers, zone by zone,
+        or None if this node does not notify. Raises StoreError if the store can't be read."""
+        if not self._orders.is_leading:
+            return None
+        self._list_servers(apexes)  # This starts the lookups of name servers.
+        await self.name_servers.wait(REPLY_S)
+        limit = asyncio.Semaphore(ASKED_AT_ONCE)
+
+        async def ask(server: Secondary, apex: WireName) -> ServerSerial:
+            async with limit:
+                reply = await self._asker.ask(Task("soa", server, apex, 0), self._keys())
+            name = show_server(server)
+            return ServerSerial(name, reply.serial, server.is_listed, reply.is_refused)
+
+        by_zone = zip(apexes, self._list_servers(apexes), strict=True)
+        return await asyncio.gather(
+            *(asyncio.gather(*(ask(each, apex) for each in servers)) for apex, servers in by_zone)
+        )
+
+    def _list_servers(self, apexes: Sequence[WireName]) -> list[list[Secondary]]:
+        with self._store.snapshot() as snapshot:
+            self._follow_views(snapshot)
+            zones = ((apex, snapshot.zone(apex)) for apex in apexes)
+            return [
+                [] if header is None else self._find_servers(snapshot, apex, header)
+                for apex, header in zones
+            ]
 
     async def _run_task(self, notices: NotifyScheduler, task: Task) -> None:
         reply = await self._asker.ask(task, self._keys())

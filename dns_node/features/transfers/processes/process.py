@@ -28,12 +28,14 @@ from typing import Final
 from msgspec import Struct
 
 from dns_node.diagnostics import logs
+from dns_node.diagnostics.errors import StoreError
 from dns_node.features.kerberos.negotiation import Negotiator
 from dns_node.features.transfers.processes.copy_list import parse_keys
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import (
     AccessPart,
     AddressesFound,
+    AskSerials,
     CatchUp,
     ConfigureNotify,
     ExchangeCommand,
@@ -43,6 +45,7 @@ from dns_node.features.transfers.processes.exchange_control import (
     RequestCounts,
     SecondaryReport,
     SendNotify,
+    SerialsFound,
     UpdatePart,
     UpdateResult,
 )
@@ -191,8 +194,16 @@ class Exchange:
                     self._notifier.name_servers.take(parse_name(server), addresses)
                 case ConfigureNotify(orders):
                     self._notifier.obey(orders)
+                case AskSerials() as asked:
+                    self._notifier.start(self._report_serials(asked))
                 case SendNotify(zone):
                     self._notifier.request(parse_name(zone))
+
+    async def _report_serials(self, asked: AskSerials) -> None:
+        serials = None
+        with contextlib.suppress(StoreError):
+            serials = await self._notifier.ask_serials(asked.apexes)
+        send_message(self._channel, SerialsFound(asked.number, serials))
 
     def _receive_keys(self, part: AccessPart) -> None:
         if part.is_first:

@@ -1,14 +1,15 @@
-"""The alarm about signatures that end."""
+"""The alarms about zones that were signed elsewhere, and the cost of the check."""
 
 import pytest
 
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader
-from dns_node.features.dnssec import expiry_alarm as signature_watch
-from dns_node.features.dnssec.expiry_alarm import ROUND_S, SignatureWatch
+from dns_node.features.dnssec.validity_watch import NAMED_MAX, ValidityWatch
 from dns_node.service.alarms import Alarms
 from dns_node.store.writer import StoreWriter
+from dns_node.wire.rrtypes import A
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 from tests.resolver.signing import DAY_S, NOW_S
+from tests.work import count_calls
 
 NOW = int(NOW_S)
 
@@ -19,7 +20,7 @@ class Place:
     def __init__(self, directory):
         self.writer = StoreWriter(directory)
         self.alarms = Alarms()
-        self.watch = SignatureWatch(self.alarms)
+        self.watch = ValidityWatch(self.alarms)
         self.looks = 0
 
     def put(self, zone, number=1):
@@ -34,8 +35,8 @@ class Place:
         """Look until a round has ended; return the alarms."""
         while True:
             self.looks += 1
-            self.watch.look(self.writer.reader(), now_s)
-            if not self.watch._is_looking:
+            self.watch.look(self.writer.reader(), now_s, {})
+            if not self.watch.is_reading:
                 return self.alarms.texts()
 
 
@@ -54,7 +55,7 @@ def test_signatures_that_end_within_three_days_raise_an_alarm_until_the_zone_is_
     place.put(UnsignedZone("plain.example."), 9)
     place.put(zone(days=2))
     (text,) = place.look()
-    assert "signatures of example. end on 2027-01-17 at 08:00 UTC. Sign the zone again" in text
+    assert "signatures of example. end on 2027-01-17 at 08:00 UTC" in text
     place.put(zone(days=20), 2)
     assert place.look() == []
 
@@ -76,15 +77,38 @@ def test_one_old_signature_deep_in_a_zone_is_enough(place):
     assert len(place.look()) == 1
 
 
-def test_many_zones_are_looked_through_in_small_steps_and_told_in_few_alarms(place, monkeypatch):
-    monkeypatch.setattr(signature_watch, "ROWS_PER_LOOK", 7)
-    monkeypatch.setattr(signature_watch, "NAMED_MAX", 2)
-    for number in range(1, 6):
+def test_signatures_that_are_not_valid_yet_raise_an_alarm(place):
+    place.put(zone(days=30))
+    assert len(place.look(NOW - 400 * DAY_S)) == 1
+    assert place.look() == []
+
+
+def test_records_that_no_published_key_has_signed_raise_an_alarm(place):
+    signed = zone(days=20)
+    www = signed.nodes[b"\3www" + signed.zone_name]
+    (signature,) = www[A].signatures
+    www[A] = www[A].with_signatures((signature[:16] + bytes(2) + signature[18:],))
+    place.put(signed)
+    assert len(place.look()) == 1
+
+
+def test_many_zones_are_looked_through_in_small_steps_and_told_in_few_alarms(place):
+    for number in range(1, NAMED_MAX + 31):
         place.put(zone(f"z{number}.", days=1), number)
     texts = place.look()
-    assert len(texts) == 3 and "3 more zones" in texts[0]
+    assert len(texts) == NAMED_MAX + 1 and "30 more zones" in texts[0]
     assert place.looks > 2
-    # What was read once is known: the next rounds look at the zones' headers only.
+    # What was read once is known: after a change, only the zones' headers are read again.
+    place.put(UnsignedZone("plain.example."), 99)
     place.looks = 0
-    place.look(NOW + ROUND_S)
-    assert place.looks == 1
+    assert place.look() == texts and place.looks == 1
+
+
+def test_an_idle_node_does_the_same_work_with_any_number_of_zones(place):
+    def idle_calls(numbers):
+        for number in numbers:
+            place.put(zone(f"z{number}.", days=20), number)
+        place.look()
+        return count_calls(lambda: place.look(NOW + DAY_S))
+
+    assert idle_calls([1]) == idle_calls(range(2, 30))

@@ -1,0 +1,206 @@
+"""The background task on the leader that takes the steps of key rollovers and delegations.
+
+It is separate from `renewal`, so that a slow parent zone or the rollover of a large zone never
+delays the renewal of signatures.
+"""
+
+from collections.abc import Callable, Collection, Mapping
+from itertools import islice
+from typing import Final
+
+from twisted.internet.defer import DeferredList, ensureDeferred
+
+from dns_node.cluster.operations.needs import secret_name
+from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.features.dnssec.commands import find_parent_ds
+from dns_node.features.dnssec.hosted_parent import find_cut, find_managed_cut
+from dns_node.features.dnssec.key_steps import (
+    depends_on_parent,
+    event_times_ms,
+    lag_alarm,
+    overdue_alarm,
+    plan_new_waits,
+    plan_next_step,
+    registrar_alarm,
+)
+from dns_node.features.dnssec.renewal import NAMED_MAX, ROUND_S, SignatureRenewer
+from dns_node.features.dnssec.server_lag import Lag, depends_on_servers, follow_servers
+from dns_node.features.dnssec.signing_plans import find_zone, plan_arrived
+from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings, StepFindings
+from dns_node.features.dnssec.validity_faults import describe_wrong_ds, fits_ds
+from dns_node.features.dnssec.zone_batches import Visit, ZoneQueue, change_zones
+from dns_node.features.transfers.secondary_serials import SecondarySerials
+from dns_node.service.alarms import AlarmKind, Audience, Place
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.zone_signing import find_keys
+from dns_node.service.node import NodeApi
+from dns_node.service.scheduler import task
+from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.status import find_outdated
+from dns_node.store.reader import LmdbReader
+from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
+
+ROLLOVER: Final = AlarmKind("rollover", Audience.CLUSTER, Place("dnssec"))
+MORE_ROLLOVERS: Final = AlarmKind("rollover others", Audience.CLUSTER, Place("zones")).about()
+
+ROLLOVER_S: Final = 60.0
+"""Interval between checks of a zone that has failed, or whose next step waits for others."""
+RECHECK_S: Final = 5.0
+"""Delay before the second check of a server that is behind; it may just be transferring."""
+LOOKUPS_MAX: Final = 4
+"""Maximum number of zones whose parents are asked at once; each takes one of the reactor's
+threads."""
+
+
+class RolloverSteps:
+    """Advances key rollovers and delegations.  *seconds* is a monotonic clock."""
+
+    def __init__(
+        self,
+        seconds: Callable[[], float],
+        api: NodeApi,
+        renewer: SignatureRenewer,
+        secondary_serials: SecondarySerials,
+        findings: StepFindings,
+    ):
+        self._seconds, self._api, self._renewer = seconds, api, renewer
+        self._secondary_serials, self._findings = secondary_serials, findings
+        self._steps = ZoneQueue(api, seconds, self._needs_lookup)
+        self._lags: dict[WireName, Lag] = {}
+        self._wrong_ds: dict[WireName, str] = {}
+        """The alarm texts of the zones that don't fit the DS records last seen at their parents."""
+        self._waiting: dict[WireName, str] = {}
+        """The texts of the rollover alarms."""
+
+    def _forget(self) -> None:
+        self._steps.clear()
+        self._update_alarms()
+
+    @task("advancing key rollovers", interval_s=5.0, is_leader_only=True, on_step_down=_forget)
+    async def step(self) -> bool:
+        """Sign awaited zones that have arrived, and take the steps of rollovers and delegations."""
+        api, store = self._api, self._api.store
+        if self._renewer.has_invalid_zones():
+            return False  # They come first.
+        zones, parents = await self._steps.next_zones(), dict[WireName, ParentDs]()
+        may_step = bool(zones) and self._may_step()
+        apexes = [apex for apex, visit in zones.items() if not (visit.rank and may_step)]
+        if zones and not apexes:
+            apexes = list(parents := await self._ask_parents(zones))
+        held, keys = await self._check_servers(apexes), store.keys()
+
+        def plan(snapshot: LmdbReader, apex: WireName) -> Edits | None:
+            if snapshot.secret(secret_name(apex)) != zones[apex].version[0]:
+                return None  # The parent's reply may be older than the keys; the zone is due again.
+            now, lag = store.signing_time(), self._lags.get(apex)
+            if (edits := plan_arrived(snapshot, apex, keys, now)) or now.is_disputed:
+                return edits
+            edits = plan_new_waits(snapshot, apex, keys, now, lag.caught_up_ms if lag else 0)
+            if edits is None and may_step and apex not in held:
+                return plan_next_step(snapshot, apex, keys, now, parents.get(apex))
+            return edits
+
+        began_ms = store.now_ms()
+        outcomes = await change_zones(api, self._seconds, apexes, plan) if apexes else {}
+        elapsed_s = max(0, store.now_ms() - began_ms) / 1000  # The clock may have jumped.
+        for apex, error in outcomes.items():
+            delay_s = self._review(apex, parents.get(apex), began_ms) - elapsed_s
+            delay_s = min(delay_s, held.get(apex, delay_s))
+            self._steps.finish(apex, error, ROLLOVER_S if error else delay_s)
+        self._update_alarms()
+        return bool(zones)
+
+    def _may_step(self) -> bool:
+        # A partitioned member still answers, with the keys and signatures of the previous step. And
+        # while the cluster is in quiet mode, other servers answer, so resolvers would not learn the
+        # new keys in time.
+        return not find_outdated(self._api.members()) and not self._api.quiet_reason()
+
+    async def _check_servers(self, apexes: Collection[WireName]) -> dict[WireName, float]:
+        """Find out which servers are behind with the zones at *apexes*. Return the zones that must
+        take no step because of that, each with the time until its next check."""
+        store, waiting = self._api.store, {}
+        with store.snapshot() as snapshot:
+            for apex in apexes:
+                keys = find_keys(snapshot, apex, store.keys())
+                if keys is not None and depends_on_servers(keys):
+                    waiting[apex] = keys, find_zone(snapshot, apex).serial
+                else:
+                    self._lags.pop(apex, None)
+        if not waiting or self._api.quiet_reason():
+            return {}
+        if (answers := await self._secondary_serials.ask(list(waiting))) is None:
+            return dict.fromkeys(waiting, RECHECK_S)
+        members, held = find_outdated(self._api.members()), {}
+        for apex, (keys, serial) in waiting.items():
+            lag = self._lags[apex] = follow_servers(
+                self._lags.get(apex), keys, serial, members, answers.get(apex, ()),
+                now_s=self._seconds(), now_ms=store.now_ms(),
+            )  # fmt: skip
+            if lag.checks:
+                held[apex] = RECHECK_S if lag.checks == 1 else ROLLOVER_S
+        return held
+
+    def _needs_lookup(self, snapshot: LmdbReader, apex: WireName) -> bool:
+        keys = self._api.store.keys()
+        return apex in self._wrong_ds or depends_on_parent(snapshot, apex, self._api.settings, keys)
+
+    async def _ask_parents(self, zones: Mapping[WireName, Visit]) -> dict[WireName, ParentDs]:
+        """Return the DS records of the first `LOOKUPS_MAX` of *zones*."""
+        apexes = list(zones)[:LOOKUPS_MAX]
+        lookups = [ensureDeferred(find_parent_ds(self._api, apex)) for apex in apexes]
+        results = await DeferredList(lookups, consumeErrors=True)
+        return {
+            apex: found if isinstance(found, ParentDs) else ParentDs(problem=repr(found.value))
+            for apex, (_, found) in zip(apexes, results, strict=True)
+        }
+
+    def _review(self, apex: WireName, parent: ParentDs | None, now_ms: int) -> float:
+        """Note whether the zone needs the operator, and return the time until its next check."""
+        snapshot, keys = self._api.store.shared_snapshot(), self._api.store.keys()
+        if (zone_keys := find_keys(snapshot, apex, keys)) is None:
+            for known in (self._waiting, self._wrong_ds, self._findings.by_zone):
+                known.pop(apex, None)
+            return ROUND_S
+        self._note_findings(snapshot, apex, parent)
+        notice = registrar_alarm(apex, zone_keys, now_ms)
+        if notice and find_managed_cut(snapshot, apex, self._api.settings, keys):
+            notice = ""
+        self._waiting[apex] = (
+            self._wrong_ds.get(apex)
+            or lag_alarm(apex, self._lags.get(apex), self._seconds())
+            or overdue_alarm(apex, zone_keys, now_ms, parent)
+            or notice
+        )
+        waits_s = ((time_ms - now_ms) / 1000 for time_ms in event_times_ms(zone_keys, now_ms))
+        longest_s = ROLLOVER_S if notice or apex in self._wrong_ds else ROUND_S
+        return min([longest_s, *(wait_s if wait_s > 0 else ROLLOVER_S for wait_s in waits_s)])
+
+    def _note_findings(self, snapshot: LmdbReader, apex: WireName, parent: ParentDs | None) -> None:
+        lag, seen = self._lags.get(apex), parent or ParentDs()
+        found = Findings(lag.secondaries if lag else (), seen.common, seen.records)
+        self._findings.by_zone.pop(apex, None)
+        if found != NO_FINDINGS:
+            self._findings.by_zone[apex] = found
+        if parent is None or parent.problem:
+            return
+        self._wrong_ds.pop(apex, None)
+        if (cut := find_cut(snapshot, apex)) and cut.ds:
+            return  # Records in the store are checked on every change.
+        node = snapshot.node(find_zone(snapshot, apex).zone_id, apex) or {}
+        if not fits_ds(apex, node, parent.records):
+            self._wrong_ds[apex] = describe_wrong_ds(apex, node)
+
+    def _update_alarms(self) -> None:
+        alarms, known = self._api.alarms, self._steps.visits
+        self._renewer.note_step_failures(self._steps.failures)
+        for by_zone in (self._lags, self._wrong_ds, self._findings.by_zone):
+            for apex in [each for each in by_zone if each not in known]:
+                del by_zone[apex]
+        self._waiting = {a: text for a, text in self._waiting.items() if text and a in known}
+        named = islice(self._waiting.items(), NAMED_MAX)
+        alarms.replace(ROLLOVER, {ROLLOVER.about(name_text(apex)): text for apex, text in named})
+        more = len(self._waiting) - NAMED_MAX
+        what = f"{more} more zones have a key rollover that needs your action, now or soon."
+        alarms.note(MORE_ROLLOVERS, AlarmText(f"ROLLOVER WAITS: {what}", what) if more > 0 else "")

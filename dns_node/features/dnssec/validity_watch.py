@@ -1,0 +1,266 @@
+"""The running check that signed zones validate. Every node checks what it publishes itself.
+
+Each version of a zone is read once, a few rows at a time. The result includes the period in which
+the zone's signatures are valid, so an idle node only compares two dates with its clock.
+"""
+
+from collections.abc import Container, Mapping
+from dataclasses import dataclass, field
+from functools import reduce
+from itertools import islice
+from typing import Final
+
+from dns_node.cluster.event import Event
+from dns_node.cluster.members.local_member import LocalMember
+from dns_node.cluster.operations.needs import secret_name
+from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.dns.dnssec.validity import Period
+from dns_node.dns.zone.signed import is_signed
+from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.dnssec.validity_faults import (
+    Fault,
+    breaks_hosted_ds,
+    check_apex,
+    check_signers,
+    describe_fault,
+    describe_period,
+    describe_wrong_ds,
+    is_alarming,
+    key_names,
+    overlap,
+    period_of,
+)
+from dns_node.service.alarms import AlarmKind, Alarms, Place, Subject
+from dns_node.service.changes.zone_signing import is_ours
+from dns_node.service.known_views import find_visibility
+from dns_node.service.node import NodeApi
+from dns_node.service.scheduler import task
+from dns_node.store import layout
+from dns_node.store.reader import LmdbReader
+from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
+
+INVALID: Final = AlarmKind(
+    "signatures", place=Place("dnssec"), ended="the signatures of {} are in order again"
+)
+MORE_INVALID: Final = AlarmKind("signatures others", place=Place("zones")).about()
+
+ROWS_PER_LOOK: Final = 200
+"""Number of zones, and of owner names, read per step. A step blocks the reactor for a few
+milliseconds."""
+APEX_ROWS: Final = 10
+"""Verifying the apex of a zone takes as long as reading this many rows."""
+UPDATE_S: Final = 10
+"""Interval at which the alarms follow the time, and the progress of a long check."""
+NAMED_MAX: Final = 20
+"""Maximum number of zones with an individual alarm; one further alarm counts the rest."""
+
+_Version = tuple[bytes, str | None, tuple[str, ...]]
+"""A zone's digest, its encrypted keys, and the ids of the cluster keys that this node has."""
+
+
+@dataclass(slots=True)
+class _Checked:
+    """What is known about one *version* of a signed zone. While it is being read, *unread* has the
+    ids of the rows that are left (the zone's and its overlays'), and *after* the last name read."""
+
+    version: _Version
+    unread: list[int] = field(default_factory=list)
+    after: WireName | None = None
+    is_ours: bool = False
+    period: Period | None = None
+    fault: Fault | None = None
+
+
+class ValidityWatch:
+    """Finds the zones that don't validate or whose signatures expire soon, and raises alarms."""
+
+    def __init__(self, alarms: Alarms):
+        self._alarms = alarms
+        self._checked: dict[WireName, _Checked] = {}
+        self._reading: dict[WireName, _Checked] = {}
+        self._wrong_ds: dict[WireName, str] = {}
+        """The alarm texts of the zones that don't fit their DS records in a parent zone here."""
+        self._state: object = None
+        """The revision and the settings with which the last pass over all zones began."""
+        self._zone_key: bytes | None = None
+        """Where that pass continues; None if it is complete."""
+        self._unseen: set[WireName] = set()
+        self._is_changed = self._has_alarms = False
+        self._updated_s = 0
+        self.is_starting = True
+        """Whether some zones have never been read."""
+        self.period: Period | None = None
+        """The period in which all signatures that were read are valid."""
+        self.found_outdated: Event[[WireName]] = Event()
+        """Emitted with a zone that is signed here, if a new version has alarming dates."""
+
+    @property
+    def is_reading(self) -> bool:
+        """Whether some zones have yet to be read."""
+        return self._zone_key is not None or bool(self._reading)
+
+    @property
+    def has_work(self) -> bool:
+        """Whether `look` must be called although the store is unchanged."""
+        return self.is_reading or self._has_alarms
+
+    def look(
+        self,
+        snapshot: LmdbReader,
+        now_s: int,
+        keys: Mapping[str, bytes],
+        private: Container[WireName] = (),
+    ) -> None:
+        """Take the next step of the check. *now_s* is Unix time, *keys* are the cluster keys, and
+        *private* the private zones."""
+        state = snapshot.revision(), tuple(keys), private
+        if self._zone_key is None and state != self._state:
+            self._state, self._zone_key = state, b""
+            self._unseen = {*self._checked, *self._wrong_ds}
+        if self._zone_key is not None:
+            self._list_zones(snapshot, self._zone_key, keys, private)
+        rows_left = ROWS_PER_LOOK
+        while self._reading and rows_left > 0:
+            rows_left -= self._read_names(snapshot, now_s, keys, rows_left)
+        if self.is_starting and self._zone_key is None:
+            self.is_starting = not self._reading.keys() <= self._checked.keys()
+        if self._are_alarms_outdated(now_s):
+            self._update_alarms(now_s)
+
+    def _are_alarms_outdated(self, now_s: int) -> bool:
+        if self._is_changed and not self.is_reading:
+            return True
+        is_due = self.period is not None and is_alarming(self.period, now_s)
+        is_old = abs(now_s - self._updated_s) >= UPDATE_S
+        return is_old and (self._is_changed or self._has_alarms or is_due)
+
+    def _list_zones(
+        self, snapshot: LmdbReader, start: bytes, keys: Mapping[str, bytes],
+        private: Container[WireName],
+    ) -> None:  # fmt: skip
+        """Check the DS records of the next zones, and queue those that have changed."""
+        rows = list(islice(snapshot.rows_of("zones", start), ROWS_PER_LOOK))
+        for key, value in rows:
+            apex, header = layout.parse_zone_key(key), layout.parse_zone(value)
+            node = snapshot.node(header.zone_id, apex) or {}
+            self._unseen.discard(apex)
+            if breaks_hosted_ds(snapshot, apex, node, private):
+                self._wrong_ds[apex] = describe_wrong_ds(apex, node)
+                self._is_changed = True
+            elif self._wrong_ds.pop(apex, None):
+                self._is_changed = True
+            if is_signed(node):
+                self._queue(snapshot, apex, header, keys)
+            elif self._checked.pop(apex, None):
+                self._is_changed = True
+        self._zone_key = rows[-1][0] + b"\0" if len(rows) == ROWS_PER_LOOK else None
+        if self._zone_key is None:
+            for apex in self._unseen:
+                self._wrong_ds.pop(apex, None)
+                self._checked.pop(apex, None)
+                self._is_changed = True
+
+    def _queue(
+        self, snapshot: LmdbReader, apex: WireName, header: ZoneHeader, keys: Mapping[str, bytes]
+    ) -> None:
+        """Have the zone read, unless its current version is known or it is being read."""
+        version = header.digest, snapshot.secret(secret_name(apex)), tuple(keys)
+        known = self._checked.get(apex)
+        if apex not in self._reading and (known is None or known.version != version):
+            self._reading[apex] = _Checked(version, _row_ids(header))
+
+    def _read_names(
+        self, snapshot: LmdbReader, now_s: int, keys: Mapping[str, bytes], rows_max: int
+    ) -> int:
+        """Read up to *rows_max* names of the first queued zone, and return the cost in rows. A zone
+        that is not finished goes to the end of the queue, so that it does not delay the others."""
+        apex = next(iter(self._reading))
+        checked, header = self._reading.pop(apex), snapshot.zone(apex)
+        apex_node = None if header is None else snapshot.node(header.zone_id, apex)
+        if header is None or apex_node is None or not is_signed(apex_node):
+            return 1
+        if checked.unread[0] not in _row_ids(header):
+            self._queue(snapshot, apex, header, keys)  # The zone was replaced.
+            return 1
+        published = key_names(apex_node)
+        rows = list(islice(snapshot.walk(checked.unread[0], checked.after), rows_max))
+        for owner, node in rows:
+            checked.period = overlap(checked.period, period_of(node, now_s))
+            checked.fault = checked.fault or check_signers(owner, node, published)
+        if len(rows) == rows_max:
+            checked.after = rows[-1][0]
+        else:
+            checked.unread, checked.after = checked.unread[1:], None
+        if checked.unread:
+            self._reading[apex] = checked
+            return len(rows) + 1
+        checked.is_ours = is_ours(snapshot, apex, header, keys)
+        checked.fault = check_apex(snapshot, apex, header, keys) or checked.fault
+        self._checked[apex], self._is_changed = checked, True
+        if checked.is_ours and checked.period and is_alarming(checked.period, now_s):
+            self.found_outdated.emit(apex)
+        self._queue(snapshot, apex, header, keys)  # It may have changed while it was read.
+        return len(rows) + APEX_ROWS
+
+    def _update_alarms(self, now_s: int) -> None:
+        self._is_changed, self._updated_s = False, now_s
+        self.period = reduce(overlap, (each.period for each in self._checked.values()), None)
+        dated = {
+            apex: each.period
+            for apex, each in self._checked.items()
+            if each.period and (each.fault or is_alarming(each.period, now_s))
+        }
+        by_urgency = sorted(dated, key=lambda apex: (dated[apex].expiration_s, apex))
+        apexes = list(dict.fromkeys((*self._wrong_ds, *by_urgency)))
+        texts: dict[Subject, str] = {
+            INVALID.about(name_text(apex)): self._describe(apex, now_s)
+            for apex in apexes[:NAMED_MAX]
+        }
+        self._alarms.replace(INVALID, texts)
+        self._alarms.note(MORE_INVALID, _describe_rest(len(apexes) - NAMED_MAX))
+        self._has_alarms = bool(texts)
+
+    def _describe(self, apex: WireName, now_s: int) -> str:
+        checked = self._checked.get(apex)
+        if checked is not None and checked.fault:
+            return describe_fault(apex, checked.fault, is_ours=checked.is_ours)
+        if apex in self._wrong_ds:
+            return self._wrong_ds[apex]
+        assert checked is not None and checked.period is not None
+        return describe_period(apex, checked.period, now_s, is_ours=checked.is_ours)
+
+
+def _row_ids(header: ZoneHeader) -> list[int]:
+    return [header.zone_id, *(overlay.published_id for overlay in header.overlays)]
+
+
+def _describe_rest(count: int) -> str:
+    if count <= 0:
+        return ""
+    what = f"{count} more zones don't validate, or have signatures that expire within 3 days."
+    return AlarmText(f"SIGNATURES END: {what}", what)
+
+
+class ValidityCheck:
+    """The background task that runs a `ValidityWatch` on this node's store."""
+
+    def __init__(self, api: NodeApi, member: LocalMember):
+        self._api, self._member = api, member
+        self.watch = ValidityWatch(api.alarms)
+
+    def first_expiry_ms(self) -> int | None:
+        """Return when the first signature in this node's store expires, if any is known."""
+        period = self.watch.period
+        return None if period is None else period.expiration_s * 1000
+
+    @task("watching signatures", interval_s=1.0, has_work=lambda self: self.watch.has_work)
+    def look(self) -> bool:
+        """Continue the check. After a start, there is no pause until all zones have been read."""
+        if self._member.machine is None:
+            return False
+        store = self._api.store
+        with store.snapshot() as snapshot:
+            private = find_visibility(snapshot, self._api.settings).private
+            self.watch.look(snapshot, store.signing_time().s, store.keys(), private)
+        return self.watch.is_starting

@@ -1,0 +1,172 @@
+"""The faults that the running check finds in zones with stored keys, and the way to repair them."""
+
+import asyncio
+from contextlib import closing
+
+import pytest
+
+from dns_node.cluster.operations.zones import PutSigned
+from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.features.dnssec import signing_plans
+from dns_node.features.dnssec.validity_watch import ValidityCheck
+from dns_node.service.changes.zone_signing import next_soa, open_keys, sign_nodes
+from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.wire.names import parse_name
+from dns_node.wire.rdata import rdata_text
+from dns_node.wire.rrtypes import DNSKEY, DS, SOA, A
+from dns_node.wire.soa import with_serial
+from tests.cluster.operations.commands import add
+from tests.convergence.signatures import find_faults
+from tests.features.views.test_overlays import WWW, check_published, office
+from tests.service.background import run_tasks
+from tests.service.overlay_node import APEX, ZONE, OverlayNode, put_pool
+from tests.service.signed_node import DAY_S
+
+pytestmark = pytest.mark.usefixtures("forked_signers")
+
+WRONG_DS = f"12345 13 2 {'ab' * 32}"
+
+
+@pytest.fixture
+def node(tmp_path, monkeypatch):
+    """A node with a zone that has a KSK and a ZSK, and has long been signed."""
+    with closing(OverlayNode(tmp_path, monkeypatch)) as made:
+        made.make(add(f"{WWW} A 192.0.2.1"), add(f"mail.{ZONE} A 192.0.2.9"))
+        made.do(f"DNSSEC {ZONE} on separate")
+        made.wait(DAY_S)
+        yield made
+
+
+def alarms(node):
+    """Return the subjects of the node's alarms after a check of all zones."""
+    run_tasks(node, ValidityCheck)
+    return list(node.alarms.by_subject())
+
+
+def write(node, nodes):
+    """Put signed *nodes* into the zone as they are, with a new SOA record."""
+    with node.store.snapshot() as snapshot:
+        zone_id, keys = snapshot.zone(APEX).zone_id, open_keys(snapshot, APEX, node.store.keys())
+        apex = {**snapshot.node(zone_id, APEX)}
+        apex[SOA] = next_soa(apex[SOA])
+        signed = sign_nodes(snapshot, APEX, zone_id, keys, {APEX: apex}, node.store.signing_time())
+    soa = next(rrset for rrset in dict(signed.nodes)[APEX] if rrset.rrtype == SOA)
+    put = PutSigned.of(APEX, {**nodes, APEX: {**nodes[APEX], SOA: soa}})
+    assert asyncio.run(node.apply(put)).changed
+
+
+def signatures(node):
+    """Return all signatures of the zone, its views and its pools."""
+    with node.store.snapshot() as snapshot:
+        header = snapshot.zone(APEX)
+        ids = header.zone_id, *(each.published_id for each in header.overlays)
+        nodes = [each for zone_id in ids for _, each in snapshot.walk(zone_id)]
+    return {one for each in nodes for rrset in each.values() for one in rrset.signatures}
+
+
+def roll_zsk(node):
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    for _ in range(3):
+        node.wait(DAY_S // 4)
+
+
+@pytest.mark.parametrize("is_large", [False, True])
+@pytest.mark.parametrize("order", ["resign", "on force"])
+def test_all_signatures_are_replaced_and_a_rollover_goes_on(node, monkeypatch, order, is_large):
+    node.make(put_pool(WWW, {"address": "192.0.2.1"}), office(add(f"x.{ZONE} A 10.0.0.7")))
+    node.do(f"DNSSEC {ZONE} roll")
+    if is_large:
+        monkeypatch.setattr(signing_plans, "SIGNED_AT_ONCE", 0)
+    before, state = signatures(node), node.state(ZONE)
+    node.do(f"DNSSEC {ZONE} {order}")
+    after = signatures(node)
+    assert before.isdisjoint(after) and len(after) == len(before) and node.state(ZONE) == state
+    check_published(node)
+    assert alarms(node) == []
+
+
+@pytest.mark.parametrize("damage", ["keys", "signer", "apex"])
+def test_a_damaged_zone_has_an_alarm_until_it_is_signed_afresh(node, damage):
+    old, owner = node.nodes(ZONE), parse_name(WWW)
+    roll_zsk(node)
+    now = node.nodes(ZONE)
+    keys = now[APEX][DNSKEY]
+    match damage:
+        case "keys":
+            write(node, {APEX: old[APEX]})
+        case "signer":
+            write(node, {APEX: now[APEX], owner: {**now[owner], A: old[owner][A]}})
+        case "apex":
+            stale = keys.with_signatures(old[APEX][DNSKEY].signatures)
+            write(node, {APEX: {**now[APEX], DNSKEY: stale}})
+    assert alarms(node) == [f"signatures {ZONE}."]
+    node.do(f"DNSSEC {ZONE} resign")
+    assert alarms(node) == [] and node.rdatas(ZONE, "DNSKEY") == keys.rdatas
+    assert not any(find_faults(APEX, node.nodes(ZONE), node.now_s))
+
+
+def test_an_unsigned_zone_gets_its_former_keys(node):
+    keys = node.rdatas(ZONE, "DNSKEY")
+    node.do(f"DNSSEC {ZONE} off force", f"DNSSEC {ZONE} resign")
+    assert node.rdatas(ZONE, "DNSKEY") == keys
+
+
+def test_the_keys_of_another_signer_are_replaced_only_by_force(node):
+    foreign = node.nodes(ZONE)
+    node.do(f"DNSSEC {ZONE} off force", f"DNSSEC {ZONE} on ED25519")
+    keys = node.rdatas(ZONE, "DNSKEY")
+    foreign[APEX][SOA] = with_serial(foreign[APEX][SOA], 2_200_000_000).with_signatures(
+        foreign[APEX][SOA].signatures
+    )
+    node.load(ZONE, foreign)
+    assert alarms(node) == [] and node.say(f"DNSSEC {ZONE} resign").exit_status == 1
+    node.do(f"DNSSEC {ZONE} resign force")
+    assert node.rdatas(ZONE, "DNSKEY") == keys
+
+
+@pytest.fixture
+def child(node):
+    """The name of a signed zone that the node's zone delegates by hand, with a DS record."""
+    name = f"sub.{ZONE}"
+    node.do(f"ADD: {name} NS ns.example.net.")
+    node.load(name, {parse_name(name): without_signing(node.nodes(ZONE)[APEX])}, "new")
+    node.do(f"DNSSEC {name} on")
+    node.wait(DAY_S)
+    node.do(f"ADD: zone={ZONE} {name} DS {rdata_text(DS, node.rdatas(name, 'CDS')[0])}")
+    return name
+
+
+@pytest.mark.parametrize(
+    "line", ["DNSSEC {} off force", f"REPLACE: zone={ZONE} {{}} DS {WRONG_DS}"]
+)
+def test_a_ds_record_in_a_parent_zone_here_must_fit(node, child, line):
+    assert alarms(node) == []
+    node.do(line.format(child))
+    assert alarms(node) == [f"signatures {child}."]
+    node.do(f"REMOVE: zone={ZONE} {child} DS")
+    assert alarms(node) == []
+
+
+def test_a_ds_record_that_was_seen_at_the_parent_must_fit(node):
+    node.do(f"DNSSEC {ZONE} roll")
+    wrong = frozenset([bytes.fromhex("30390d02" + "ab" * 32)])
+    node.parents[ZONE] = ParentDs(wrong, wrong, 3600)
+    for _ in range(3):
+        node.wait(DAY_S // 4)
+    assert alarms(node) == [f"rollover {ZONE}."]
+    node.publish_ds(ZONE)
+    node.wait(60)
+    assert alarms(node) == []
+
+
+def test_the_old_ds_record_is_named_while_the_parent_has_both(node):
+    (old,) = node.rdatas(ZONE, "CDS")
+    node.do(f"DNSSEC {ZONE} roll")
+    node.publish_ds(ZONE)
+    for _ in range(3):
+        node.wait(DAY_S // 4)
+    assert rdata_text(DS, old) not in node.do(f"DNSSEC {ZONE}")[2]
+    both = frozenset([old, *node.rdatas(ZONE, "CDS")])
+    node.parents[ZONE] = ParentDs(both, both, 3600)
+    node.wait(60)
+    assert rdata_text(DS, old) in node.do(f"DNSSEC {ZONE}")[2]

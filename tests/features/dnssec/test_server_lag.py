@@ -1,0 +1,112 @@
+"""A key step waits for the secondary servers that are known to be behind."""
+
+from contextlib import closing
+
+import pytest
+
+from dns_node.features.transfers.processes.exchange_control import SerialsFound, ServerSerial
+from dns_node.features.transfers.secondary_serials import SecondarySerials
+from dns_node.wire.soa import soa_serial
+from tests.service.signed_node import DAY_S, HOUR_S, SignedNode
+
+ZONE, SERVER = "z.example", "192.0.2.53:53"
+
+
+class NodeWithSecondary(SignedNode):
+    """A node whose secondary server is up to date, unless a test sets its `answer`."""
+
+    def __init__(self, folder, monkeypatch):
+        super().__init__(folder, monkeypatch)
+        self.answer = None
+        self._serials = self.features.get(SecondarySerials)
+        self._serials.is_in_use = True
+        self._serials.asking.add_listener(self._reply)
+
+    def _reply(self, asked):
+        answer = self.answer or self.current()
+        self._serials.take(SerialsFound(asked.number, [[answer] for _ in asked.apexes]))
+
+    def current(self, **more):
+        """Return the answer of a server that has the zone as it is now."""
+        return ServerSerial(SERVER, soa_serial(self.rdatas(ZONE, "SOA")[0]), **more)
+
+    def count_keys(self):
+        """Return the number of DNSKEY records."""
+        return len(self.rdatas(ZONE, "DNSKEY"))
+
+
+@pytest.fixture
+def node(tmp_path, monkeypatch):
+    """A node with a zone that has a KSK and a ZSK, and has long been signed."""
+    with closing(NodeWithSecondary(tmp_path, monkeypatch)) as made:
+        made.do(f"ADD: www.{ZONE} {DAY_S} A 192.0.2.1", f"DNSSEC {ZONE} on separate")
+        made.wait(2 * DAY_S)
+        yield made
+
+
+@pytest.mark.parametrize("is_listed", [True, False])
+def test_the_wait_begins_when_the_last_server_has_the_step(node, is_listed):
+    node.answer = node.current(is_listed=is_listed)
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    for _ in range(3):
+        node.wait(DAY_S)
+    assert node.count_keys() == 2
+    assert SERVER in node.alarms.by_subject()[f"rollover {ZONE}."]
+    assert SERVER in node.do(f"DNSSEC {ZONE}")[2]
+    node.answer = None
+    node.wait(60)
+    node.wait(DAY_S)
+    assert node.count_keys() == 2 and not node.alarms.texts()
+    node.wait(HOUR_S)
+    assert node.count_keys() == 3
+
+
+def test_a_new_leader_waits_too(node):
+    node.answer = node.current()
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    node.now_s += 2 * DAY_S
+    node.restart_tasks()
+    node.wait()
+    assert node.count_keys() == 2
+
+
+@pytest.mark.parametrize(
+    ("answer", "keys"),
+    [
+        (ServerSerial(SERVER, None), 2),
+        (ServerSerial(SERVER, None, is_refused=True), 3),
+        (ServerSerial(SERVER, None, is_listed=False), 3),
+    ],
+)
+def test_a_server_without_a_serial_counts_only_if_it_is_listed_and_silent(node, answer, keys):
+    node.answer = answer
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    node.wait(2 * DAY_S)
+    assert node.count_keys() == keys
+
+
+def test_a_server_that_is_always_one_change_behind_does_not_stop_a_rollover(node):
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    for number in range(3):
+        node.answer = node.current()
+        node.do(f"ADD: n{number}.{ZONE} 60 A 192.0.2.2")
+        node.wait(2 * DAY_S if not number else 5)
+    assert node.count_keys() == 3
+
+
+def test_a_manual_step_needs_force_while_a_server_is_behind(node):
+    node.answer = node.current()
+    node.do(f"DNSSEC {ZONE} manual", f"DNSSEC {ZONE} roll zsk")
+    node.wait(2 * DAY_S)
+    refused = node.say(f"DNSSEC {ZONE} step")
+    assert refused.exit_status == 1 and SERVER in " ".join(refused.lines)
+    node.do(f"DNSSEC {ZONE} step force")
+    assert node.count_keys() == 3
+
+
+def test_no_ds_record_is_asked_for_while_a_server_has_the_unsigned_zone(node):
+    node.do(f"DNSSEC {ZONE} off force")
+    node.answer = node.current()
+    node.do(f"DNSSEC {ZONE} on")
+    node.wait(2 * DAY_S)
+    assert not node.rdatas(ZONE, "CDS")
