@@ -61,6 +61,11 @@ def restore_commands(launch: Launch, backup: Path) -> Restoring:
     )
 
 
+def recover_command(launch: Launch) -> str:
+    """Return the command that says how to make a new cluster from this node's store."""
+    return f"{_program()} recover --force-new-cluster {_node_options(launch)}"
+
+
 def ctl_command(launch: Launch, line: str) -> str:
     """Return the command that runs the console *line* on this node."""
     return f"{_program()} ctl --data-dir {quote(launch.node.data_dir)} {line}"

@@ -32,7 +32,9 @@ def test_the_loss_of_the_majority_is_logged_once_and_status_says_what_to_do(
     eventually(lambda: cluster.say(0, "STATUS").lines[0].startswith("NO MAJORITY"), 10, "an alarm")
     answer = cluster.say(0, "STATUS")
     assert answer.status == 1
-    assert answer.lines[0] == (
+    facts, _, command = answer.lines[0].partition(" If the majority is lost for good")
+    assert "recover --force-new-cluster -n 0" in command
+    assert facts == (
         "NO MAJORITY: 1 of 3 voters is connected. No changes are accepted; DNS is answered from "
         "this node's store. Start node 1 and node 2, or repair the network."
     )

@@ -9,6 +9,8 @@ from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.log_compaction import LIVE_S
 from dns_node.cluster.replication.status import NEAR_ENTRIES
+from dns_node.config.launch import Arguments, Launch
+from dns_node.config.load import parse_settings
 from dns_node.features.members.health import LOOK_S, HealthMonitor
 from dns_node.features.members.health_rules import LAG
 from dns_node.processes.node.startup import Startup
@@ -49,8 +51,14 @@ def watch(cluster, node):
     host, alarms = cluster.hosts[node], Alarms()
     members = SimpleNamespace(is_removed=False)
     member = SimpleNamespace(replica=host.replica, members=members, missing=dict)
+    settings = parse_settings(
+        {"nodes": {node: {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}},
+        base_dir="/",
+    )
+    api = SimpleNamespace(launch=Launch(settings, settings.node(node), None, Arguments()))
+    signatures = SimpleNamespace(first_expiry_ms=lambda: None)
     return alarms, HealthMonitor(
-        host.reactor, member, alarms, Features(()), SimpleNamespace(alarm="")
+        host.reactor, member, alarms, Features(()), SimpleNamespace(alarm=""), api, signatures
     )
 
 

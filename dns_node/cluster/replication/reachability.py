@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass
 
+WAY_OUT = "If the majority is lost for good, dns-node recover makes a new cluster from this node."
+
 
 @dataclass(frozen=True, slots=True)
 class Reachability:
@@ -29,7 +31,7 @@ class Reachability:
         hint = "Try again."
         if not self.has_majority:
             nodes = " and node ".join(self.missing)
-            hint = f"Start node {nodes}, or repair the network, then try again."
+            hint = f"Start node {nodes}, or repair the network, then try again. {WAY_OUT}"
             if not refusal:
                 return f"no majority: {count}.", hint
         if leader is None:

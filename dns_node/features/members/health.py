@@ -2,12 +2,14 @@
 
 import logging
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any, Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.replication.status import ReplicaStatus
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
+from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.features.members.health_rules import (
     LAG,
     Arrivals,
@@ -33,7 +35,9 @@ from dns_node.service.alarms import (
 )
 from dns_node.service.features import Features
 from dns_node.service.lifecycle import NodeEvent, on
+from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+from dns_node.service.shell_commands import recover_command
 from dns_node.service.status import describe_lag
 
 REPLICATION: Final = AlarmKind(
@@ -97,9 +101,12 @@ class HealthMonitor:
         alarms: Alarms,
         features: Features,
         disk: DiskReserve,
+        api: NodeApi,
+        signatures: ValidityCheck,
     ):
         self._reactor, self._member = reactor, member
         self._alarms, self._checks, self._disk = alarms, AlarmChecks(features), disk
+        self._api, self._signatures = api, signatures
         self._rules = HealthRules()
         self._arrivals = Arrivals()
         self._is_voter = False
@@ -172,7 +179,7 @@ class HealthMonitor:
 
     def _cluster_state(self, status: ReplicaStatus) -> ClusterState:
         replica = self._member.replica
-        return ClusterState(
+        state = ClusterState(
             replica.node,
             status.voters,
             status.reachable,
@@ -181,6 +188,10 @@ class HealthMonitor:
             self._member.missing(),
             frozenset(filter(replica.permissions.last_seen, replica.members)),
         )
+        if state.has_majority:
+            return state
+        expiry_ms, recover = self._signatures.first_expiry_ms(), recover_command(self._api.launch)
+        return replace(state, expiry_ms=expiry_ms, recover=recover)
 
     @alarm_check()
     def problems(self) -> dict[Subject, str]:

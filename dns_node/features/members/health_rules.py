@@ -12,6 +12,7 @@ from dns_node.cluster.members.membership import FOLLOWING
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.messages import Hint
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency
+from dns_node.service.signing.zone_keys import time_text
 
 MAJORITY: Final = AlarmKind(
     "majority", place=Place("cluster"), urgency=Urgency.NO_CHANGES, delay_s=2.0
@@ -43,7 +44,8 @@ class ClusterState:
     *voters* is the number of voters and *reachable* the number that are connected. *leader* is None
     if no leader has a majority. *members* maps node ids to roles, and *missing* maps each
     disconnected member to the addresses being tried. *seen* has the members that have been
-    connected since this node started, however briefly.
+    connected since this node started, however briefly. *expiry_ms* is when the first signature in
+    the store expires, and *recover* the shell command that makes a new cluster from this node.
     """
 
     node: str
@@ -53,6 +55,8 @@ class ClusterState:
     members: Mapping[str, str] = field(default_factory=dict)
     missing: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     seen: frozenset[str] = frozenset()
+    expiry_ms: int | None = None
+    recover: str = "dns-node recover --force-new-cluster"
 
     @property
     def has_majority(self) -> bool:
@@ -119,16 +123,7 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
     """Return the current problems by subject, each with its effect and a hint; empty if healthy."""
     found: dict[Subject, str] = {}
     if not state.has_majority:
-        voters = [node for node in state.missing if state.members.get(node) not in FOLLOWING]
-        facts = f"{state.count}. No changes are accepted; {ANSWERS}"
-        if voters:
-            hint = f"Start node {' and node '.join(voters)}, or repair the network."
-            found[MAJORITY] = AlarmText.labelled("NO MAJORITY", f"{facts} {hint}")
-        else:  # Their connections have not ended yet.
-            facts += " The other voters or the network are not responding"
-            found[MAJORITY] = AlarmText(
-                f"NO MAJORITY: {facts}: see MEMBER list.", f"No majority: {facts}"
-            )
+        found[MAJORITY] = _describe_minority(state)
     elif state.leader is None:
         found[LEADER] = AlarmText.of(
             Hint("NO LEADER", page="No leader"),
@@ -153,6 +148,26 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
             text += f"No changes are accepted: {state.count}."
         found[MEMBER.about(node)] = text
     return found
+
+
+def _describe_minority(state: ClusterState) -> AlarmText:
+    voters = [node for node in state.missing if state.members.get(node) not in FOLLOWING]
+    cause: str | Hint = f"Start node {' and node '.join(voters)}, or repair the network."
+    if not voters:  # Their connections have not ended yet.
+        silent = "The other voters or the network are not responding"
+        cause = Hint(f"{silent}: see MEMBER list.", page=f"{silent}.")
+    expiry = ""
+    if state.expiry_ms is not None:
+        expiry = (
+            " No signatures are renewed, and signed zones stop validating when theirs expire: the "
+            f"first at {time_text(state.expiry_ms)}."
+        )
+    facts = f"{state.count}. No changes are accepted; {ANSWERS} "
+    way_out = f" If the majority is lost for good, stop this node and run: {state.recover}"
+    if state.members.get(state.node) in FOLLOWING:  # It lacks the keys of the voters.
+        way_out = " If the majority is lost for good, run dns-node recover on a voter."
+    label = Hint("NO MAJORITY", page="No majority")
+    return AlarmText.of(label, ": ", facts, cause, expiry, way_out)
 
 
 def is_remote(subject: Subject) -> bool:

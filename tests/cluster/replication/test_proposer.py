@@ -25,7 +25,7 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.staging import RunStaged, StageSlice
 from dns_node.cluster.replication import fair_queue, proposer
 from dns_node.cluster.replication.proposer import COMMAND_OCTETS_MAX, Forward, Refusal
-from dns_node.cluster.replication.reachability import Reachability
+from dns_node.cluster.replication.reachability import WAY_OUT, Reachability
 from dns_node.cluster.replication.staging import slice_command
 from dns_node.wire.names import end_of_name
 from tests.cluster.replication.store_queries import PLAIN_STORE
@@ -116,7 +116,7 @@ def test_a_follower_forwards_and_hands_on_to_the_next_leader(desk):
     assert answers == [Applied(1, True)]
 
 
-START = "Start node 1 and node 2, or repair the network, then try again."
+START = f"Start node 1 and node 2, or repair the network, then try again. {WAY_OUT}"
 
 
 def test_without_a_leader_the_change_is_certainly_not_made(desk):

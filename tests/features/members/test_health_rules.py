@@ -58,9 +58,23 @@ def test_a_lost_majority_is_said_with_what_it_means_for_changes_and_answers():
     found = find_conditions(state)
     assert found["majority"] == (
         "NO MAJORITY: 1 of 3 voters is connected. No changes are accepted; DNS is answered from "
-        "this node's store. Start node 1 and node 2, or repair the network."
+        "this node's store. Start node 1 and node 2, or repair the network. If the majority is "
+        "lost for good, stop this node and run: dns-node recover --force-new-cluster"
     )
     assert found.keys() == {"majority", "member 1", "member 2", "member e"}
+
+
+def test_a_lost_majority_gives_the_first_expiry_and_the_way_out_also_on_the_page():
+    state = replace(WELL, reachable=1, leader=None, expiry_ms=1_800_000_000_000, recover="RECOVER")
+    alarm = find_conditions(state)["majority"]
+    for text in (alarm, alarm.summary):
+        assert "2027-01-15 08:00" in text and "RECOVER" in text
+
+
+def test_a_node_without_the_keys_of_the_voters_is_not_offered_for_recovery():
+    members = {**WELL.members, WELL.node: "edge"}
+    state = replace(WELL, reachable=1, leader=None, members=members, recover="RECOVER")
+    assert "RECOVER" not in find_conditions(state)["majority"]
 
 
 def test_voters_that_hang_are_not_asked_to_be_started():
