@@ -12,6 +12,7 @@ from dns_node.config.shared_settings import in_force
 from dns_node.config.stored_views import renamed_views
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Hint
 from dns_node.dns.answer.visibility import ZoneVisibility, effective_visibility
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
@@ -80,7 +81,9 @@ def check_view(
 def unknown_view(view_name: str) -> Problem:
     """Return the problem that a view does not exist. It does not list the other views, because not
     every account may know them."""
-    return Problem("", f"there is no view {view_name[:80]}.", "The setting views defines them.")
+    name = view_name[:80]
+    hint = Hint(f"VIEW add {name} NETWORK creates it, and VIEW list shows the views.")
+    return Problem("", f"there is no view {name}.", hint)
 
 
 async def list_views(snapshot: StoreSnapshot, settings: Settings) -> list[ViewSummary]:

@@ -75,7 +75,7 @@ def explain(
     settings, reader = resolving.answering.settings, resolving.answering.reader
     view_name = request.view
     if view_name is not None and settings.views.section(view_name) is None:
-        answer({"error": f"there is no view {view_name[:63]!r}; the setting views defines them"})
+        answer({"error": f"there is no view {view_name[:63]!r}"})
         return
     if reader is None:
         answer({"error": "this node has no store yet"})
