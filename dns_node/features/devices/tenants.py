@@ -17,7 +17,7 @@ from dns_node.wire.names import ancestors, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, PTR, A
 
-_LOCAL_ZONES: Final = frozenset(("home.arpa", "internal", "lan", "home", "local", "localdomain"))
+LOCAL_ZONES: Final = frozenset(("home.arpa", "internal", "lan", "home", "local", "localdomain"))
 """Zones that exist to name the hosts of the local network, so that all their records count."""
 
 
@@ -32,7 +32,7 @@ class Tenants:
     def is_trusted(self, apex: WireName, owner: WireName, address: str) -> bool:
         """Return whether *owner* in the zone at *apex* may name the client with *address*."""
         zone, parsed = plain(apex), ip_address(address)
-        if zone in _LOCAL_ZONES:
+        if zone in LOCAL_ZONES:
             return True
         if zone not in self._by_zone:
             in_zone = Need("update", zone)

@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.messages import warning_line
+from dns_node.features.devices.tenants import LOCAL_ZONES
 from dns_node.service.actions.arguments import find_similar_zone
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.changes.answer import Done
@@ -15,17 +16,27 @@ from dns_node.wire.rrset import WireName
 
 
 def warn_of_mistyped_zone(call: Call, answer: Done, owner: WireName) -> Iterator[str]:
-    """Yield a warning if adding a record at *owner* has created such a zone."""
+    """Yield a warning if adding a record at *owner* has created such a zone, or a note if the
+    new zone looks like the name of one machine in a local network."""
     # The creation of a zone always leaves a note.
     if not (answer.has_changed and answer.notes and call.read_filter().may_read_all):
         return
     with suppress(StoreError), call.api.store.snapshot() as snapshot:
         row = next(iter(snapshot.rows_of("history", compose_u64(answer.revision))), None)
         for zone in parse_history(row[1]).zones if row else ():
-            if not zone.zone_id_before and (meant := _find_meant(snapshot, zone.apex, owner)):
+            if zone.zone_id_before:
+                continue
+            name = name_text(owner).removesuffix(".")
+            if meant := _find_meant(snapshot, zone.apex, owner):
                 yield warning_line(
                     f"the zone {name_text(zone.apex)} is new. If you meant {meant}, write UNDO "
                     f"{answer.revision}"
+                )
+            elif zone.apex == owner and name.partition(".")[2] in LOCAL_ZONES:
+                yield (
+                    f"note: {name} is now a zone of its own. A machine in your network needs no "
+                    f"zone and no name server: write UNDO {answer.revision}, then LOCAL add {name} "
+                    "ADDRESS"
                 )
 
 
