@@ -4,6 +4,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
+from dns_node.config.shared_settings import in_force
+from dns_node.config.views_section import all_block_lists
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.edits import is_same_list
@@ -16,9 +18,11 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.messages import ChangeOptions
 from dns_node.service.actions.options import NAMES
-from dns_node.service.actions.replies import REFUSED, VerbReply
+from dns_node.service.actions.replies import REFUSED, Detail, VerbReply, reply_to
+from dns_node.service.actions.results import options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.changes.answer import Answer, Done
 
 LIST: Final = Verb(
     "LIST",
@@ -152,6 +156,16 @@ def switch_lists(
     )
 
 
+def _render_update(answer: Answer, call: Call) -> VerbReply:
+    reply = reply_to(answer, "LIST update", options_of(call))
+    with call.api.store.snapshot() as snapshot:
+        settings = in_force(call.api.settings, dict(snapshot.settings()))
+    if not isinstance(answer, Done) or all_block_lists(settings.recursion, settings.views):
+        return reply
+    note = Detail("note: there are no block lists yet; LIST catalog shows some to add")
+    return VerbReply((*reply.lines[:-1], note, reply.lines[-1]))
+
+
 @form(POLICY, "update", writes=NAMES)
 @form(
     LIST,
@@ -162,7 +176,7 @@ def switch_lists(
 )
 def check_lists(list_: Sequence[arguments.UsedList] = ()) -> Invocation:
     if not list_:
-        return Invocation(update_lists)
+        return Invocation(update_lists, render=_render_update)
     wanted = requests.ListUpdate([*list_])
     return Invocation(controls.update_some_lists, query=ChangeOptions(), body=wanted)
 
