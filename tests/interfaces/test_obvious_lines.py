@@ -5,6 +5,7 @@ import os
 import pytest
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.interfaces.console.conversation import Terminal
 from dns_node.interfaces.console.ctl_words import with_options
 from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.json_session import JsonSession
@@ -37,6 +38,9 @@ SYNONYMS = {
     "rollback": "ABORT",
     "rndc reload": "RELOAD",
     "who is leader": "STATUS",
+    "show mx a.example": "SHOW a.example MX",
+    "dig MX a.example": "WHY a.example MX",
+    "ADD ZONE: a.example": "ZONE add a.example",
     "rollover example.com zsk": "DNSSEC example.com roll zsk",
     "disable blocking for 5m": "BLOCKING pause for 5m",
 }
@@ -203,3 +207,48 @@ def test_the_summary_numbers_the_failed_lines_and_repeats_no_secret():
     assert "2: bad" in first and "203" in second and "hunter2" not in second
     failed.note("bad", has_failed=True)
     assert failed.take_summary() == []
+
+
+@pytest.mark.parametrize(("line", "right", "wrong"), [
+    ("create token for alice", "HELP ACCOUNT", "record type"),
+    ("add forwarder 192.0.2.53", "recursion.upstreams", "forwarder A"),
+    ("remove a.example from blocklist", "HELP LIST", "record type"),
+    ("add ptr 192.0.2.1 a.example", "1.2.0.192.in-addr.arpa PTR a.example", "ptr A"),
+    ("list backups", "dns-node backup", "catalog"),
+    ("SET: owner alice", "HELP KV", "zone_dir"),
+    ("GET: owner", "KV get owner", "Did you mean"),
+    ("DEL: owner", "HELP KV", "owner ANY"),
+    ("VIEW: internal 10.0.0.0/8", "VIEW add internal 10.0.0.0/8", "OK"),
+    ("DEVICE block 192.0.2.5", "HELP DEVICE", "add block"),
+    ("ADD: a.example A 192.0.2.1 view=internal", "VIEW add internal", "setting"),
+    ("how do I add a user", "HELP ACCOUNT", "SHOW"),
+    ("drain a.example 192.0.2.1", "POOL pause", "not a verb"),
+    ("recover", "dns-node recover --force-new-cluster", "dns-node restore"),
+    ("HELP recover", "--force-new-cluster", "dns-node restore"),
+    ("LIST update", "LIST catalog", "REFUSED"),
+])  # fmt: skip
+def test_a_line_about_another_feature_gets_a_pointer_to_it(console, line, right, wrong):
+    text = said(console, line)
+    assert right in text and wrong not in text
+
+
+def test_a_zone_for_one_local_machine_is_made_with_a_pointer_to_local_names(console):
+    assert "LOCAL add printer.lan" in said(console, "ADD: printer.lan A 192.0.2.51")
+    assert run(console, "ZONE show printer.lan") == [0]
+    assert "LOCAL" not in said(console, "ADD: www.office.lan A 192.0.2.52")
+
+
+def test_undo_says_what_it_has_brought_back(console):
+    made(console)
+    run(console, "ADD: www.example.com A 192.0.2.2", "REMOVE: www.example.com A 192.0.2.2")
+    assert "+ www.example.com. 60 IN A 192.0.2.2" in said(console, "UNDO")
+
+
+def test_only_a_terminal_gets_advice_on_the_next_step(node, console):
+    made(console)
+    terminal = session_at(node, terminal=Terminal(80, False))
+    assert "EXPORT example.com" in said(terminal, "SHOW example.com")
+    assert "EXPORT" not in said(console, "SHOW example.com")
+    assert "UNDO" not in said(terminal, "ZONE remove example.com dry-run")
+    assert "UNDO" in said(terminal, "ZONE remove example.com")
+    assert run(terminal, "UNDO", "SHOW www.example.com") == [0, 0]

@@ -213,9 +213,9 @@ def _wrong_order(verb: str, words: Sequence[Word]) -> InputError | None:
     ):
         return None
     if first.upper() in TYPE_NAMES:
-        return bad_line(
-            "the name comes before the type.", _suggest(verb, f"{second} {first} {rest}")
-        )
+        hint = _suggest(verb, f"{second} {first} {rest}")
+        example = f"For example: {verb} www.example.com A 192.0.2.1"
+        return bad_line("the name comes before the type.", hint or example)
     if not re.fullmatch(r"@|[\w*][\w.-]*", second):
         return None
     with suppress(ParseError):
@@ -231,6 +231,11 @@ def _wrong_order(verb: str, words: Sequence[Word]) -> InputError | None:
 def _missing_type(verb: str, owner: str, rest: str) -> InputError | None:
     """Return the error for a line without a type, such as ``www.example.com 192.0.2.1``, or
     None."""
+    if owner.upper() == "PTR" and (reverse := reverse_name(split_field(rest)[0])):
+        record = f"{reverse} PTR {split_field(rest)[1].strip()}"
+        return bad_line("the name comes before the type.", _suggest(verb, record))
+    if owner.upper() in TYPE_NAMES:
+        return None
     for field in rest.split()[:3]:
         if reverse_name(field):
             rrtype = "AAAA" if ":" in field else "A"

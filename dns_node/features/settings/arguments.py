@@ -62,7 +62,11 @@ def read_key(text: str) -> str:
         raise bad_line(f'"{name}" is not a setting.', f"Did you mean {' or '.join(meant[:3])}?")
     if hint := foreign_terms.HINTS.get(text.lower()):
         raise bad_line(f'"{text}" is not a setting.', hint)
-    if near := [each for each in get_close_matches(name[:80], known, 1) if each in FILE_KEYS]:
+    near = get_close_matches(name[:80], known, 1, 0.7)
+    if not near and "." not in name:
+        hint = "SETTINGS all lists them. For the key-value store, see HELP KV."
+        raise bad_line(f'"{name[:80]}" is not a setting.', hint)
+    if near and near[0] in FILE_KEYS:
         raise bad_line(f'"{name[:80]}" is not a setting.', f"Did you mean {near[0]}?")
     return find_setting(text).name
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import islice
 from typing import Any
 
 from msgspec import structs
@@ -13,12 +14,15 @@ from msgspec import structs
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.overlays import InView, uses_default_ttl
 from dns_node.cluster.operations.records import Add, Replace
+from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import LARGE_TEXT_MAX
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.history.verbs import undo
+from dns_node.features.history.wording import history_lines
+from dns_node.features.records.record_verbs import Show
 from dns_node.interfaces.console import help
 from dns_node.interfaces.console.conversation import Conversation, Transaction
 from dns_node.interfaces.console.history_file import may_hold_secret
@@ -36,6 +40,7 @@ from dns_node.service.actions.replies import (
     Detail,
     OkLine,
     VerbReply,
+    describe_replaced,
     fold_details,
     parse_error,
     refused,
@@ -46,6 +51,7 @@ from dns_node.service.actions.verb import Invocation
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.request import Edits, Undo
 from dns_node.service.slices import Slices
+from dns_node.wire.names import name_text
 
 LINE_SIZE_OCTETS_MAX = 64 * 1024
 LONG_LINE_OCTETS_MAX = LARGE_TEXT_MAX
@@ -57,6 +63,9 @@ LINES_AT_ONCE = 100
 """Number of reply lines that are formatted before the session may yield to the reactor."""
 _NO_TRANSACTION = "There is no transaction; BEGIN starts one."
 _HAS_FAILED = "The transaction has failed: end it with ABORT, and begin again."
+UNDO_LINES_MAX = 6
+"""Maximum number of lines with which UNDO describes its effect."""
+
 _log = logging.getLogger("dns_node.control")
 
 
@@ -222,20 +231,37 @@ class Session:
                 raise StoreError(" ".join(refusal.reasons))
             if self.talk.api.settings.default_ttl_s != default_ttl_s:
                 request = self._parse(line, arguments) or request
+        last_change = self.talk.undo_stack.last
         reply = await self._run(request)
         if self.talk.is_silent:
             return reply
         self.talk.reading = "" if may_hold_secret(request.reading) else request.reading
+        lines = list(reply.lines)
         if request.reading and self.talk.terminal is not None:
-            return structs.replace(reply, lines=(f"# {request.reading}", *reply.lines))
-        has_found_nothing = request.verb.name == "SHOW" and reply.exit_status != DONE
-        if (
-            has_found_nothing
-            and not request.reading
-            and (meant := self.table.other_meaning(line, arguments))
-        ):
-            return structs.replace(reply, lines=(*reply.lines, f"Did you mean: {meant}"))
-        return reply
+            lines.insert(0, f"# {request.reading}")
+        if request.verb.name == "SHOW" and reply.exit_status != DONE:
+            if not request.reading and (meant := self.table.other_meaning(line, arguments)):
+                lines.append(f"Did you mean: {meant}")
+            elif hint := self.table.hint_for_word(line, arguments):
+                lines.append(hint)
+        elif self.talk.terminal is not None and reply.exit_status == DONE:
+            is_undoable = self.talk.undo_stack.last not in (None, last_change)
+            lines = self._with_next_step(request, lines, is_undoable=is_undoable)
+        return structs.replace(reply, lines=tuple(lines))
+
+    def _with_next_step(
+        self, request: Request, lines: list[str], *, is_undoable: bool
+    ) -> list[str]:
+        """Return the *lines* of a successful reply, with advice for a person at a terminal."""
+        query, body = request.invocation.query, request.invocation.body
+        if isinstance(query, Show) and query.rrtype is None and not query.view_name:
+            with self.talk.api.store.snapshot() as snapshot:
+                header = snapshot.zone(query.owner)
+            if header is not None and header.names > 1:
+                return [*lines, f"; EXPORT {name_text(query.owner)} prints the whole zone"]
+        if is_undoable and isinstance(body, Change) and isinstance(body.edit, DropZone):
+            return [*lines[:-1], "note: UNDO brings the zone back", lines[-1]]
+        return lines
 
     async def _answer_in_transaction(
         self, line: str, arguments: Sequence[str], transaction: Transaction
@@ -432,7 +458,20 @@ def _render_undo(answer: Answer, call: Call[int | None, Any]) -> VerbReply:
     if not isinstance(answer, Done):
         return reply
     note = Detail(f"note: this is UNDO {call.query}")
-    return VerbReply((*reply.lines[:-1], note, reply.lines[-1]))
+    effects = () if describe_replaced(answer) else _describe_revision(answer, call)
+    return VerbReply((*reply.lines[:-1], note, *map(Detail, effects), reply.lines[-1]))
+
+
+def _describe_revision(answer: Done, call: Call[Any, Any]) -> list[str]:
+    """Return the first lines that HISTORY has about what the change *answer* did."""
+    if options_of(call).is_dry_run or not (answer.has_changed and call.read_filter().may_read_all):
+        return []
+    with call.api.store.snapshot() as snapshot:
+        row = snapshot.history(answer.revision)
+    lines = list(islice(history_lines(row), 1, UNDO_LINES_MAX + 2)) if row else []
+    if len(lines) > UNDO_LINES_MAX:
+        lines[-1] = "    HISTORY shows more"
+    return lines
 
 
 def _confirmation(edit: Operation) -> str:

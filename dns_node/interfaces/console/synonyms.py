@@ -1,8 +1,8 @@
 """Other ways to write console lines. They apply only to a line that is invalid as it was typed.
 
 In a phrase, ``|`` separates alternatives, ``NAME`` is a domain name with a dot, ``ADDRESS`` is an
-IP address, and ``WORD`` is any value. ``$`` means that only options follow; otherwise the rest of
-the line is appended to the translation.
+IP address, ``TYPE`` is a record type, and ``WORD`` is any value. ``$`` means that only options
+follow; otherwise the rest of the line is appended to the translation.
 """
 
 import re
@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import Final, NamedTuple
 
+from dns_node.diagnostics.suggestions import mistyped_keyword
 from dns_node.service.actions.arguments import TYPE_NAMES
 from dns_node.service.actions.tokens import Word, split_line
 from dns_node.wire.names import reverse_name
@@ -85,7 +86,10 @@ _PHRASES: Final = {
     ),
     "ZONE add": ("addzone|add-zone|create-zone",),
     "ZONE remove": ("delzone|delete-zone|remove-zone",),
-    "ZONE show NAME": ("zone|zonestatus|showzone|show-zone|status|info|serial NAME $",),
+    "ZONE show NAME": (
+        "zone|zonestatus|showzone|show-zone|status|info|serial NAME $",
+        "show|get serial NAME $",
+    ),
     "EXPORT NAME": (
         f"{_LIST}|records|view NAME $",
         f"{_LIST}|show|get records NAME",
@@ -101,10 +105,19 @@ _PHRASES: Final = {
     "ADD": ("update add", "record|records|rr add|create|new", "add|create|new record|rr"),
     "REMOVE": ("update delete|del", f"record|records|rr {_REMOVE}", f"{_REMOVE} record|records|rr"),
     "SETTINGS show NAME": ("get NAME $",),
-    "SHOW NAME": ("record show|get NAME", "show|get record NAME", f"{_LIST} NAME", "ttl NAME $"),
+    "SHOW NAME": (
+        "record show|get NAME",
+        "show|get record NAME",
+        f"{_LIST} NAME",
+        "ttl NAME $",
+        "show|get ttl NAME $",
+        "what is NAME $",
+    ),
+    "SHOW NAME TYPE": ("show|get|list TYPE NAME $", "show|get|list TYPE of|for NAME $"),
     "REPLACE NAME": ("set NAME", "record set|replace NAME", "set|replace record NAME"),
     "SETTINGS set WORD": ("set WORD",),
     "WHY NAME": ("host|test|-q NAME", "is NAME blocked|blocked? $"),
+    "WHY NAME TYPE": ("dig|drill|nslookup|lookup|resolve|query TYPE NAME",),
     "WHY ADDRESS": ("dig -x ADDRESS", "host ADDRESS"),
     "DNSSEC NAME": ("dnssec status|show|info|keys|ds NAME", "ds NAME", "show dnssec|ds NAME"),
     "DNSSEC NAME on": (
@@ -143,7 +156,7 @@ _PHRASES: Final = {
     "MEMBER list": ("cluster nodes|members",),
     "STATUS": (
         "ping|version|--version|-v|about $",
-        "show version $",
+        "show|get version|leader $",
         "cluster health|status|info",
         "leader $",
         "who is leader $",
@@ -175,6 +188,7 @@ _GUESSES: Final = {
     "BLOCK add NAME": ("blocklist|disallow|ban|-b NAME",),
     "ALLOW add NAME": ("permit|-w NAME",),
     "ALLOW remove NAME": ("disallow NAME",),
+    "KV set": ("put",),
     "QUERIES": ("log|logs $", "show log|logs $"),
     "HISTORY": ("log|logs $", "show log|logs $"),
     "BEGIN": ("start|transaction|multi $",),
@@ -183,7 +197,9 @@ _GUESSES: Final = {
 }
 """Like `_PHRASES`, for phrases that may mean something else. They are suggested, and never run."""
 
-_PROGRAMS: Final = ("rndc", "pdnsutil", "pdns_control", "pihole")
+_ADD_MARKS: Final = dict.fromkeys(("VIEW", "DEVICE", "LOCAL", "ROUTE"), "[.:]") | {"LIST": "://"}
+"""Maps a verb to a pattern for arguments which suggest that its subcommand ``add`` is missing."""
+_PROGRAMS: Final = ("rndc", "pdnsutil", "pdns_control", "pihole", "etcdctl", "redis-cli")
 """The names of other servers' tools, which may precede a line."""
 _NAME: Final = re.compile(r"[\w*][\w-]*\.[\w.-]*")
 _WHOLE_OPTION: Final = re.compile(r"-*(?:dry-run|force|name-only|[a-z-]+=.*)", re.I | re.DOTALL)
@@ -202,7 +218,7 @@ def verb_for(word: str) -> str:
     for meant, phrases in _PHRASES.items():
         if any(word in phrase.split("|") for phrase in phrases if " " not in phrase):
             return meant.split()[0]
-    return _VERBS.get(word) or _noun(word, ())
+    return _VERBS.get(word) or noun_for(word, ())
 
 
 def readings(words: Sequence[Word], keywords: Mapping[str, Collection[str]]) -> Iterator[Reading]:
@@ -221,7 +237,7 @@ def readings(words: Sequence[Word], keywords: Mapping[str, Collection[str]]) -> 
     yield from swapped
     if first in _VERBS and not swapped:
         yield Reading([*split_line(_VERBS[first]), *options, *head[1:]])
-    if first not in _VERBS and (verb := _noun(first, keywords)):
+    if first not in _VERBS and (verb := noun_for(first, keywords)):
         second = ""
         if len(head) > 1:
             second = head[1].raw.lower()
@@ -232,12 +248,28 @@ def readings(words: Sequence[Word], keywords: Mapping[str, Collection[str]]) -> 
             yield Reading([*split_line(verb), *options, *head[1:]], is_certain)
 
 
-def guesses(words: Sequence[Word]) -> Iterator[Sequence[Word]]:
+def guesses(
+    words: Sequence[Word], keywords: Mapping[str, Collection[str]]
+) -> Iterator[Sequence[Word]]:
     """Yield the lines that the ambiguous line *words* may have been meant as."""
     head, options = _take_options(words)
-    yield from _translate(_GUESSES, head, options)
+    listed = list(_translate(_GUESSES, head, options))
+    yield from listed
+    verb = noun_for(head[0].raw, keywords)
+    if not listed and _lacks_add(verb, head[1:], keywords):
+        yield [*split_line(f"{verb} add"), *options, *head[1:]]
     if head[0] is not words[0]:
         yield [*split_line(head[0].raw.upper()), *options, *head[1:]]
+
+
+def _lacks_add(
+    verb: str, arguments: Sequence[Word], keywords: Mapping[str, Collection[str]]
+) -> bool:
+    """Return whether *arguments* have an address, a name or a URL, but no subcommand before it."""
+    mark = _ADD_MARKS.get(verb)
+    if mark is None or not any(re.search(mark, each.raw) for each in arguments):
+        return False
+    return not mistyped_keyword(arguments[0].raw, (*keywords[verb], *keywords, *_SUBCOMMANDS))
 
 
 def _take_options(words: Sequence[Word]) -> tuple[list[Word], list[Word]]:
@@ -254,7 +286,9 @@ def _is_option(word: Word) -> bool:
     return _WHOLE_OPTION.fullmatch(word.raw) is not None
 
 
-def _noun(word: str, verbs: Collection[str]) -> str:
+def noun_for(word: str, verbs: Collection[str]) -> str:
+    """Return the verb that manages what *word* names, such as ACCOUNT for "users", or ''."""
+    word = word.lower().removesuffix(":")
     for each in (word, word.removesuffix("s")):
         if each in _NOUNS:
             return _NOUNS[each]
@@ -266,7 +300,7 @@ def _noun(word: str, verbs: Collection[str]) -> str:
 def _with_subcommand(
     noun: Word, subcommand: Word, rest: Sequence[Word], keywords: Mapping[str, Collection[str]]
 ) -> Iterator[Reading]:
-    verb = _noun(noun.raw.lower(), keywords)
+    verb = noun_for(noun.raw, keywords)
     if not keywords.get(verb):
         return
     meanings = _SUBCOMMANDS.get(subcommand.raw.lower(), "").split()
@@ -300,6 +334,8 @@ def _fits(part: str, word: Word) -> bool:
             return bool(_NAME.fullmatch(word.raw)) and not reverse_name(word.raw)
         case "ADDRESS":
             return bool(reverse_name(word.raw))
+        case "TYPE":
+            return word.raw.upper() in (*TYPE_NAMES, "SOA")
         case "WORD":
             return not word.raw.startswith("-") and not _is_option(word)
     return word.raw.lower() in part.split("|")

@@ -16,9 +16,10 @@ from dns_node.interfaces.console import help, session_verbs, synonyms
 from dns_node.interfaces.console.layout import wrap
 from dns_node.interfaces.console.line_options import reread_arguments
 from dns_node.interfaces.console.matching import attempts, usage_error
-from dns_node.interfaces.console.other_habits import explain_habit
+from dns_node.interfaces.console.other_habits import explain_habit, explain_noun, topic_hint
 from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.action import Action
+from dns_node.service.actions.arguments import TYPE_NAMES
 from dns_node.service.actions.grammar import DEFAULT_TTL, Form
 from dns_node.service.actions.options import DRY_RUN, bad_line, options_from
 from dns_node.service.actions.tokens import Word, quote, raw_text, shell_words, split_line
@@ -34,6 +35,7 @@ _LINE = re.compile(r"[\s\ufeff\u200b\u2060]*+([^\s:]+)[ \t]*:?(.*)", re.DOTALL)
 """Splits off the verb, skipping invisible characters left by concatenated files or pasted text."""
 _RECORD_VERB = re.compile(r"\W*+(?:add|remove)\s*:", re.IGNORECASE)
 """With their colon, these verbs announce a record, so they never add or delete anything else."""
+_QUESTION_WORDS: Final = ("HOW", "WHAT", "WHERE", "WHICH", "WHO", "CAN", "IS", "I", "PLEASE")
 _BLANK = re.compile(r"[\s\ufeff\u200b\u2060]*")
 
 
@@ -105,9 +107,14 @@ class VerbTable:
         name = words[0].raw[:40]
         word = name.upper().rstrip(";")
         hint = "HELP lists the verbs."
+        pair = "-".join(each.raw for each in words[:2])
+        topic = topic_hint(words[1:], self._keywords)
         if word in ("CTL", "DNS-NODE", "./DNS-NODE", "SUDO"):
             hint = "This is the console already: type the verb alone, for example STATUS."
-        elif known := foreign_terms.hint_for(word):
+            hint = foreign_terms.hint_for(pair[len(word) + 1 :]) or hint
+        elif word in ("ENABLE", "DISABLE", "CHANGE", "UPDATE") and topic:
+            return bad_line(f'"{name}" works differently here.', topic)
+        elif known := foreign_terms.hint_for(pair) or foreign_terms.hint_for(word):
             return bad_line(f'"{name}" works differently here.', known)
         elif name.startswith((";", "//", "--", "/*")):
             hint = "A comment begins with #."
@@ -115,11 +122,17 @@ class VerbTable:
             hint = f"Write {word} without a semicolon."
         elif "." in word:
             hint = "To add a record, write: ADD: www.example.com A 192.0.2.1"
+        elif word in _QUESTION_WORDS:
+            hint = topic or "HELP WORD searches the help, and HELP lists the verbs."
         elif near := synonyms.verb_for(word):
             hint = f"See HELP {near}."
         elif near := mistyped_keyword(word, self.verbs):
             is_valid = self._is_valid([Word(near, near), *words[1:]])
             hint = f"Did you mean {near}? {hint}" if is_valid else f"See HELP {near}, or HELP."
+        elif any(each.raw in TYPE_NAMES for each in words[1:4]):
+            hint = "To add a record, write its whole name: ADD: www.example.com A 192.0.2.1"
+        elif topic:
+            hint = topic
         return bad_line(f'"{name}" is not a verb.', hint)
 
     def verb_of(self, line: str) -> Verb | None:
@@ -163,7 +176,23 @@ class VerbTable:
             raise bad_line('";" is unexpected.', "Leave out the final semicolon.")
         if meant := self._valid_guesses(words):
             raise _uncertain(meant)
-        raise error
+        raise self._explain_noun(words) or error
+
+    def _explain_noun(self, words: Sequence[Word]) -> InputError | None:
+        reading = next(synonyms.readings(words, self._keywords), None)
+        verb, *others = words if reading is None else reading.words
+        return explain_noun(verb.raw.upper(), others, self._keywords)
+
+    def hint_for_word(self, line: str, arguments: Sequence[str] = ()) -> str:
+        """Return advice for a *line* such as ``GET owner``, which found no records because its only
+        argument is not a domain name; '' for any other line."""
+        _, *words = _split(line, arguments)
+        if len(words) != 1 or re.search("[.:]", words[0].raw):
+            return ""
+        return topic_hint(words, self._keywords) or (
+            f"SHOW needs a whole domain name. SEARCH {words[0].raw} finds records, and "
+            f"KV get {words[0].raw} reads the key-value store."
+        )
 
     def other_meaning(self, line: str, arguments: Sequence[str] = ()) -> str:
         """Return what else a valid *line* can mean, or ''. For example, ``SHOW users`` asks for the
@@ -202,7 +231,8 @@ class VerbTable:
         return None
 
     def _valid_guesses(self, words: Sequence[Word]) -> str:
-        return ", or ".join(map(_compose, filter(self._is_valid, synonyms.guesses(words))))
+        guesses = synonyms.guesses(words, self._keywords)
+        return ", or ".join(map(_compose, filter(self._is_valid, guesses)))
 
     def _is_valid(self, words: Sequence[Word]) -> bool:
         if not words:
