@@ -102,7 +102,7 @@ async def show_certificate(call: Call) -> CertificateStatus:
     if now_s >= schedule.needed_time(state, section):
         status.problem = state.attempts_for(section).problem
         status.state = "failing" if status.problem else "ordering"
-    if (order_s := schedule.order_time(state, section)) > now_s:
+    if (order_s := schedule.order_time(state, section, now_s)) > now_s:
         status.next_order_at_ms = int(order_s * 1000)
     external = section.external_account
     status.settings = CertificateSettings(
@@ -198,7 +198,8 @@ async def renew_certificate(call: Call[ChangeOptions]) -> Answer:
             return Refused.because(Code.CONFLICT, "no certificate is set up.")
         state = read_state(snapshot, store.keys())
         attempts = state.attempts_for(section)
-        if store.now_ms() / 1000 < attempts.held_until_s and not options.is_forced:
+        now_s = store.now_ms() / 1000
+        if now_s < schedule.held_until(attempts, now_s) and not options.is_forced:
             until = schedule.time_text(attempts.held_until_s)
             what = f"the certificate authority has asked the cluster to wait until {until}."
             return Refused.because(Code.NEEDS_FORCE, what)

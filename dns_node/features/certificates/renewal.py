@@ -90,8 +90,9 @@ class Renewal:
         self._actor = Actor.of_node("acme", api.node_id)
         self._section, self._state = AcmeSection(), State()
         """The settings and the stored state on which the current step is based."""
-        self._window_check = 0.0, 0.0
-        """The certificate last asked about (its `obtained_s`), and when to ask again."""
+        self._window_check = 0.0, 0.0, 0.0
+        """The certificate last asked about (its `obtained_s`), when that was, and the interval
+        until the next request."""
 
     def has_work(self, section: AcmeSection, state: State) -> bool:
         """Return whether `step` would do anything with these settings and this state."""
@@ -116,14 +117,16 @@ class Renewal:
             await self._follow_window()
 
     def _is_order_due(self, section: AcmeSection, state: State) -> bool:
-        return self._may_ask(section) and self._now_s() >= schedule.order_time(state, section)
+        now_s = self._now_s()
+        return self._may_ask(section) and now_s >= schedule.order_time(state, section, now_s)
 
     def _is_window_due(self, section: AcmeSection, state: State) -> bool:
         issued, now_s = state.issued_for(section), self._now_s()
         if issued is None or now_s >= schedule.needed_time(state, section):
             return False
-        obtained_s, next_s = self._window_check
-        return self._may_ask(section) and (obtained_s != issued.obtained_s or now_s >= next_s)
+        obtained_s, asked_s, wait_s = self._window_check
+        is_recent = -schedule.SKEW_S < now_s - asked_s < wait_s
+        return self._may_ask(section) and (obtained_s != issued.obtained_s or not is_recent)
 
     def _may_ask(self, section: AcmeSection) -> bool:
         return section.is_enabled and not self._api.quiet_reason()
@@ -213,9 +216,10 @@ class Renewal:
         raise OrderError(problem or what, wait_s)
 
     def _pauses(self, total_s: float) -> Iterator[float]:
-        """Yield growing pauses between polls, until *total_s* have passed."""
-        end_s, pause_s = self._now_s() + total_s, POLL_S_MIN
-        while self._now_s() < end_s:
+        """Yield growing pauses between polls, until *total_s* have passed or the clock is set
+        back."""
+        began_s, pause_s = self._now_s(), POLL_S_MIN
+        while -schedule.SKEW_S < self._now_s() - began_s < total_s:
             yield pause_s
             pause_s = min(2 * pause_s, POLL_S_MAX)
 
@@ -248,7 +252,7 @@ class Renewal:
             renew_s = schedule.renewal_time(issued.obtained_s, issued.expires_s, window, share)
             state = replace(self._state, issued=replace(issued, window=window, renew_s=renew_s))
             await self._save(state, f"certificate renewal at {schedule.time_text(renew_s)}")
-        self._window_check = issued.obtained_s, self._now_s() + wait_s
+        self._window_check = issued.obtained_s, self._now_s(), wait_s
 
     async def _save(self, state: State, reason: str, *, must_lead: bool = True) -> None:
         """Store *state*, and make the challenge records in the zones match its list. Without

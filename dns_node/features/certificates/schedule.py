@@ -20,6 +20,8 @@ FIRST_PAUSE_S: Final = 120.0
 PAUSE_S_MAX: Final = 6 * HOUR_S
 HOLD_S_MAX: Final = 31 * DAY_S
 """A longer Retry-After is taken as a mistake of the authority, and shortened."""
+SKEW_S: Final = 60.0
+"""Tolerance for differences between the clocks of successive leaders."""
 RESUMPTIONS_MAX: Final = 2
 """Number of failures after which an unfinished order is still continued."""
 
@@ -48,18 +50,27 @@ def needed_time(state: State, section: AcmeSection) -> float:
     return 0.0 if issued is None or state.is_renewal_requested else issued.renew_s
 
 
-def order_time(state: State, section: AcmeSection) -> float:
+def order_time(state: State, section: AcmeSection, now_s: float) -> float:
     """Return the time of the next attempt. Corrected settings end our own back-off, but not a wait
-    that the authority has asked for."""
+    that the authority has asked for. A wait that is too long to have begun before *now_s* comes
+    from a wrong clock, and is ignored."""
     attempts = state.attempts_for(section)
     retry_s = attempts.retry_s if attempts.options == _options(section) else 0.0
-    return max(needed_time(state, section), retry_s, attempts.held_until_s)
+    if retry_s > now_s + _pause_s(attempts.failures - 1) + SKEW_S:
+        retry_s = 0.0
+    return max(needed_time(state, section), retry_s, held_until(attempts, now_s))
+
+
+def held_until(attempts: Attempts, now_s: float) -> float:
+    """Return the end of the wait that the authority has asked for; 0 if there is none, or if it was
+    stored by a clock that was far ahead of *now_s*."""
+    return attempts.held_until_s if attempts.held_until_s <= now_s + HOLD_S_MAX + SKEW_S else 0.0
 
 
 def after_failure(state: State, section: AcmeSection, error: OrderError, now_s: float) -> Attempts:
     """Return the attempts in *state* with one more failure, and the time of the next one."""
     attempts = state.attempts_for(section)
-    pause_s = min(FIRST_PAUSE_S * 2 ** min(attempts.failures, 20), PAUSE_S_MAX)
+    pause_s = _pause_s(attempts.failures)
     if (issued := state.issued_for(section)) and now_s < issued.expires_s:
         # A short-lived certificate must get several attempts before it expires.
         pause_s = min(pause_s, max(1.0, issued.lifetime_s / 50))
@@ -82,6 +93,10 @@ def is_expiring(issued: Issued, now_s: float) -> bool:
 def time_text(time_s: float) -> str:
     """Return the Unix time *time_s* for messages."""
     return f"{datetime.fromtimestamp(time_s, UTC):%Y-%m-%d %H:%M} UTC"
+
+
+def _pause_s(earlier_failures: int) -> float:
+    return min(FIRST_PAUSE_S * 2.0 ** min(earlier_failures, 20), PAUSE_S_MAX)
 
 
 def _options(section: AcmeSection) -> str:

@@ -114,13 +114,13 @@ class CertificateTasks:
 
     def _order_problem(self) -> str:
         section, state = self._section, self._state
-        attempts = state.attempts_for(section)
-        if self._api.store.now_ms() / 1000 < schedule.needed_time(state, section):
+        attempts, now_s = state.attempts_for(section), self._api.store.now_ms() / 1000
+        if now_s < schedule.needed_time(state, section):
             return ""
         if attempts.problem and self._is_leading():
-            retry_s = schedule.order_time(state, section)
+            retry_s = schedule.order_time(state, section, now_s)
             retry = f"The next attempt is at {schedule.time_text(retry_s)}."
-            if retry_s <= self._api.store.now_ms() / 1000:
+            if retry_s <= now_s:
                 retry = "The cluster is still trying."
             return AlarmText.with_hints(
                 f"the cluster can't get a certificate for {section.names[0]}: {attempts.problem} "

@@ -35,6 +35,7 @@ from tests.features.certificates import authority as paths
 from tests.features.certificates.authority import problem
 from tests.features.certificates.conftest import NAME
 from tests.interfaces.http.conftest import Client
+from tests.system_clock import YEAR_S
 
 PLACE = "example.com.", f"_acme-challenge.{NAME}."
 
@@ -187,6 +188,39 @@ def test_retry_after_is_honoured_unless_it_is_forced(node, authority, is_date):
     assert node.step().issued is None
     node.do("CERTIFICATE renew force")
     assert node.step().issued
+
+
+@pytest.mark.parametrize(
+    ("ahead_s", "headers"), [(HOUR_S, {}), (YEAR_S, {}), (YEAR_S, {"Retry_After": "3600"})]
+)
+def test_no_attempt_waits_for_the_date_of_a_clock_that_was_ahead(node, authority, ahead_s, headers):
+    authority.hooks[paths.ORDER] = lambda: problem(403, "unauthorized", **headers)
+    node.ahead_s = ahead_s
+    assert node.step().attempts.failures == 1
+    authority.hooks.clear()
+    node.ahead_s = 0
+    assert node.step().issued
+
+
+def test_an_order_does_not_poll_until_the_date_of_a_clock_that_was_ahead(node, authority):
+    async def sleep(seconds):
+        pauses.append(seconds)
+        node.ahead_s = sum(pauses)
+        assert node.ahead_s < HOUR_S
+
+    authority.hooks[paths.CHALLENGE] = lambda: (200, {"Replay-Nonce": "AAAA"}, b"{}")
+    node.ahead_s, pauses = YEAR_S, []
+    asyncio.run(Renewal(node, lambda: True, sleep).step())
+    assert node.state().attempts.failures == 1
+
+
+def test_renewal_information_is_requested_after_a_clock_was_ahead(node, authority):
+    node.step()
+    leader, asked = Renewal(node, lambda: True), []
+    authority.hooks[paths.WINDOW] = lambda: asked.append(node.ahead_s) or problem(404, "malformed")
+    for node.ahead_s in (30 * DAY_S, 0, 1):
+        asyncio.run(leader.step())
+    assert asked == [30 * DAY_S, 0]
 
 
 def test_retry_after_of_other_resources_or_of_a_finished_step_delays_nothing(node, authority):
