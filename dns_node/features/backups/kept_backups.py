@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 import time
-from collections.abc import AsyncGenerator, Callable, Iterator
+from collections.abc import AsyncGenerator, Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -42,6 +42,17 @@ class KeptBackup:
     size_octets: int
     created_at_ms: int | None = None
     revision: int | None = None
+
+
+def find_surplus(names: Iterable[str], made: str, keep: int) -> list[str]:
+    """Return the *names* of the backups to delete so that *keep* remain, including the one just
+    *made*.
+
+    Backups that are dated after *made* come from another clock and count as the oldest. Otherwise
+    they would displace all new backups until that date.
+    """
+    others = sorted(set(names) - {made}, key=lambda name: (name < made, name), reverse=True)
+    return others[keep - 1 :]
 
 
 class BackupDirectory:
@@ -198,8 +209,8 @@ class BackupDirectory:
     def _finish(self, path: Path, *, keeps_all: bool) -> KeptBackup:
         """Delete the oldest backups beyond `backups.keep`, unless *keeps_all* is true, and return a
         description of the new backup at *path*."""
-        others = [name for name in self._names() if name != path.name]
-        for name in [] if keeps_all else others[self._api.settings.backups.keep - 1 :]:
+        surplus = find_surplus(self._names(), path.name, self._api.settings.backups.keep)
+        for name in [] if keeps_all else surplus:
             (self.directory / name).unlink(missing_ok=True)
         return self._describe(path.name)
 
