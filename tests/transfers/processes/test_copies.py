@@ -15,6 +15,7 @@ from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import WAIT_S_MAX, WAIT_S_MIN, Version, compare_serials, wait_s
 from dns_node.wire.names import parse_name
 from dns_node.wire.soa import SoaTimers
+from tests.system_clock import YEAR_S
 
 ZONE = parse_name("example.")
 TIMERS = SoaTimers(refresh_s=100, retry_s=10, expire_s=1000)
@@ -47,6 +48,16 @@ def test_the_leader_asks_at_once_and_then_as_the_soa_says():
     assert not is_due(copies, 99) and is_due(copies, 100)
     check(copies, 100, "no reply")
     assert not is_due(copies, 109) and is_due(copies, 110), "RETRY counts after a failure"
+
+
+def test_a_zone_that_expired_at_a_start_with_the_clock_ahead_returns_with_the_true_time():
+    copies, saved_ms = copying(ages_s={ZONE: YEAR_S}), {ZONE: 10**12}
+    check(copies, 0, "no reply")
+    copies.recall(saved_ms, 0, 10**12 + YEAR_S * 1000)
+    copies.recall(saved_ms, 0, 0)
+    assert copies.expired(0) == [ZONE]
+    copies.recall(saved_ms, 50, 10**12 + 200_000)
+    assert not copies.expired(849) and copies.expired(850) == [ZONE]
 
 
 def test_a_version_that_another_node_brought_sets_the_next_check():

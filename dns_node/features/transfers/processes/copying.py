@@ -98,9 +98,9 @@ class ZoneRefresher:
         self._checks = ThreadPoolExecutor(CHECKS, "check")
         self._transfers = ThreadPoolExecutor(TRANSFERS, "transfer")
         now_ms = time.time_ns() // 1_000_000
+        self._saved_ms = {parse_name(one.name): one.good_ms for one in read_states(self._directory)}
         self._ages_s: dict[WireName, float] = {
-            parse_name(state.name): max(0.0, (now_ms - state.good_ms) / 1000)
-            for state in read_states(self._directory)
+            apex: max(0.0, (now_ms - good_ms) / 1000) for apex, good_ms in self._saved_ms.items()
         }
         self._has_zone_list = False
         """Whether the node has sent the list of zones yet."""
@@ -142,8 +142,9 @@ class ZoneRefresher:
             send_message(self._channel, RefreshStatus(alarms, names))
         if now_s - self._written_s >= WRITE_S + len(self._copies.zones) / ZONES_PER_WRITE_S:
             self._written_s = now_s
-            states = self._copies.states(now_s, time.time_ns() // 1_000_000)
-            write_states(self._directory, states)
+            now_ms = time.time_ns() // 1_000_000
+            self._copies.recall(self._saved_ms, now_s, now_ms)
+            write_states(self._directory, self._copies.states(now_s, now_ms))
 
     def _read_versions(self, now_s: float) -> None:
         """Read the stored version of each zone if the store has changed.  The more zones there are,

@@ -168,6 +168,14 @@ class RefreshSchedule:
         for apex, copy in self.zones.items():
             copy.good_s = max(copy.good_s, now_s - stale_s.get(apex, 0.0))
 
+    def recall(self, saved_ms: Mapping[WireName, int], now_s: float, now_ms: int) -> None:
+        """Apply the Unix times of the last successful checks that were saved before a restart. This
+        makes zones younger only if the system clock was ahead at the start, and has been corrected
+        to *now_ms*."""
+        for apex, good_ms in saved_ms.items():
+            if (copy := self.zones.get(apex)) and good_ms <= now_ms:
+                copy.good_s = max(copy.good_s, now_s - (now_ms - good_ms) / 1000)
+
     def stale(self, now_s: float) -> dict[WireName, float] | None:
         """Return the age of the last successful check for each zone that is failing, unchecked or
         expired.  Return None if there are more than `STALE_MAX`."""
