@@ -87,7 +87,7 @@ def _run(start: dict[str, Any], channel: socket.socket) -> None:
         make_target(backend, password, source.cluster, start),
         start["check_s"],
         time.monotonic,
-        time.time_ns() // 1_000_000,
+        lambda: time.time_ns() // 1_000_000,
         LastKnown(Path(start["data_dir"]) / f"backend-{backend.name}.json", str(backend)),
         removes_others=backend.remove_others,
         on_state=send,

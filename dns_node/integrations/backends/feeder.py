@@ -14,6 +14,8 @@ from dns_node.integrations.backends.store_source import StoreSource
 from dns_node.integrations.backends.target import NewerContentsError, Target, TargetError
 from dns_node.transfers.backend_state import ERROR_CHARACTERS_MAX, BackendState
 
+CLOCK_STEP_MS: Final = 1000
+"""Smaller changes of the system clock are ignored, so that they don't count as a new state."""
 PROBE_S: Final = 5.0
 """Interval between probes of an unreachable backend."""
 NAMES_SHOWN: Final = 5
@@ -34,7 +36,7 @@ class Feeder:
     """Writes the zones of *source* to *target*. Call `turn` about once a second.
 
     All contents are verified every *check_s* seconds. *seconds()* is a monotonic clock, and
-    *now_ms* the current Unix time. *last_known* supplies the backend's zone versions if it is
+    *now_ms()* the current Unix time. *last_known* supplies the backend's zone versions if it is
     unreachable at startup. *on_state* is called with every new state.
     """
 
@@ -45,7 +47,7 @@ class Feeder:
         target: Target,
         check_s: float,
         seconds: Callable[[], float],
-        now_ms: int,
+        now_ms: Callable[[], int],
         last_known: LastKnown,
         *,
         removes_others: bool = False,
@@ -54,7 +56,8 @@ class Feeder:
         self._about, self._source, self._target = about, source, target
         self._check_s, self._removes_others = check_s, removes_others
         self._seconds, self._on_state = seconds, on_state
-        self._offset_ms = now_ms - int(seconds() * 1000)
+        self._now_ms = now_ms
+        self._offset_ms = now_ms() - int(seconds() * 1000)
         self._last_known = last_known
         self.ledger = Ledger()
         self._is_known = False
@@ -230,7 +233,10 @@ class Feeder:
             self._on_state(state)
 
     def _unix_ms(self, at_s: float | None) -> int | None:
-        return None if at_s is None else self._offset_ms + int(at_s * 1000)
+        offset_ms = self._now_ms() - int(self._seconds() * 1000)
+        if abs(offset_ms - self._offset_ms) > CLOCK_STEP_MS:
+            self._offset_ms = offset_ms
+        return None if at_s is None else max(0, self._offset_ms + int(at_s * 1000))
 
 
 def _shown(names: tuple[str, ...]) -> str:

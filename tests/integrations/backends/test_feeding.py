@@ -70,6 +70,9 @@ class Clock:
     def __call__(self) -> float:
         return self.now_s
 
+    def unix_ms(self) -> int:
+        return 10**12 + int(self.now_s * 1000)
+
 
 def write_zones(folder: Path, count: int) -> str:
     """Write zone files; return the pattern for the configuration."""
@@ -124,7 +127,7 @@ def feed(
     source.revision = -1
     about = BackendState("it", "a type", "0")
     last_known = LastKnown(known, "it")
-    return Feeder(about, source, target, CHECK_S, clock, 10**12, last_known, **more)
+    return Feeder(about, source, target, CHECK_S, clock, clock.unix_ms, last_known, **more)
 
 
 def tables_of(database: MariaDb, source: StoreSource) -> CorednsTables:
