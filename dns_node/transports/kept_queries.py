@@ -69,11 +69,10 @@ def enforce_limits(
         if is_due and status.st_size and os.path.samestat(current.stat(), status):
             _rename_current(directory)
     _limit_size(directory, size_octets_max)
-    for number in _numbers(directory):
-        path = directory / str(number)
+    for path, age_s in reversed(_ages_s(directory, now_s).items()):
         with contextlib.suppress(FileNotFoundError):
             is_short = shutil.disk_usage(directory).free < free_octets_min
-            if is_short or _age_s(path, now_s) > age_s_max:
+            if is_short or age_s > age_s_max:
                 path.unlink()
 
 
@@ -81,6 +80,18 @@ def delete_log(directory: Path) -> None:
     """Delete all files of the log. Raises OSError."""
     for path in list_files(directory):
         path.unlink(missing_ok=True)
+
+
+def _ages_s(directory: Path, now_s: float) -> dict[Path, float]:
+    """Return the age of each numbered file, newest first. A file that is dated after *now_s* was
+    written under another clock, and gets the age of its successor."""
+    ages_s, successor_age_s = {}, 0.0
+    for path in list_files(directory)[1:]:
+        with contextlib.suppress(FileNotFoundError):
+            age_s = _age_s(path, now_s)
+            ages_s[path] = successor_age_s if age_s < 0 else age_s
+            successor_age_s = ages_s[path]
+    return ages_s
 
 
 def _age_s(path: Path, now_s: float) -> float:

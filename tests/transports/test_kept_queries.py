@@ -7,12 +7,14 @@ from itertools import product
 import dns.message
 import dns.query
 import msgspec
+import pytest
 
 from dns_node.system import pipe
 from dns_node.transports.kept_queries import KeptLog, delete_log, enforce_limits, list_files
 from dns_node.transports.query_filter import QueryFilter
 from dns_node.transports.query_search import Search, search_log
 from dns_node.transports.worker_control import RunRequest
+from tests.system_clock import YEAR_S
 from tests.transports.test_logs import until
 from tests.transports.test_query_search import BEGIN_S, event, numbers
 from tests.transports.worker_process import DEADLINE_S, WorkerProcess
@@ -50,6 +52,19 @@ def test_no_query_outlives_the_age_limit_even_when_no_more_come(tmp_path):
         enforce_limits(tmp_path, BEGIN_S + hour * 3600 + 1, DAY_S, 0)
         allowed, needed = (set(range(max(0, hour - n), min(hour, 59) + 1)) for n in (23, 22))
         assert needed <= set(kept(tmp_path)) <= allowed
+    log.close()
+
+
+@pytest.mark.parametrize("ahead_s", [YEAR_S, -YEAR_S])
+def test_the_age_limit_holds_for_queries_under_a_clock_that_was_wrong(tmp_path, ahead_s):
+    log = KeptLog(tmp_path, "0", 0, 0)
+    for hour in range(30):
+        at_s = hour * 3600 + (ahead_s if hour == 1 else 0)
+        log.write([event(f"{hour}.example", at_s)])
+        enforce_limits(tmp_path, BEGIN_S + at_s + 3601, DAY_S, 0)
+        if hour == 2 and ahead_s < 0:
+            assert 0 in kept(tmp_path)
+    assert kept(tmp_path) == list(range(29, 6, -1))
     log.close()
 
 
