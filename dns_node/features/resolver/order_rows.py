@@ -14,6 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.settings import ANCHOR, FLUSH, ORDERS
+from dns_node.resolver.cache.shared_cache_messages import is_misdated
 from dns_node.transports.worker_requests import FlushCache, ManageAnchors
 
 KEPT_MS: Final = 86_400_000
@@ -67,7 +68,7 @@ def find_outdated(orders: Mapping[str, Order], now_ms: int) -> Iterator[str]:
     are too many."""
     flushes = sorted((at_ms, name) for name, at_ms in flush_times_ms(orders).items())
     for number, (at_ms, name) in enumerate(reversed(flushes), 1):
-        if at_ms < now_ms - KEPT_MS or number >= FLUSHES_MAX:
+        if at_ms < now_ms - KEPT_MS or is_misdated(at_ms, now_ms) or number >= FLUSHES_MAX:
             yield name
     for name, order in orders.items():
         match order:

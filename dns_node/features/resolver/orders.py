@@ -19,6 +19,7 @@ from dns_node.features.resolver.order_rows import (
     row_name,
     row_value,
 )
+from dns_node.resolver.cache.shared_cache_messages import is_misdated
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
@@ -36,10 +37,17 @@ class ResolverOrders:
         self._workers = workers
         workers.ready.add_listener(self._send_anchors)
         self._orders: dict[str, Order] | None = None
-        self.flushed_ms = 0
-        """Cluster time of the last flush."""
+        self._flushes_ms: set[int] = set()
         self.flushing: Event[[]] = Event()
         """Emitted when `flushed_ms` has changed, before the flush is sent to the workers."""
+
+    @property
+    def flushed_ms(self) -> int:
+        """Cluster time of the last flush, apart from those that are dated in the future."""
+        now_ms = self._store.now_ms()
+        return max(
+            (at_ms for at_ms in self._flushes_ms if not is_misdated(at_ms, now_ms)), default=0
+        )
 
     async def give(self, actor: Actor, order: Order) -> tuple[Replies, str]:
         """Apply a cache flush or negative trust anchor change locally, and replicate it. Return the
@@ -47,7 +55,7 @@ class ResolverOrders:
         if isinstance(order, FlushCache):
             now_ms = self._store.now_ms()
             order = replace(order, at_ms=now_ms)
-            self._note_flush(now_ms)
+            self._note_flushes([now_ms])
         replies = await self._ask(order)
         if any("error" in reply or "is_off" in reply for reply in replies.values()):
             return replies, ""
@@ -75,7 +83,7 @@ class ResolverOrders:
         *rows*. The first call only records the current state."""
         after = orders_in(rows)
         before, self._orders = self._orders, after
-        self._note_flush(max(flush_times_ms(after).values(), default=0))
+        self._note_flushes(flush_times_ms(after).values())
         if before is not None and before != after:
             for order in find_news(before, after):
                 self._workers.order(order)
@@ -86,7 +94,8 @@ class ResolverOrders:
             if isinstance(order, ManageAnchors):
                 self._workers.order_one(worker, order)
 
-    def _note_flush(self, at_ms: int) -> None:
-        if at_ms > self.flushed_ms:
-            self.flushed_ms = at_ms
+    def _note_flushes(self, times_ms: Iterable[int]) -> None:
+        before_ms = self.flushed_ms
+        self._flushes_ms = {before_ms, *times_ms}
+        if self.flushed_ms != before_ms:
             self.flushing.emit()

@@ -39,6 +39,7 @@ from dns_node.resolver.cache.shared_cache_messages import (
     Lookup,
     ToWorker,
     compose_message,
+    is_misdated,
     parse_from_worker,
     row_of,
 )
@@ -165,10 +166,13 @@ class SharedCache:
     def _open(
         self, seal: Seal, lookup: Lookup, key: bytes, value: bytes | None
     ) -> RRsetEntry | None:
-        # A worker may learn of a flush before this process does.
-        if value is None or lookup.flushed_ms > self._flushed_ms:
+        if value is None:
             return None
         now_s = time.time()
+        now_ms = int(now_s * 1000) + self._ahead_ms
+        # A worker may learn of a flush before this process does.
+        if lookup.flushed_ms > self._flushed_ms and not is_misdated(lookup.flushed_ms, now_ms):
+            return None
         return seal.read(lookup.group, key, value, now_s, self._ahead_ms, self._flushed_ms)
 
     async def _ask(self, places: list[bytes]) -> Any:

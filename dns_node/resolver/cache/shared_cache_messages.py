@@ -17,8 +17,17 @@ PACKET_OCTETS_MAX: Final = 64 * 1024
 ENTRY_OCTETS_MAX: Final = 16 * 1024
 """Maximum size of a shared cache entry, so that the response to a lookup fits into one packet."""
 
+SKEW_MS: Final = 60_000
+"""Tolerance for differences between the clocks of the nodes."""
+
 Row = tuple[RRsetKey, bytes, float, int]
 """An entry of the RRset cache: key, data, expiry (Unix time of this machine, s) and state."""
+
+
+def is_misdated(flushed_ms: int, now_ms: int) -> bool:
+    """Return whether the flush at *flushed_ms* was dated by a clock that was ahead. If it counted,
+    the shared cache would be useless until that date."""
+    return flushed_ms > now_ms + SKEW_MS
 
 
 class Lookup(msgspec.Struct, frozen=True, array_like=True, tag="look"):

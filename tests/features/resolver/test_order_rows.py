@@ -1,5 +1,7 @@
 """Flushes and negative trust anchors on their way to the workers of all nodes."""
 
+from contextlib import closing
+
 import pytest
 from hypothesis import given
 from hypothesis.strategies import builds, dictionaries, integers, lists, sampled_from, text
@@ -14,6 +16,8 @@ from dns_node.features.resolver.order_rows import (
     row_value,
 )
 from dns_node.transports.worker_requests import FlushCache, ManageAnchors
+from tests.interfaces.fake_node import FakeNode
+from tests.system_clock import YEAR_S
 
 NOW_MS = 1_800_000_000_000
 
@@ -89,3 +93,15 @@ def test_flushes_without_end_take_no_more_room():
 def test_rows_have_the_form_of_older_releases(name, value):
     order = orders_in([(name, value)])[name]
     assert (row_name(order), row_value(order)) == (name, value)
+
+
+def test_a_flush_under_a_clock_that_was_ahead_stops_counting_when_it_is_corrected(tmp_path):
+    ahead_ms = NOW_MS + YEAR_S * 1000
+    orders = rows([flush("true.", NOW_MS - 1), flush("ahead.", ahead_ms)])
+    with closing(FakeNode(tmp_path)) as node:
+        node.replica.progress.now_ms = lambda: ahead_ms
+        node.orders.follow((name, row_value(order)) for name, order in orders.items())
+        assert node.orders.flushed_ms == ahead_ms
+        node.replica.progress.now_ms = lambda: NOW_MS
+        assert node.orders.flushed_ms == NOW_MS - 1
+    assert list(find_outdated(orders, NOW_MS)) == [row_name(flush("ahead.", ahead_ms))]

@@ -20,6 +20,7 @@ from tests.integrations.shared_cache.workers import (
 )
 from tests.resolver.pipeline.clients import addresses, ask
 from tests.resolver.pipeline.upstream import Upstream
+from tests.system_clock import YEAR_S
 
 
 def test_what_one_worker_resolved_the_other_need_not(redis, places):
@@ -91,6 +92,18 @@ def test_after_a_flush_nothing_older_comes_from_redis(redis, places):
         pipe.send(one.pair.far, order)
         assert "reply" in one.receive()
         assert addresses(ask(one, "moved.example.")) == ["192.0.2.2"]
+
+
+def test_a_flush_under_a_clock_that_was_ahead_does_not_end_the_sharing(redis, places):
+    with Upstream() as server, worker_at(places[0], server, redis.port) as one:
+        await_use(one)
+        share(one, redis, "later.example.")
+        at_ms = int((time.time() + YEAR_S) * 1000)
+        order = {"do": "recursion", "token": 0, "verb": "flush", "what": "all", "at_ms": at_ms}
+        pipe.send(one.pair.far, order)
+        assert "reply" in one.receive()
+        server.asked.clear()
+        assert addresses(ask(one, "later.example.")) == ["192.0.2.1"] and not server.asked
 
 
 @pytest.mark.long
