@@ -49,6 +49,8 @@ from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow, LoginSession, totp_secret
 
 SESSION_S: Final = 12 * 3600
+SKEW_S: Final = 3600
+"""A session that seems to begin later than this was opened under a wrong clock, and is invalid."""
 LINK_S: Final = 600
 LINKS_MAX: Final = 100
 LOCAL_SESSIONS_MAX: Final = 1000
@@ -87,6 +89,11 @@ async def _in_thread(function: Callable[..., Any], *arguments: Any) -> Any:
 
 _Version = tuple[str, str]
 """An account's identity and password hash; a change in either invalidates logins in progress."""
+
+
+def _is_current(until_ms: int, now_ms: int) -> bool:
+    """Return whether a session that ends at *until_ms* is valid at *now_ms*."""
+    return 0 < until_ms - now_ms <= (SESSION_S + SKEW_S) * 1000
 
 
 def _version(row: AccountRow) -> _Version:
@@ -132,9 +139,10 @@ class Logins:
         hashed, now_ms = hash_of(secret), self._store.now_ms()
         until_ms, version = self._local_sessions.get(hashed, (0, None))
         if version == _version(row):
-            return until_ms > now_ms
+            return _is_current(until_ms, now_ms)
         return any(
-            session.cookie_hash == hashed and session.until_ms > now_ms for session in row.sessions
+            session.cookie_hash == hashed and _is_current(session.until_ms, now_ms)
+            for session in row.sessions
         )
 
     # Logging in
@@ -222,7 +230,7 @@ class Logins:
         def edit(row: AccountRow | None) -> AccountRow:
             if row is None or _version(row) != version or 0 < step <= row.totp_step:
                 raise _StaleError
-            sessions = tuple(each for each in row.sessions if each.until_ms > now_ms)
+            sessions = tuple(each for each in row.sessions if _is_current(each.until_ms, now_ms))
             if password is not None:
                 row, sessions = replace(row, password=password), ()
             sessions = (*sessions, session)[-SESSIONS_MAX:]

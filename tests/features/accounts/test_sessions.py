@@ -13,6 +13,7 @@ from dns_node.features.accounts.login_limits import NETWORK_FREE
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import NOW_MS
 from tests.interfaces.http.conftest import Client
+from tests.system_clock import YEAR_S
 
 PASSWORD = "correct horse battery"
 
@@ -75,6 +76,17 @@ def test_a_session_stands_for_its_account_until_it_ends(client):
     browser.cookie = old
     assert browser.ask("GET", "/v1/session")[0] == 401
     assert other.ask("GET", "/v1/session")[0] == 200
+
+
+def test_a_session_does_not_last_until_the_date_of_a_clock_that_was_ahead(client, node):
+    after, during = Browser(client), Browser(client)
+    node.replica.progress.now_ms = lambda: NOW_MS + YEAR_S * 1000
+    assert during.log_in() == 200
+    node.replica.progress.now_ms = lambda: NOW_MS
+    assert during.ask("GET", "/v1/session")[0] == 401
+    assert after.log_in() == 200
+    node.replica.progress.now_ms = lambda: NOW_MS - 60_000
+    assert after.ask("GET", "/v1/session")[0] == 200
 
 
 def test_a_new_password_ends_the_other_sessions(client):
