@@ -67,8 +67,8 @@ class Negotiator:
     def state(self, now_s: int) -> NegotiationState:
         """Remove the expired contexts, and return the state."""
         self.contexts.expire(now_s)
-        mismatch = self._mismatch if now_s < self._mismatch_until_s else ""
-        return NegotiationState(len(self.contexts), mismatch)
+        is_recent = 0 < self._mismatch_until_s - now_s <= MISMATCH_KEPT_S
+        return NegotiationState(len(self.contexts), self._mismatch if is_recent else "")
 
     def answer(self, query: Message, now_s: int) -> TkeyReply:
         """Return the reply to the TKEY *query*. If the query is signed, the caller has verified it

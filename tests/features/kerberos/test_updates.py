@@ -32,6 +32,7 @@ from tests.end_to_end.realm import PROGRAMS, REALM, Realm
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client as HttpClient
 from tests.needs import need
+from tests.system_clock import YEAR_S, set_clock_error
 
 SPNEGO, KERBEROS = "1.3.6.1.5.5.2", "1.2.840.113554.1.2.2"
 HOST, COMPUTER, USER = "host/pc1.ad.example", "PC2$", "alice"
@@ -352,6 +353,18 @@ def test_an_outdated_keytab_raises_an_alarm_until_it_is_replaced(realm, tmp_path
     assert str(keytab) in server.alarm()
     current.replace(keytab)
     Client(realm, HOST, mechanism, service=service).negotiate(server)
+    assert not server.alarm()
+    server.node.close()
+
+
+def test_no_alarm_lasts_until_the_date_of_a_clock_that_was_ahead(realm, tmp_path, monkeypatch):
+    service = uuid.uuid4().hex
+    server = Server(tmp_path, realm.keytab(f"{service}.keytab", f"DNS/{service}.ad.example"))
+    realm.keytab(f"{service}.new", f"DNS/{service}.ad.example")
+    query = Client(realm, HOST, service=service).query
+    set_clock_error(monkeypatch, YEAR_S)
+    assert tkey_error(server, query) == BADKEY and server.alarm()
+    set_clock_error(monkeypatch, 0)
     assert not server.alarm()
     server.node.close()
 
