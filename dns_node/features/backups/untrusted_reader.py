@@ -120,11 +120,10 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
     for apex, serial in known_serials(transaction).items():
         yield Serial(apex, serial)
     rewind(transaction, revision)
-    # Settings come first: the limits for zones depend on them.
-    for name, value in transaction.settings():
-        yield Setting(name, value)
-    for apex, header in list(transaction.zones()):
-        yield Zone(apex)
+    # Children come first, because a new zone is refused inside a signed zone that does not
+    # delegate it, as is the case for a private zone.
+    for apex, header in sorted(transaction.zones(), key=lambda zone: -len(zone[0])):
+        yield Zone(apex, header.origin)
         rows: list[tuple[WireName, tuple[RRset, ...]]] = []
         count = 0
         for owner, node in transaction.walk(header.zone_id):
@@ -141,7 +140,7 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
             yield OverlayRows(overlay.name, _all_rows(transaction, overlay.zone_id), published)
     for key, value in transaction.values():
         yield KeyValue(key, value)
-    for name, value in transaction.access_lists():
+    for name, value in (*transaction.settings(), *transaction.access_lists()):
         yield Setting(name, value)
     yield End(revision)
 

@@ -30,9 +30,11 @@ class Summary(msgspec.Struct, frozen=True, array_like=True, tag="summary"):
 
 
 class Zone(msgspec.Struct, frozen=True, array_like=True, tag="zone"):
-    """Marks the start of the zone at *apex* in the stream. Its records follow as `ZoneRows`."""
+    """Marks the start of the zone at *apex* in the stream. Its records follow as `ZoneRows`.
+    *origin* is the stored form of its owner."""
 
     apex: WireName
+    origin: str = ""
 
 
 class ZoneRows(msgspec.Struct, frozen=True, array_like=True, tag="rows"):

@@ -20,8 +20,10 @@ from dns_node.cluster.operations.overlays import PutInOverlay, PutPublished
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.well_formed import is_name
+from dns_node.config.cluster_settings import RECORDS_PER_TYPE, TYPES_PER_NAME
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.differences import HIDDEN
+from dns_node.dns.zone.owner import Secondary, compose_owner, is_foreign, parse_owner
 from dns_node.features.backups.untrusted_rows import (
     MESSAGE_OCTETS_MAX,
     BadMessageError,
@@ -54,6 +56,8 @@ unless many names share long suffixes."""
 EXIT_TIMEOUT_S = 2.0
 _ADDRESS_OCTETS = {A: 4, AAAA: 16}
 """RDATA sizes of the address types. They make up most records, and only need a size check."""
+_WIDEST_LIMITS = {RECORDS_PER_TYPE.name: "5000", TYPES_PER_NAME.name: "1000"}
+"""The limits during the import, because a zone may exceed a limit that was lowered later."""
 _MODULE = "dns_node.features.backups.untrusted_reader"
 
 
@@ -90,11 +94,13 @@ def import_rows(
         with writer.begin() as transaction:
             # The new cluster has no member of another release.
             transaction.put_schema(STORE_SCHEMA)
+            for limit, widest in _WIDEST_LIMITS.items():
+                transaction.put_setting(limit, widest)
             for message in messages:
                 match message:
-                    case Zone(apex):
+                    case Zone():
                         importing.publish(transaction)
-                        importing.apex = apex
+                        importing.zone = message
                     case ZoneRows():
                         importing.stage(transaction, message)
                     case OverlayRows():
@@ -103,13 +109,13 @@ def import_rows(
                         importing.publish(transaction)
                         importing.put(transaction, PutKey(key, upgrade_note(key, value) or value))
                     case Setting(name, value):
-                        importing.publish(transaction)
-                        importing.do(transaction, PutSetting(name, value))
+                        importing.settings.append(PutSetting(name, value))
                     case Serial(apex, serial):
                         imported.serials[apex] = _checked_serial(where, apex, serial)
                     case End(revision):
                         importing.publish(transaction)
                         importing.put(transaction)
+                        importing.put_settings(transaction)
                         imported.revision = revision
     return imported
 
@@ -120,7 +126,8 @@ class _Importer:
 
     def __init__(self, where: str, now_ms: int):
         self._where, self._now_ms = where, now_ms
-        self.apex: WireName | None = None
+        self.zone: Zone | None = None
+        self.settings: list[PutSetting] = []
         self._stage = b""
         self.overlays: list[OverlayRows] = []
         self._values: list[PutKey] = []
@@ -135,10 +142,21 @@ class _Importer:
 
     def publish(self, transaction: WriteTransaction) -> None:
         """Create the current zone, if there is one, from the rows collected by `stage`."""
-        if self.apex is not None:
-            published = PublishRows(self._stage, self.apex, "new", b"")
-            self.do(transaction, published, *self._put_overlays(self.apex))
-        self.apex, self._stage, self.overlays = None, b"", []
+        if (zone := self.zone) is not None:
+            # Other owners would no longer update a zone that is not theirs. Files are not restored.
+            owner = parse_owner(zone.origin)
+            origin = compose_owner(owner) if is_foreign(owner) else ""
+            mode = "copy" if isinstance(owner, Secondary) else "new"
+            published = PublishRows(self._stage, zone.apex, mode, b"", source_path=origin)
+            self.do(transaction, published, *self._put_overlays(zone.apex))
+        self.zone, self._stage, self.overlays = None, b"", []
+
+    def put_settings(self, transaction: WriteTransaction) -> None:
+        """Write the collected settings, in place of the limits under which zones were imported."""
+        for limit in _WIDEST_LIMITS:
+            transaction.put_setting(limit, None)
+        for setting in self.settings:
+            self.do(transaction, setting)
 
     def _put_overlays(self, apex: WireName) -> Iterator[Operation]:
         signed = []
