@@ -18,7 +18,7 @@ from dns_node.cluster.operations.conditions import (
 )
 from dns_node.cluster.operations.derived_marks import FIELD_SINCE, restoring_value, upgrade_note
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
-from dns_node.cluster.operations.needs import SIGNING
+from dns_node.cluster.operations.needs import SIGNING, secret_name
 from dns_node.cluster.operations.note_keys import zone_key
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Replace
@@ -46,6 +46,7 @@ from dns_node.store.past_view import compare_contents
 from dns_node.store.past_zone import PastZone, search_rows
 from dns_node.store.rewind import check_history_covers
 from dns_node.store.rows import StoreSnapshot, compose_u64
+from dns_node.store.setting_entries import access_name
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
@@ -241,7 +242,8 @@ def rollback_command_parts(
     else:
         dead = snapshot.dead_zone(past.zone_id)
         is_edited = found.diff or in_overlays
-        if is_edited and dead is not None and is_signed(snapshot.node(past.zone_id, apex)):
+        has_keys = snapshot.secret(secret_name(apex)) is not None
+        if is_edited and dead and not has_keys and is_signed(snapshot.node(past.zone_id, apex)):
             what = f"{name} is signed, and was deleted or replaced since."
             hint = Hint(
                 f"First run UNDO {name} {dead.revision - 1}, then repeat this command.",
@@ -250,6 +252,7 @@ def rollback_command_parts(
             raise _refusal(what, hint)
         operations.append(RestoreZone(apex, past.zone_id))
         operations += [_put_back(apex, entry) for entry in _edited(snapshot, found)]
+        operations += restore_access_list(snapshot, apex, revision)
         known = {key for key, _ in snapshot.sources() if key.origin == apex}
         imported = {event.source for event in since.file_events()}
         operations += [ForgetSource(k, is_kept=True) for k in known if k in imported]
@@ -260,6 +263,38 @@ def rollback_command_parts(
     return (*operations, *in_overlays, *comments_as_at(snapshot, apex, revision)), tuple(
         preconditions
     )
+
+
+def restore_access_list(
+    snapshot: LmdbSnapshot, apex: WireName, revision: int
+) -> tuple[PutSetting, ...]:
+    """Return the operation that brings back the grants and NOTIFY targets that were deleted with
+    the zone which was at *apex* at *revision*. Return () if there were none, or if somebody has
+    changed them since."""
+    if (deleted := find_deleted_access_list(snapshot, apex)) is None:
+        return ()
+    rows = filter(None, search_rows(snapshot, apex, revision))
+    first = next((row.revision for row in rows if _deletes_zone(row, apex)), None)
+    # A later zone of that name may have had another user.
+    return (deleted[1],) if first == deleted[0] else ()
+
+
+def find_deleted_access_list(
+    snapshot: LmdbSnapshot, apex: WireName
+) -> tuple[int, PutSetting] | None:
+    """If the last change of the access list of *apex* was the deletion of its zone, return that
+    revision and the operation that puts the list back."""
+    name, found = access_name(apex), None
+    mark = name.encode()
+    for row in (parse_history(value) for _, value in snapshot.rows_of("history") if mark in value):
+        for setting in (each for each in row.settings if each.key == name):
+            is_deleted = _deletes_zone(row, apex)
+            found = (row.revision, PutSetting(name, setting.before)) if is_deleted else None
+    return found
+
+
+def _deletes_zone(row: HistoryRow, apex: WireName) -> bool:
+    return any(zone.apex == apex and not zone.zone_id_after for zone in row.zones)
 
 
 def comments_as_at(
@@ -325,6 +360,13 @@ def _undo_zone(
     if not before:
         operations.append(DropZone(zone.apex))
         return
+    if after and _changes_signing_keys(row):
+        name = name_text(zone.apex)
+        text = "that revision changed how {zone:zone} is signed."
+        hint = Hint(
+            f"DNSSEC {name} changes that.", page="Change that in the zone's DNSSEC settings."
+        )
+        raise _refusal(Message.error("changed_signing", text, zone=name), hint)
     # UNDO may have published this id again; its rows are then no longer those of this revision.
     dead = snapshot.dead_zone(before)
     if dead is None or dead.revision != row.revision:

@@ -8,7 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType, field
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import Need, plain
-from dns_node.cluster.operations.undo import comments_as_at
+from dns_node.cluster.operations.undo import comments_as_at, restore_access_list
 from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
@@ -393,11 +393,20 @@ async def restore_zone(call: Call[RestoreQuery]) -> Changed:
         if snapshot.zone(apex) is not None:
             raise ActionError.of(Code.ALREADY_EXISTS, f"The zone {name_text(apex)} exists.")
         deleted = (await _find_deleted(snapshot)).get(apex)
-        comments = tuple(comments_as_at(snapshot, apex, deleted[1].revision - 1)) if deleted else ()
     if deleted is None:
         what = f"The history has no deleted zone {name_text(apex)}"
         raise ActionError.of(
             Code.NOT_FOUND, what, "/v1/deleted-zones lists those that can be restored."
         )
-    edits = Edits((RestoreZone(apex, deleted[0]), *comments), (ZoneIs(apex, None),))
+    zone_id, revision = deleted[0], deleted[1].revision - 1
+
+    def plan(snapshot: LmdbReader) -> Edits:
+        operations = (
+            RestoreZone(apex, zone_id),
+            *restore_access_list(snapshot, apex, revision),
+            *comments_as_at(snapshot, apex, revision),
+        )
+        return Edits(operations, (ZoneIs(apex, None),))
+
+    edits = await call.api.store.plan(call.actor.name, plan)
     return await make(call, edits, call.query)

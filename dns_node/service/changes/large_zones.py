@@ -13,7 +13,9 @@ import msgspec
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition, SecretIs, ZoneIs
 from dns_node.cluster.operations.needs import secret_name
+from dns_node.cluster.operations.note_keys import AWAITED, signing_key
 from dns_node.cluster.operations.overlays import PutInOverlay
+from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
@@ -21,15 +23,19 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
+from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
 from dns_node.service.changes.mass_removal import Loss
 from dns_node.service.changes.request import Edits, LargeZone
+from dns_node.service.changes.restored_zones import needs_our_keys, would_go_back
 from dns_node.service.changes.zone_signing import (
     SIGNED_AT_ONCE,
     find_due,
     find_edited,
     is_ours,
+    is_signed_by,
     is_signed_with,
+    last_serial,
     later_soa,
     open_keys,
     put_keys,
@@ -37,9 +43,11 @@ from dns_node.service.changes.zone_signing import (
 )
 from dns_node.service.signing.zone_keys import EARLY, ZoneKeys, own_rrsets
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.rows import parse_dead
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import Node, WireName
-from dns_node.wire.rrtypes import NSEC3PARAM, SOA, ZONEMD
+from dns_node.wire.rrset import Node, RRset, WireName
+from dns_node.wire.rrtypes import CDNSKEY, CDS, DNSKEY, NSEC3, NSEC3PARAM, SOA, ZONEMD
+from dns_node.wire.soa import soa_serial, with_serial
 
 CAUGHT_UP: Final = 100
 """Maximum number of concurrently changed names that are signed in the final command."""
@@ -58,20 +66,24 @@ def find_large(
     operations: list[Operation] = []
     large: list[LargeZone] = []
     signed = {each.apex for each in edits.operations if isinstance(each, PutSigned)}
+    restored: set[WireName] = set()
     for operation in edits.operations:
         zone = None
         if isinstance(operation, PublishRows) and operation.apex not in signed:
-            zone = _find_file(snapshot, operation, keys, is_forced=is_forced)
+            zone = _find_file(snapshot, operation, keys, now, is_forced=is_forced)
             if zone is not None:  # The stored record of the file's contents is unsigned.
                 operations.append(msgspec.structs.replace(operation, mode="adopt"))
         elif isinstance(operation, RestoreZone):
-            zone = _find_restored(snapshot, operation, keys, now)
+            zone = _find_restored(snapshot, operation, edits, keys, now)
+        elif isinstance(operation, Replace) and operation.apex in restored:
+            continue  # It is in `LargeZone.changed`.
         if zone is None:
             operations.append(operation)
             continue
         large.append(zone)
         operations.append(PutSigned(zone.apex, ()))
-        if isinstance(operation, RestoreZone) and snapshot.zone(zone.apex) is None:
+        if isinstance(operation, RestoreZone):
+            restored.add(zone.apex)
             operations += _copy_overlays(snapshot, operation)
     if not large:
         return edits
@@ -79,18 +91,32 @@ def find_large(
 
 
 def _copy_overlays(snapshot: LmdbSnapshot, operation: RestoreZone) -> list[PutInOverlay]:
-    """Return the operations that bring back the views and pools of a deleted zone. Its newly signed
-    rows are published as a new zone, which has none."""
-    dead, copies = snapshot.dead_zone(operation.zone_id), []
-    for overlay in dead.header.overlays if dead and dead.header else ():
+    """Return the operations that bring back the views and pools that were deleted with a zone. Its
+    newly signed rows are published as new contents, which keep those that the zone has now."""
+    dead, header = snapshot.dead_zone(operation.zone_id), snapshot.zone(operation.apex)
+    if dead is None or dead.header is None or not dead.header.overlays:
+        return []
+    rrsets: dict[str, dict[tuple[WireName, int], RRset | None]] = {}
+    for overlay in header.overlays if header else ():
         rows = snapshot.walk(overlay.zone_id)
-        rrsets = tuple((owner, each.rrtype, each) for owner, node in rows for each in node.values())
-        copies.append(PutInOverlay(operation.apex, overlay.name, rrsets))
-    return copies
+        rrsets[overlay.name] = {(owner, rrtype): None for owner, node in rows for rrtype in node}
+    for overlay in dead.header.overlays:
+        rows = snapshot.walk(overlay.zone_id)
+        kept = {(owner, rrtype): node[rrtype] for owner, node in rows for rrtype in node}
+        rrsets.setdefault(overlay.name, {}).update(kept)
+    return [
+        PutInOverlay(operation.apex, name, tuple((*place, each) for place, each in found.items()))
+        for name, found in rrsets.items()
+    ]
 
 
 def _find_file(
-    snapshot: LmdbSnapshot, operation: PublishRows, keys: Mapping[str, bytes], *, is_forced: bool
+    snapshot: LmdbSnapshot,
+    operation: PublishRows,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
+    *,
+    is_forced: bool,
 ) -> LargeZone | None:
     """Return the `LargeZone` to sign if *operation* replaces a zone that this cluster signs with a
     large file, otherwise None."""
@@ -126,57 +152,97 @@ def _find_file(
         )
         raise InputError([Problem("", what, hint)])
     secret, origin = snapshot.secret(secret_name(apex)), operation.source_path or header.origin
+    changed: dict[WireName, Node] = {}
+    if SOA in node and would_go_back(snapshot, apex, soa_serial(node[SOA].rdatas[0]), now.ms):
+        changed[apex] = {**node, SOA: with_serial(node[SOA], header.serial)}
     return LargeZone(
-        apex, stage.zone_id, stage.tally.names, zone_keys, secret, origin, is_followed=False
-    )
-
-
-def _find_restored(
-    snapshot: LmdbSnapshot, operation: RestoreZone, keys: Mapping[str, bytes], now: SigningTime
-) -> LargeZone | None:
-    """Return the `LargeZone` to sign in advance if the contents that *operation* restores can't be
-    signed in one command, otherwise None. Raises InputError if restoring them would turn signing
-    off or change how the zone is signed."""
-    apex, dead = operation.apex, snapshot.dead_zone(operation.zone_id)
-    if dead is None or dead.header is None or dead.apex != apex:
-        return None
-    header = snapshot.zone(apex)
-    if not is_ours(snapshot, apex, dead.header, keys):
-        if header is not None and is_ours(snapshot, apex, header, keys):
-            raise _undo_error(apex, "it turned signing on.", "off")
-        was_signed = is_signed(snapshot.node(dead.header.zone_id, apex))
-        if was_signed and header is not None and _has_no_active_key(snapshot, apex, keys):
-            raise _undo_error(apex, "the keys that signed the zone are no longer active.", "on")
-        return None
-    zone_keys, node = (
-        open_keys(snapshot, apex, keys),
-        snapshot.node(dead.header.zone_id, apex) or {},
-    )
-    own = own_rrsets(apex, zone_keys)
-    is_same = all(each.rdatas == node[each.rrtype].rdatas for each in own if each.rrtype in node)
-    if not is_same or (NSEC3PARAM in node) != zone_keys.is_hashed:
-        raise _undo_error(apex, "it changed how the zone is signed.", "nsec, nsec3 and roll")
-    due = find_due(snapshot, apex, dead.header.zone_id, now)
-    if len(due) < SIGNED_AT_ONCE and not zone_keys.is_rolling:
-        return None  # `sign_command` does it.
-    secret = snapshot.secret(secret_name(apex))
-    return LargeZone(
-        apex, dead.header.zone_id, dead.header.names, zone_keys, secret, dead.header.origin,
-        is_followed=False,
+        apex, stage.zone_id, stage.tally.names, zone_keys, secret, origin, is_followed=False,
+        changed=changed,
     )  # fmt: skip
 
 
-def _has_no_active_key(snapshot: LmdbSnapshot, apex: WireName, keys: Mapping[str, bytes]) -> bool:
-    has_secret = snapshot.secret(secret_name(apex)) is not None
-    return has_secret and not open_keys(snapshot, apex, keys).signing
+def _find_restored(
+    snapshot: LmdbSnapshot,
+    operation: RestoreZone,
+    edits: Edits,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
+) -> LargeZone | None:
+    """Return the `LargeZone` to sign in advance if the contents that *operation* restores need more
+    than the renewal of some signatures, otherwise None. That includes contents that were signed
+    with earlier keys, and those that further *edits* take back to an earlier revision."""
+    apex, dead = operation.apex, snapshot.dead_zone(operation.zone_id)
+    header = snapshot.zone(apex)
+    if (
+        dead is None
+        or dead.header is None
+        or dead.apex != apex
+        or (header and is_secondary(header))
+    ):
+        return None  # Apply refuses it.
+    zone_id = dead.header.zone_id
+    if (zone_keys := _find_keys_to_restore(snapshot, apex, zone_id, keys)) is None:
+        return None
+    changed: dict[WireName, dict[int, RRset]] = {}
+    for each in edits.operations:
+        if isinstance(each, Replace) and each.apex == apex:
+            node = changed.setdefault(each.owner, dict(snapshot.node(zone_id, each.owner) or {}))
+            node.pop(each.rrtype, None)
+            if each.rdatas:
+                spelling = each.spelled_owner, each.spelled_rdatas
+                node[each.rrtype] = RRset(each.rrtype, each.ttl_s or 0, each.rdatas, (), *spelling)
+    is_current = not changed and _is_signed_as(snapshot, apex, zone_id, zone_keys)
+    if is_current and len(find_due(snapshot, apex, zone_id, now)) < SIGNED_AT_ONCE:
+        return None  # `sign_command` does it.
+    node = changed.setdefault(apex, dict(snapshot.node(zone_id, apex) or {}))
+    node[SOA] = with_serial(node[SOA], last_serial(snapshot, apex) or dead.header.serial)
+    secret = snapshot.secret(secret_name(apex))
+    return LargeZone(
+        apex, zone_id, dead.header.names, zone_keys, secret, dead.header.origin,
+        is_followed=False, changed=changed,
+    )  # fmt: skip
 
 
-def _undo_error(apex: WireName, what: str, orders: str) -> InputError:
-    hint = Hint(
-        f"DNSSEC {name_text(apex)} changes that; see {orders} there.",
-        page="Change that in the zone's DNSSEC settings.",
-    )
-    return InputError([Problem("UNDO", what, hint)])
+def _find_keys_to_restore(
+    snapshot: LmdbSnapshot, apex: WireName, zone_id: int, keys: Mapping[str, bytes]
+) -> ZoneKeys | None:
+    """Return the keys that must sign the earlier contents *zone_id* of the zone at *apex*, or None
+    if these are restored as they are. Raises InputError if their keys were deactivated."""
+    if snapshot.secret(secret_name(apex)) is None:
+        return None
+    header, restored = snapshot.zone(apex), snapshot.node(zone_id, apex) or {}
+    dead = (parse_dead(value) for _, value in snapshot.rows_of("dead"))
+    earlier = sorted((each for each in dead if each.apex == apex), key=lambda each: -each.revision)
+    headers = filter(None, (header, *(each.header for each in earlier)))
+    versions = [*(snapshot.node(each.zone_id, apex) or {} for each in headers), restored]
+    if not is_signed(versions[0]) and not is_signed(restored):
+        return None
+    zone_keys = open_keys(snapshot, apex, keys)
+    if not zone_keys.signing:
+        if header is None or not is_signed(restored):
+            return None
+        hint = Hint(
+            f"DNSSEC {name_text(apex)} on signs it again.", page="Turn on its signing first."
+        )
+        what = "the keys that signed the zone are no longer active."
+        raise InputError([Problem("UNDO", what, hint)])
+    is_awaited = snapshot.value(signing_key(apex)) == AWAITED
+    return zone_keys if needs_our_keys(versions, zone_keys, is_awaited=is_awaited) else None
+
+
+def _is_signed_as(snapshot: LmdbSnapshot, apex: WireName, zone_id: int, keys: ZoneKeys) -> bool:
+    """Return whether the rows under *zone_id* have the keys and the kind of chain that signing with
+    *keys* would give them."""
+    node = snapshot.node(zone_id, apex) or {}
+    if keys.is_rolling or not is_signed(node) or not is_signed_by(node, keys):
+        return False
+    own = {each.rrtype: each.rdatas for each in own_rrsets(apex, keys)}
+    if own != {t: node[t].rdatas for t in (DNSKEY, CDS, CDNSKEY, NSEC3PARAM) if t in node}:
+        return False
+    if not keys.is_hashed:
+        return True
+    link = next(row[NSEC3] for _, row in snapshot.walk(zone_id) if NSEC3 in row)
+    return bool(link.rdatas[0][1] & 1) == keys.has_opt_out
 
 
 def compute_restore_loss(snapshot: LmdbSnapshot, zones: Iterable[LargeZone]) -> Loss:
@@ -265,7 +331,7 @@ def find_remainder(
     if zone.keys is None:
         nodes = PutSigned.of(apex, {o: without_signing(each) for o, each in changed.items()})
     else:
-        published = None if header is None else snapshot.node(header.zone_id, apex)
+        published = snapshot.node(zone.zone_id if header is None else header.zone_id, apex)
         nodes = sign_nodes(
             snapshot, apex, rows.zone_id, zone.keys, changed, now,
             has_digest=ZONEMD in (published or {}),

@@ -12,13 +12,19 @@ from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.needs import CHECKS, AuthorizationContext, Need
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.cluster.operations.staging import PublishRows
+from dns_node.cluster.operations.undo import find_deleted_access_list
+from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.diagnostics.errors import Problem
 from dns_node.dns.zone.differences import hidden_types, merge, own_records
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.changes.request import Actor
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
+from dns_node.store.setting_entries import ACCESS_PREFIX, access_apex
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import ANY
@@ -38,7 +44,7 @@ class Authorization(Struct, frozen=True):
 
 
 def authorize(
-    snapshot: StoreSnapshot,
+    snapshot: LmdbSnapshot,
     actor: Actor,
     operations: tuple[Operation, ...],
     now_ms: int,
@@ -69,6 +75,8 @@ def authorize(
     for number, operation in enumerate(operations, 1):
         parts: Sequence[Operation] = (operation,)
         missing = find_missing(operation)
+        if missing and _goes_with_zone(snapshot, operation, operations):
+            missing = None
         if missing and _affects_whole_name(operation) and actor.may_some_type(missing, now_ms):
             parts = _split_by_type(snapshot, operation, made)
             missing = next(filter(None, map(find_missing, parts)), None)
@@ -83,6 +91,29 @@ def authorize(
         if len(problems) == PROBLEMS_MAX:
             break
     return Authorization(tuple(problems), tuple(made), tuple(authorization.conditions.values()))
+
+
+def _goes_with_zone(
+    snapshot: LmdbSnapshot, operation: Operation, operations: Sequence[Operation]
+) -> bool:
+    """Return whether *operation* deletes an access list with its zone, or brings back the list that
+    was deleted with a zone which *operations* restore. The rights for the zone are enough for that,
+    because nobody gains access that they did not have."""
+    if not isinstance(operation, PutSetting) or not operation.name.startswith(ACCESS_PREFIX):
+        return False
+    apex = access_apex(operation.name)
+    whole = [
+        each
+        for each in operations
+        if isinstance(each, DropZone | RestoreZone)
+        or (isinstance(each, PublishRows) and each.mode == "sign")  # Restored with new signatures.
+    ]
+    if all(each.apex != apex for each in whole):
+        return False
+    if operation.value is None:
+        return True
+    deleted = find_deleted_access_list(snapshot, apex)
+    return deleted is not None and deleted[1] == operation
 
 
 def _affects_whole_name(operation: Operation) -> TypeGuard[Remove | InView | Hide]:

@@ -474,15 +474,13 @@ def _renew_restored(
             or not is_ours(snapshot, dead.apex, dead.header, keys)
         ):
             continue
-        due, header = (
-            find_due(snapshot, dead.apex, dead.header.zone_id, now),
-            snapshot.zone(dead.apex),
-        )
-        if due or header is not None:
-            zone_keys, zone_id = open_keys(snapshot, dead.apex, keys), dead.header.zone_id
-            node = snapshot.node(zone_id, dead.apex) or {}
-            due[dead.apex] = {**node, SOA: later_soa(node[SOA], header)}
-            operations.append(sign_nodes(snapshot, dead.apex, zone_id, zone_keys, due, now))
+        apex, zone_id = dead.apex, dead.header.zone_id
+        due, node = find_due(snapshot, apex, zone_id, now), snapshot.node(zone_id, apex) or {}
+        last = last_serial(snapshot, apex) or dead.header.serial
+        if due or snapshot.zone(apex) is not None or last != soa_serial(node[SOA].rdatas[0]):
+            zone_keys = open_keys(snapshot, apex, keys)
+            due[apex] = {**node, SOA: with_serial(node[SOA], serial_after(last))}
+            operations.append(sign_nodes(snapshot, apex, zone_id, zone_keys, due, now))
     if len(operations) == len(command.operations):
         return command
     return msgspec.structs.replace(command, operations=tuple(operations))
@@ -509,6 +507,12 @@ def next_soa(soa: RRset, retired: int | None = None) -> RRset:
     if retired is not None and is_later(retired, serial):
         serial = retired
     return with_serial(soa.with_signatures(()), serial_after(serial))
+
+
+def last_serial(snapshot: StoreSnapshot, apex: WireName) -> int | None:
+    """Return the serial of the zone at *apex*, or its last one if it was deleted."""
+    header = snapshot.zone(apex)
+    return snapshot.retired_serial(apex) if header is None else header.serial
 
 
 def later_soa(soa: RRset, header: ZoneHeader | None) -> RRset:
