@@ -328,6 +328,10 @@ class StoredWarning(Wording):
         "zone {zone:name} has serial {raised:number} now: serial {serial:number} of the file is "
         "not higher than {last:number}, which was published before."
     )
+    SERIAL_IGNORED = (
+        "serial {serial:number} is ignored, because secondary servers would see the serial of "
+        "{zone:name} go back."
+    )
     DIGEST_REMOVED = (
         "the ZONEMD record of {zone:name} was removed: the zone is no longer the one that it was "
         "made for."

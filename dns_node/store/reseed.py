@@ -7,13 +7,14 @@ import msgspec
 
 from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
 from dns_node.dns.zone.signed import is_signed
+from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store import layout, rows
 from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.tallies import tally_of
 from dns_node.store.transaction import WriteTransaction
-from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import SOA
+from dns_node.wire.rrset import Node, WireName
+from dns_node.wire.rrtypes import SOA, ZONEMD
 from dns_node.wire.soa import is_later, negative_ttl_s, serial_from, with_serial
 
 INDEX_MIN = 2
@@ -94,33 +95,60 @@ def reseed(transaction: WriteTransaction, seed: Seed, serials: dict[WireName, in
 
 
 def _raise_serials(transaction: WriteTransaction, serials: dict[WireName, int], seed: Seed) -> None:
+    """Raise the serials of all zones. Each is also recorded as the zone's retired serial, which is
+    where a zone continues that is signed, or that does not exist now."""
+    raised = {apex: raised_serial(serial, seed) for apex, serial in serials.items()}
     for apex, header in list(transaction.zones()):
+        serial = raised.pop(apex, None) or raised_serial(header.serial, seed)
         # A secondary zone with a higher serial than its primary's would never be refreshed.
-        is_kept = is_secondary(header) and not has_own_serials(owner_of(header))
-        serial = header.serial if is_kept else _raised(serials.get(apex, header.serial), seed)
-        node = dict(transaction.node(header.zone_id, apex) or {})
-        if is_signed(node):
-            # The signature covers the serial.  The signer of the zone starts from this one instead.
-            transaction.put_retired_serial(apex, serial)
+        if is_secondary(header) and not has_own_serials(owner_of(header)):
+            serial = header.serial
+        transaction.put_retired_serial(apex, serial)
+        # A signature covers the serial, so only the zone's signer can change it.
+        if not is_signed(transaction.node(header.zone_id, apex)):
+            _put_serial(transaction, apex, header, serial)
+    for apex, serial in raised.items():
+        transaction.put_retired_serial(apex, serial)
+    _forget_wrapped_serials(transaction)
+
+
+def _put_serial(
+    transaction: WriteTransaction, apex: WireName, header: ZoneHeader, serial: int
+) -> None:
+    """Give the unsigned zone at *apex* and its views the *serial*."""
+    node = transaction.node(header.zone_id, apex) or {}
+    soa = with_serial(node[SOA], serial)
+
+    def with_soa(row: Node) -> dict[WireName, Node]:
+        # A ZONEMD record covers the serial, and a wrong one makes secondaries reject the zone.
+        kept = {t: each for t, each in row.items() if t != ZONEMD or soa == node[SOA]}
+        return {apex: kept | {SOA: soa}}
+
+    tally = transaction.put_rows(header.zone_id, tally_of(header), with_soa(node))
+    fresh = msgspec.structs.replace(
+        header, serial=serial, negative_ttl_s=negative_ttl_s(soa), **msgspec.structs.asdict(tally)
+    )
+    for overlay in header.overlays:
+        row = transaction.node(overlay.published_id, apex) or {}
+        if SOA in row:
+            fresh = transaction.put_overlay(fresh, overlay, {}, with_soa(row))
+    transaction.put_zone(apex, fresh)
+
+
+def _forget_wrapped_serials(transaction: WriteTransaction) -> None:
+    """Replace the serials of earlier zone versions that now count as later than the raised serial,
+    as 1 does after 2200000000. UNDO would continue from there."""
+    for key, value in list(transaction.rows_of("dead")):
+        dead = rows.parse_dead(value)
+        if dead.header is None or is_secondary(dead.header):
             continue
-        node[SOA] = with_serial(node[SOA], serial)
-        tally = transaction.put_rows(header.zone_id, tally_of(header), {apex: node})
-        fresh = msgspec.structs.replace(
-            header,
-            serial=serial,
-            negative_ttl_s=negative_ttl_s(node[SOA]),
-            **msgspec.structs.asdict(tally),
-        )
-        for overlay in header.overlays:
-            row = transaction.node(overlay.published_id, apex) or {}
-            if SOA in row:
-                fresh = transaction.put_overlay(fresh, overlay, {}, {apex: {**row, SOA: node[SOA]}})
-        transaction.put_zone(apex, fresh)
-    for apex, serial in serials.items():
-        if transaction.zone(apex) is None:
-            transaction.put_retired_serial(apex, _raised(serial, seed))
+        serial = transaction.retired_serial(dead.apex)
+        if serial is not None and is_later(dead.header.serial, serial):
+            header = msgspec.structs.replace(dead.header, serial=serial)
+            transaction.put_dead(int.from_bytes(key), msgspec.structs.replace(dead, header=header))
 
 
-def _raised(serial: int, seed: Seed) -> int:
+def raised_serial(serial: int, seed: Seed) -> int:
+    """Return the serial in the cluster *seed* of a zone that last had *serial*."""
     step = (serial_from(serial, seed.serial_floor) - serial) % _SERIALS + seed.serial_gap
     return serial_from((serial + min(step, _STEP_MAX)) % _SERIALS)

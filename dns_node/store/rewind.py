@@ -1,20 +1,31 @@
 """Return to an earlier revision by undoing the history, newest row first."""
 
-from collections.abc import Iterable, Iterator
+import re
+from collections.abc import Callable, Iterable, Iterator
 
 import msgspec
 
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
-from dns_node.dns.zone.owner import is_secondary
+from dns_node.dns.zone.owner import Secondary, compose_owner, is_secondary, owner_of
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
-from dns_node.store.history import RRsetDiff, ZoneDiff, parse_outline
+from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import DeadZone, compose_u64
 from dns_node.store.tallies import tally_of
 from dns_node.store.transaction import WriteTransaction
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset, WireName
-from dns_node.wire.rrtypes import SOA
+from dns_node.wire.rrtypes import SOA, ZONEMD
+
+_RESTORED = re.compile(r"restored as of revision (\d+) from a backup at revision (\d+) ")
+_UNKNOWN_TO_PRIMARY = 1 << 30
+"""The distance to an earlier serial for which no primary server has the changes."""
+
+
+def describe_restore(revision: int, backup_revision: int, cluster_uuid: str) -> str:
+    """Return the history's text for a restore of *revision* from a backup. `rewind` reads it."""
+    what = f"restored as of revision {revision} from a backup at revision {backup_revision}"
+    return f"{what} of cluster {cluster_uuid}"
 
 
 def check_history_covers(snapshot: LmdbSnapshot, revision: int) -> None:
@@ -63,8 +74,13 @@ def search_revision_at(snapshot: LmdbSnapshot, at_ms: int) -> Iterator[int | Non
     yield meta.revision
 
 
-def rewind(transaction: WriteTransaction, revision: int) -> None:
-    """Restore zones, keys and settings to their state at *revision*.
+def rewind(
+    transaction: WriteTransaction,
+    revision: int,
+    before_undo: Callable[[WireName], None] = lambda apex: None,
+) -> None:
+    """Restore zones, keys and settings to their state at *revision*. *before_undo* is called with
+    the apex of a zone before each change to it is undone.
 
     Changes that the history records only as text are not undone: members, tokens, imports of zone
     files. Neither are key-value changes whose history rows have been deleted.
@@ -74,18 +90,47 @@ def rewind(transaction: WriteTransaction, revision: int) -> None:
     """
     check_history_covers(transaction, revision)
     keys_from = transaction.key_history().kept_from
-    for number in range(transaction.revision(), revision, -1):
+    number, rewound = transaction.revision(), set[WireName]()
+    while number > revision:
         row = transaction.history(number)
         if row is None and number < keys_from:
+            number -= 1
             continue
         if row is None:
             raise _gap(number)
         for zone in reversed(row.zones):
+            before_undo(zone.apex)
             _undo_zone_diff(transaction, number, zone)
+            rewound.add(zone.apex)
         for key in row.keys:
             transaction.put_value(key.key, key.before)
         for setting in row.settings:
             transaction.put_setting(setting.key, setting.before)
+        number = _revision_before(row)
+        if number < revision:
+            what = f"revision {revision} was discarded by the restore in revision {row.revision}."
+            raise InputError([Problem("", what, "Use the backup that was restored then.")])
+    for apex in rewound:
+        _forget_primary_serial(transaction, apex)
+
+
+def _revision_before(row: HistoryRow) -> int:
+    """Return the revision whose contents *row* has changed. A restore of an earlier revision has
+    already undone those in between."""
+    found = _RESTORED.match(row.others[0]) if row.interface == "restore" and row.others else None
+    return int(found[1]) if found and int(found[2]) == row.revision - 1 else row.revision - 1
+
+
+def _forget_primary_serial(transaction: WriteTransaction, apex: WireName) -> None:
+    """If the zone at *apex* is a secondary zone with serials of its own, make its next transfer a
+    full one. The history does not say which of the primary's serials its contents have."""
+    if (header := transaction.zone(apex)) is None:
+        return
+    owner = owner_of(header)
+    if isinstance(owner, Secondary) and owner.primary_serial is not None:
+        earlier = (owner.primary_serial - _UNKNOWN_TO_PRIMARY) % (1 << 32)
+        origin = compose_owner(owner.with_primary_serial(earlier))
+        transaction.put_zone(apex, msgspec.structs.replace(header, origin=origin))
 
 
 def _undo_zone_diff(transaction: WriteTransaction, revision: int, zone: ZoneDiff) -> None:
@@ -127,8 +172,8 @@ def _put_rrsets_back(
             node = changed.get(entry.owner)
             if node is None:
                 node = changed[entry.owner] = dict(transaction.node(zone_id, entry.owner) or {})
-            # The SOA serial can change without a diff in the history.
-            if entry.rrtype != SOA and node.get(entry.rrtype) != entry.after:
+            # `reseed` changes the serial and removes the digest without a diff in the history.
+            if entry.rrtype not in (SOA, ZONEMD) and node.get(entry.rrtype) != entry.after:
                 raise _misfit(revision, zone)
             if entry.before is None:
                 node.pop(entry.rrtype, None)

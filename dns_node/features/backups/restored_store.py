@@ -10,24 +10,31 @@ from dns_node.cluster.members.key_exchange import read_keys, write_keys
 from dns_node.cluster.members.new_cluster_keys import fresh_keys
 from dns_node.cluster.operations.keyring import renew_keyring
 from dns_node.config.cluster_settings import QUIET
+from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
+from dns_node.dns.zone.signed import is_signed
 from dns_node.features.backups.as_of import wanted_revision
+from dns_node.features.backups.restored_signatures import RestoredSignatures
 from dns_node.features.backups.untrusted_rows import printable_start
 from dns_node.features.backups.untrusted_store import import_rows
 from dns_node.store.backup_file import BackupManifest, copy_out
 from dns_node.store.generation import generation_path
-from dns_node.store.lmdb_snapshot import Tables
+from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
 from dns_node.store.private_files import make_directory, new_file
 from dns_node.store.reseed import Seed, known_serials, reseed
-from dns_node.store.rewind import rewind
+from dns_node.store.rewind import describe_restore, rewind
 from dns_node.store.schema import check_schema
 from dns_node.store.transaction import WriteTransaction
 from dns_node.store.write_buffer import WriteBuffer
 from dns_node.store.writer import StoreWriter
 from dns_node.system.privileges import ROOT, acting_as
+from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 FOREIGN = "unverified.mdb"
 """File name of the temporary copy of an unverified backup that a separate process reads."""
+NOT_VERIFIED = "not verified: zones, the key-value store and settings were restored, but no secrets"
+NAMED_MAX = 20
+"""Maximum number of zones that a note names."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,9 +69,12 @@ def restore_authenticated(
         with WriteTransaction(WriteBuffer(tables), lambda: None) as transaction:
             revision = wanted_revision(transaction, as_of)
             serials = known_serials(transaction)
-            rewind(transaction, revision)
             notes = renew_keys(transaction, directory, keys)
-            done = _reseed(transaction, manifest, revision, seed, serials, notes)
+            signatures = RestoredSignatures(transaction, seed, read_keys(directory))
+            rewind(transaction, revision, signatures.note_version)
+            _reseed(transaction, manifest, revision, seed, serials)
+            notes += tuple(signatures.sign(serials))
+            done = _summarize(transaction, revision, notes)
         tables.environment.sync(True)
     finally:
         tables.close()
@@ -81,14 +91,38 @@ def take_rows(
     try:
         imported = import_rows(copy, str(path), as_of, writer, seed.at_ms)
         copy.unlink()
-        notes = ("not verified: zones, keys and settings were restored, and no secrets",)
         with writer.begin() as transaction:
             transaction.put_applied(1, 1)
-            done = _reseed(transaction, manifest, imported.revision, seed, imported.serials, notes)
+            _reseed(transaction, manifest, imported.revision, seed, imported.serials)
+            notes = (NOT_VERIFIED, *_describe_missing_keys(transaction))
+            done = _summarize(transaction, imported.revision, notes)
         writer.sync()
     finally:
         writer.close()
     return done
+
+
+def _describe_missing_keys(snapshot: LmdbSnapshot) -> tuple[str, ...]:
+    """Return a warning about the signed zones of a store without secrets, if it has any. The
+    signatures of most secondary zones come from their primaries, and need no keys."""
+    names = [
+        name_text(apex)
+        for apex, header in snapshot.zones()
+        if is_signed(snapshot.node(header.zone_id, apex))
+        and (not is_secondary(header) or has_own_serials(owner_of(header)))
+    ]
+    if not names:
+        return ()
+    shown = ", ".join(names[:NAMED_MAX])
+    if len(names) > NAMED_MAX:
+        shown += f" and {len(names) - NAMED_MAX} more"
+    return (
+        f"NO DNSSEC KEYS were restored for the signed zones {shown}: they refuse changes, keep "
+        "their serials, and stop validating when their signatures expire",
+        "  To keep their keys, restore again with --key FILE. Otherwise remove each zone's DS "
+        "record from its parent, run DNSSEC ZONE on force, and publish the new DS record. For a "
+        "zone that is signed elsewhere, load its latest file.",
+    )
 
 
 def _copy(path: Path, manifest: BackupManifest, target: Path) -> None:
@@ -104,13 +138,14 @@ def _reseed(
     revision: int,
     seed: Seed,
     serials: dict[WireName, int],
-    notes: tuple[str, ...],
-) -> Restored:
-    what = f"restored as of revision {revision} from a backup at revision"
-    text = f"{what} {manifest.revision} of cluster {printable_start(manifest.cluster_uuid)}"
+) -> None:
+    text = describe_restore(revision, manifest.revision, printable_start(manifest.cluster_uuid))
     reseed(transaction, replace(seed, text=text), serials)
     # The old cluster may still be running, for example if this restore is only a drill.
     transaction.put_setting(QUIET.name, "true")
+
+
+def _summarize(transaction: WriteTransaction, revision: int, notes: tuple[str, ...]) -> Restored:
     zones = [header for _, header in transaction.zones()]
     return Restored(
         revision,

@@ -40,7 +40,7 @@ from dns_node.service.signing.signing_messages import (
 )
 from dns_node.service.signing.zone_keys import own_rrsets, parse_keys
 from dns_node.store.changed_zone import changed_rows
-from dns_node.store.lmdb_snapshot import Tables
+from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
 from dns_node.store.reader import LmdbReader
 from dns_node.system.process import init_helper
 from dns_node.wire.rrset import Node, WireName
@@ -99,7 +99,7 @@ def _parse_row(row: _Row) -> tuple[WireName, Node]:
 class ZoneReader:
     """Reads the zone named in *order* from *snapshot* and splits it into parts."""
 
-    def __init__(self, snapshot: LmdbReader, order: SigningRequest):
+    def __init__(self, snapshot: LmdbSnapshot, order: SigningRequest):
         self._snapshot, self._order = snapshot, order
         self._changed: dict[WireName, Node] = {
             owner: parse_node(row) if row else {} for owner, row in order.changed.items()
