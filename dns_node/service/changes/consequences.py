@@ -271,7 +271,8 @@ def evaluate_servers(
             "the name server of {zones:zone} is {servers:public}, which no other machine can use."
         )
         command = f"REPLACE: {name_text(apexes[0])[:-1]} NS {suggest_server(apexes[0])}"
-        hint = f"For new zones, change the setting {SETTING}; for this one, write {command}"
+        hint = f"For new zones, change the setting {SETTING}; for this one, give a server an "
+        hint += f"address with ADD:, and write {command}"
         yield Message.warning(
             "local_name_server", text, Hint(hint, page="Edit its NS record."), **names
         )
