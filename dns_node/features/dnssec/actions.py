@@ -146,7 +146,7 @@ class SigningReport(Result):
         state = self.state
         step = self.progress or state.step or None
         if state.is_elsewhere:
-            return Signing("elsewhere", step=step)
+            return Signing("elsewhere", step=step, warning=state.warning or None)
         if not state.ds or (state.is_awaited and self.has_zone):
             return Signing("no", step=step)
         return Signing(

@@ -70,6 +70,10 @@ class RolloverSteps:
         self._lags: dict[WireName, Lag] = {}
         self._wrong_ds: dict[WireName, str] = {}
         """The alarm texts of the zones that don't fit the DS records last seen at their parents."""
+        self._was_quiet = False
+        self._restored: set[WireName] = set()
+        """The zones whose parents have not been asked since a restore, which may have brought back
+        retired keys."""
         self._waiting: dict[WireName, str] = {}
         """The texts of the rollover alarms."""
 
@@ -83,6 +87,7 @@ class RolloverSteps:
         api, store = self._api, self._api.store
         if self._renewer.has_invalid_zones():
             return False  # They come first.
+        self._follow_quiet_mode()
         zones, parents = await self._steps.next_zones(), dict[WireName, ParentDs]()
         may_step = bool(zones) and self._may_step()
         apexes = [apex for apex, visit in zones.items() if not (visit.rank and may_step)]
@@ -110,6 +115,14 @@ class RolloverSteps:
             self._steps.finish(apex, error, ROLLOVER_S if error else delay_s)
         self._update_alarms()
         return bool(zones)
+
+    def _follow_quiet_mode(self) -> None:
+        """Have the DS records of all zones checked once when quiet mode ends."""
+        is_quiet = bool(self._api.quiet_reason())
+        if self._was_quiet and not is_quiet:
+            self._restored = set(self._steps.visits)
+            self._steps.clear()
+        self._was_quiet = is_quiet
 
     def _may_step(self) -> bool:
         # A partitioned member still answers, with the keys and signatures of the previous step. And
@@ -143,12 +156,14 @@ class RolloverSteps:
         return held
 
     def _needs_lookup(self, snapshot: LmdbReader, apex: WireName) -> bool:
-        keys = self._api.store.keys()
-        return apex in self._wrong_ds or depends_on_parent(snapshot, apex, self._api.settings, keys)
+        if apex in self._wrong_ds or apex in self._restored:
+            return find_keys(snapshot, apex, self._api.store.keys()) is not None
+        return depends_on_parent(snapshot, apex, self._api.settings, self._api.store.keys())
 
     async def _ask_parents(self, zones: Mapping[WireName, Visit]) -> dict[WireName, ParentDs]:
         """Return the DS records of the first `LOOKUPS_MAX` of *zones*."""
         apexes = list(zones)[:LOOKUPS_MAX]
+        self._restored.difference_update(apexes)
         lookups = [ensureDeferred(find_parent_ds(self._api, apex)) for apex in apexes]
         results = await DeferredList(lookups, consumeErrors=True)
         return {

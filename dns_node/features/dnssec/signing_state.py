@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from typing import Final
 
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError
@@ -17,6 +18,7 @@ from dns_node.features.dnssec.hosted_parent import (
 from dns_node.features.dnssec.key_schedule import ScheduledRollover, schedule_of
 from dns_node.features.dnssec.signing_plans import find_zone
 from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings
+from dns_node.features.dnssec.validity_faults import OtherKeys, check_apex
 from dns_node.service.changes.zone_signing import find_keys, is_ours, open_keys
 from dns_node.service.signing.delegation import describe_ending
 from dns_node.service.signing.signature_life import find_expiry_warning
@@ -36,6 +38,11 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import CDS, DNSKEY, DS, NSEC3PARAM, SOA, ZONEMD
+
+OTHER_KEYS: Final = (
+    "It does not publish the keys that this cluster has stored for it. To use those keys, sign it "
+    "afresh."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +111,8 @@ def describe_signing(
     if not is_signed(node):
         return SigningState()
     if not is_ours(snapshot, apex, header, keys) or DNSKEY not in node:
-        return SigningState(is_elsewhere=True)
+        has_other_keys = isinstance(check_apex(snapshot, apex, header, keys), OtherKeys)
+        return SigningState(is_elsewhere=True, warning=OTHER_KEYS if has_other_keys else "")
     shown = SigningState(
         _ds_text(apex, _find_ds(apex, node)),
         dnskey=_find_dnskey(apex, node),

@@ -320,7 +320,10 @@ def _describe(report: actions.SigningReport, call: Call) -> VerbReply:
         when = f"DNSSEC {name} then says when the parent zone may have this DS record:"
         return VerbReply((f"{name} {how} {when}", state.ds, *_warn_of_missing_zone(report, call)))
     if state.is_elsewhere:
-        return VerbReply((f"{name} was signed elsewhere, and is served as it is",))
+        lines = [f"{name} was signed elsewhere, and is served as it is"]
+        if state.warning:
+            lines.append(f"{state.warning} The command is: DNSSEC {name} resign")
+        return VerbReply(tuple(lines))
     if not state.ds:
         return VerbReply((f"{name} is not signed; {progress or f'DNSSEC {name} on signs it'}",))
     offer = f"The parent zone is here too. To have its DS record maintained: DELEGATE {name}"

@@ -170,3 +170,14 @@ def test_the_old_ds_record_is_named_while_the_parent_has_both(node):
     node.parents[ZONE] = ParentDs(both, both, 3600)
     node.wait(60)
     assert rdata_text(DS, old) in node.do(f"DNSSEC {ZONE}")[2]
+
+
+def test_the_parent_is_asked_when_a_restored_cluster_goes_into_service(node):
+    wrong = frozenset([bytes.fromhex("30390d02" + "ab" * 32)])
+    node.parents[ZONE] = ParentDs(wrong, wrong, 3600)
+    node.do("SETTINGS quiet true")
+    node.wait(60)
+    assert alarms(node) == []
+    node.do("SETTINGS quiet false")
+    node.wait(5)
+    assert alarms(node) == [f"rollover {ZONE}."]

@@ -94,7 +94,7 @@ export function ZoneSigning({ zone }: { zone: string }) {
   const path = pathOf(zone);
   const loaded = useLoad(() => get<Signing>(path), [zone, changes.value[0]?.revision]);
   const { problems, isBusy, run } = useAction();
-  const order = (word: "on" | "roll" | "step" | "zonemd" | "no-zonemd" | "off") => {
+  const order = (word: "on" | "resign" | "roll" | "step" | "zonemd" | "no-zonemd" | "off") => {
     void run(async () => {
       const question = { title: t.signing.offSure(zone), lines: [t.signing.offMeans], yes: t.signing.off };
       if (word === "off" && !(await isConfirmed(question))) return;
@@ -114,7 +114,7 @@ export function ZoneSigning({ zone }: { zone: string }) {
               <p key={key}>{t.signing.scheduled(key.toUpperCase(), Math.round(lifetime_s / 86_400), time(next_ms))}</p>
             ))}
             {warning && <p>{warning}</p>}
-            {may("apex", zone) && signed !== "elsewhere" && (
+            {may("apex", zone) && (signed !== "elsewhere" || warning) && (
               <div class="tools">
                 {(signed === "no" || ending) && (
                   <button class="main" disabled={isBusy} onClick={() => order("on")}>
@@ -134,6 +134,11 @@ export function ZoneSigning({ zone }: { zone: string }) {
                 {signed === "here" && (
                   <button disabled={isBusy} title={t.signing.digestWhy} onClick={() => order(zonemd ? "no-zonemd" : "zonemd")}>
                     {zonemd ? t.signing.noDigest : t.signing.digest}
+                  </button>
+                )}
+                {signed !== "no" && (
+                  <button disabled={isBusy} onClick={() => order("resign")}>
+                    {t.signing.resign}
                   </button>
                 )}
                 {signed === "here" && !ending && (
