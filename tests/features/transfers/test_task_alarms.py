@@ -12,6 +12,7 @@ from dns_node.features.kerberos.service import KerberosService
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.exchange import TransferServer
 from dns_node.features.transfers.notify import NotifiedServers
+from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.features.transfers.view_serials import ViewSerials
 from dns_node.service.alarms import failure_of
@@ -38,7 +39,14 @@ def secondary_zones(node):
 def server(node, notices=None):
     notices = notices or NotifiedServers(node, FOLLOWER)
     return TransferServer(
-        Clock(), node, FOLLOWER, node.workers, notices, None, KerberosService(node)
+        Clock(),
+        node,
+        FOLLOWER,
+        node.workers,
+        notices,
+        None,
+        KerberosService(node),
+        SecondarySerials(Clock()),
     )
 
 
