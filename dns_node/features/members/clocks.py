@@ -1,5 +1,6 @@
 """Alarms about members whose clocks are wrong."""
 
+import logging
 from collections.abc import Callable, Mapping
 from typing import Final
 
@@ -17,6 +18,8 @@ WRONG_MS: Final = 1000
 RIGHT_MS: Final = 500
 LOOKS: Final = 5
 """Number of consecutive checks, one per second, that must agree to raise or clear an alarm."""
+
+_log = logging.getLogger("dns_node.cluster")
 
 _UNITS: Final = ((86_400, "days"), (3600, "hours"), (60, "minutes"), (1, "seconds"))
 
@@ -98,6 +101,7 @@ class MemberClocks:
 
     def __init__(self, api: NodeApi, replica: Replica):
         self._replica, self._watch = replica, ClockWatch(api.node_id, api.alarms.note)
+        self._is_set_back = False
 
     @task(
         "watching the clocks", interval_s=1.0, has_work=lambda self: len(self._replica.members) > 1
@@ -105,8 +109,17 @@ class MemberClocks:
     def look(self) -> None:
         """Raise an alarm about members whose clocks are wrong."""
         progress = self._replica.progress
-        shown = progress.clocks.show(progress.members)
-        self._watch.look(shown, progress.now_ms(), progress.members)
+        shown, now = progress.clocks.show(progress.members), progress.read_time()
+        self._watch.look(shown, now.ms, progress.members)
+        # This is no alarm, because the clock may just have been corrected.
+        is_set_back = now.latest_ms > now.ms and not now.is_disputed
+        if is_set_back and not self._is_set_back:
+            _log.warning(
+                "the time of the cluster has gone back by %s. Unless you have just corrected the "
+                "clock, check it. For a week, signatures are valid by both times.",
+                span_text((now.latest_ms - now.ms) / 1000),
+            )
+        self._is_set_back = is_set_back
 
 
 def span_text(seconds: float) -> str:
