@@ -1,4 +1,5 @@
-"""How soon many small zones are valid again after a node starts with all signatures expired."""
+"""How soon many small zones are valid again after a node starts with all signatures expired,
+and what checking them costs afterwards."""
 
 import argparse
 import os
@@ -19,6 +20,7 @@ from scripts.benchmarks.report import print_rows
 
 NODE = NODES[0]
 CLIENTS = 4
+SETTLE_S, IDLE_S = 150, 90
 EARLIER_CLOCK = """import time
 seconds, nanoseconds, shift_s = time.time, time.time_ns, 20 * 86_400
 time.time = lambda: seconds() - shift_s
@@ -60,8 +62,17 @@ def _sign_in_the_past(cluster: BenchCluster, zones: Sequence[str]) -> None:
     cluster.stop()
 
 
+def _idle_percent(cluster: BenchCluster) -> float:
+    """Return the share of a core that the node takes once it has checked all zones."""
+    time.sleep(SETTLE_S)
+    before_s = processor_s(cluster, NODE)
+    time.sleep(IDLE_S)
+    return 100 * (processor_s(cluster, NODE) - before_s) / IDLE_S
+
+
 def measure(directory: Path, count: int) -> list[tuple[str, str]]:
-    """Return the times from the start of a node until it answers, and until its zones are valid."""
+    """Return the times from the start of a node until it answers and until its zones are valid, and
+    its processor time when idle."""
     upstreams = [f"127.0.0.1:{free_ports(1)[0]}"]  # No query leaves the machine.
     recursion = {"mode": "forwarding", "upstreams": upstreams, "fallback": False}
     cluster = BenchCluster(directory, {}, {"recursion": recursion}, nodes=(NODE,))
@@ -79,7 +90,8 @@ def measure(directory: Path, count: int) -> list[tuple[str, str]]:
                 time.sleep(0.2)
         result = "not finished" if zones else f"{time.perf_counter() - began_s:.1f} s"
         result += f" ({processor_s(cluster, NODE):.1f} s of the processor)"
-        return [*rows, (f"{count:,} zones: all found valid", result)]
+        rows.append((f"{count:,} zones: all found valid", result))
+        return [*rows, (f"{count:,} zones: idle", f"{_idle_percent(cluster):.2f} % of a core")]
     finally:
         cluster.stop()
 
