@@ -53,7 +53,7 @@ from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text, reverse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import ANY, AXFR
+from dns_node.wire.rrtypes import ANY, AXFR, DS
 
 SHOWN_OCTETS_MAX = 512 * 1024
 """Approximate limit on the output of SHOW for one name. Does not apply if a type is given."""
@@ -174,6 +174,8 @@ async def show(call: Call[Show]) -> VerbReply:
     kind = "records" if value.rrtype is None else f"{type_text(value.rrtype)} records"
     option = f" view={zone.view_name}" if zone.view_name else ""
     what = f"no {kind} at {name} in zone {apex}; SHOW {apex} AXFR{option} prints all of the zone"
+    if value.rrtype == DS and value.owner == zone.apex:
+        what = f"no DS records in zone {apex}; DNSSEC {apex} prints the one for its parent zone"
     return VerbReply((what, *remarks), REFUSED)
 
 

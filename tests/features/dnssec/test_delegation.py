@@ -210,3 +210,7 @@ def test_other_programs_accept_the_zone_in_each_state(node):
     node.publish_ds(ZONE)
     node.do(f"DNSSEC {ZONE} off")
     node.verify(ZONE)
+
+
+def test_a_question_for_the_ds_record_of_a_zone_names_the_command_that_prints_it(node):
+    assert f"DNSSEC {ZONE}." in node.say(f"show ds {ZONE}").lines[0]
