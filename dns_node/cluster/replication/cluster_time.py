@@ -25,6 +25,8 @@ IDLE_MS_MAX = 8 * 86_400_000
 the cluster was down or the clock has jumped."""
 DOUBTED_S = 7 * 86_400.0
 """After a jump, the time before it may still be the right one for this long."""
+HARMLESS_MS = 3 * 86_400_000
+"""Signatures from a clock that is less than this behind are still renewed before they expire."""
 SPAN_MS_MAX = 60 * 365 * 86_400_000
 """Longest span of clock readings that one signature covers (RFC 4034 section 3.1.5)."""
 
@@ -150,7 +152,7 @@ class Clocks:
 
     def _follow(self, now_ms: int, is_disputed: bool) -> None:
         """Note whether cluster time has jumped to *now_ms*, and trust it if it has long been
-        steady."""
+        steady. A time that has gone far back is not trusted until the node is restarted."""
         now_s, trusted_ms = self._seconds(), self._trusted_ms()
         ahead_ms = now_ms - now_s * 1000
         if self._ahead_ms is not None:
@@ -166,4 +168,6 @@ class Clocks:
             self._jumped_ms = now_ms
             self._doubted_until_s = now_s + DOUBTED_S
         elif not is_disputed and now_s >= self._doubted_until_s:
-            self._trusted_ahead_ms = ahead_ms
+            is_far_back = trusted_ms is not None and trusted_ms - now_ms > HARMLESS_MS
+            if not is_far_back:
+                self._trusted_ahead_ms = ahead_ms

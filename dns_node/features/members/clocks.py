@@ -4,15 +4,17 @@ import logging
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from dns_node.cluster.replication.cluster_time import is_confirmed
+from dns_node.cluster.replication.cluster_time import DOUBTED_S, is_confirmed
 from dns_node.cluster.replication.replica import Replica
-from dns_node.dns.dnssec.validity import AGREED_MS
+from dns_node.dns.dnssec.validity import AGREED_MS, SigningTime
+from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.service.alarms import AlarmKind, Place, Subject
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 
 CLOCK: Final = AlarmKind("clock", place=Place("cluster"))
 DIFFERENCE: Final = CLOCK.about("difference")
+SET_BACK: Final = CLOCK.about("set back")
 
 WRONG_MS: Final = 1000
 RIGHT_MS: Final = 500
@@ -99,8 +101,9 @@ class ClockWatch:
 class MemberClocks:
     """Feeds the times reported by the members to a `ClockWatch`."""
 
-    def __init__(self, api: NodeApi, replica: Replica):
+    def __init__(self, api: NodeApi, replica: Replica, signatures: ValidityCheck):
         self._replica, self._watch = replica, ClockWatch(api.node_id, api.alarms.note)
+        self._alarms, self._signatures = api.alarms, signatures
         self._is_set_back = False
 
     @task(
@@ -111,15 +114,24 @@ class MemberClocks:
         progress = self._replica.progress
         shown, now = progress.clocks.show(progress.members), progress.read_time()
         self._watch.look(shown, now.ms, progress.members)
-        # This is no alarm, because the clock may just have been corrected.
-        is_set_back = now.latest_ms > now.ms and not now.is_disputed
-        if is_set_back and not self._is_set_back:
-            _log.warning(
-                "the time of the cluster has gone back by %s. Unless you have just corrected the "
-                "clock, check it. For a week, signatures are valid by both times.",
-                span_text((now.latest_ms - now.ms) / 1000),
-            )
-        self._is_set_back = is_set_back
+        text = describe_set_back(now) if self._signatures.first_expiry_ms() else ""
+        if text and not self._is_set_back:
+            _log.warning("%s", text)
+        self._is_set_back = bool(text)
+        # At first this is no alarm: nothing fails, and the clock may just have been corrected.
+        is_lasting = now.ms - now.jumped_ms > DOUBTED_S * 1000
+        self._alarms.note(SET_BACK, text if is_lasting else "", "the clock is right again")
+
+
+def describe_set_back(now: SigningTime) -> str:
+    """Return the message that cluster time has gone back, or '' if it has not."""
+    if now.latest_ms == now.ms or now.is_disputed:
+        return ""
+    return (
+        f"the time of the cluster has gone back by {span_text((now.latest_ms - now.ms) / 1000)}, "
+        "so signatures are valid by both times. If the clock is wrong, correct it. If it is right, "
+        "restart this node, so that new signatures get their usual lifetime."
+    )
 
 
 def span_text(seconds: float) -> str:

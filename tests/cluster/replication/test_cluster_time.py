@@ -131,15 +131,16 @@ def test_a_partner_whose_clock_is_before_the_last_change_does_not_set_the_time_b
 
 
 @pytest.mark.parametrize("is_running", [False, True])
-def test_after_the_only_clock_goes_back_the_later_time_counts_too_for_a_week(is_running):
+@pytest.mark.parametrize(("days", "latest_days"), [(-400, 0), (-2, -2)])
+def test_after_the_only_clock_goes_back_the_later_time_counts_too(is_running, days, latest_days):
     watcher = Watcher()
     watcher.clocks.start_from(watcher.true_ms())
     if is_running:
         watcher.clocks.read(ALONE)
-    watcher.own_ms = -400 * DAY_MS
-    assert watcher.span_days(ALONE) == (-400, 0)
+    watcher.own_ms = days * DAY_MS
+    assert watcher.span_days(ALONE) == (days, 0)
     watcher.now_s += DOUBTED_S
-    assert watcher.span_days(ALONE) == (-400, -400)
+    assert watcher.span_days(ALONE) == (days, latest_days)
 
 
 def test_a_clock_that_was_ahead_leaves_no_doubt_once_it_is_corrected():

@@ -6,6 +6,7 @@ import pytest
 
 from dns_node.cluster.replication.cluster_time import Clocks
 from dns_node.features.dnssec.validity_watch import ValidityCheck
+from dns_node.features.members.clocks import SET_BACK, MemberClocks
 from dns_node.wire.names import parse_name
 from tests.convergence.signatures import find_faults
 from tests.service.background import run_tasks
@@ -27,8 +28,8 @@ class ClockedNode(SignedNode):
 
     def restart(self):
         """Forget all that is not in the store."""
-        self._clocks = Clocks("0", self.seconds, lambda: self._clock_ms("0"))
-        self._clocks.start_from(self.machine.changed_at_ms())
+        self.replica.progress.clocks = Clocks("0", self.seconds, lambda: self._clock_ms("0"))
+        self.replica.progress.clocks.start_from(self.machine.changed_at_ms())
         self.restart_tasks()
 
     def _clock_ms(self, node):
@@ -36,8 +37,8 @@ class ClockedNode(SignedNode):
 
     def _read_time(self):
         for node in self.errors_s.keys() - {"0"}:
-            self._clocks.hear(node, self._clock_ms(node))
-        return self._clocks.read(dict.fromkeys(self.errors_s, "voter"))
+            self.replica.progress.clocks.hear(node, self._clock_ms(node))
+        return self.replica.progress.clocks.read(dict.fromkeys(self.errors_s, "voter"))
 
     def set_error(self, error_s, node="0"):
         """Make a clock wrong, or right, and let a minute pass."""
@@ -83,6 +84,19 @@ def test_a_zone_stays_valid_while_the_only_clock_says_1970(node, is_restarted):
     node.wait(60)
     node.do(f"ADD: new.{ZONE} 60 A 192.0.2.2")
     assert node.is_valid()
+
+
+def test_a_clock_that_stays_behind_raises_an_alarm_and_breaks_no_signature(node):
+    node.replica.progress.members = {"0": "voter"}
+    clocks = MemberClocks(node, node.replica, node.features.get(ValidityCheck))
+    node.set_error(-70 * DAY_S)
+    for is_lasting in (False, True):
+        node.wait(6 * DAY_S)
+        run_tasks(node, ValidityCheck, clocks)
+        assert node.is_valid() and node.alarms.is_on(SET_BACK) == is_lasting
+    node.set_error(0)
+    run_tasks(node, clocks)
+    assert not node.alarms.texts()
 
 
 @pytest.mark.parametrize("error_s", [-30 * DAY_S, YEAR_S])
