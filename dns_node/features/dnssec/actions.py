@@ -38,6 +38,7 @@ from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.paging import read_name
 from dns_node.service.actions.results import Result, options_of
 from dns_node.service.changes.answer import Answer, Refused
+from dns_node.service.changes.zone_signing import find_keys
 from dns_node.service.signing.zone_keys import LIFETIME_S_MAX, LIFETIME_S_MIN
 from dns_node.service.status import find_outdated
 from dns_node.wire.names import ParseError
@@ -231,7 +232,9 @@ def _find_obstacle(call: Call, findings: Findings) -> str:
     if call.api.store.signing_time().is_disputed:
         return "first, the clocks of the members must agree"
     if not findings.secondaries:
-        return ""
+        store = call.api.store
+        keys = find_keys(store.shared_snapshot(), _read_apex(call), store.keys())
+        return "first, all servers must catch up" if keys and keys.is_suspended else ""
     if not call.actor.may(Need("read"), call.api.store.now_ms()):
         return "first, a secondary server must catch up"
     return f"first, these secondary servers must catch up: {', '.join(findings.secondaries)}"

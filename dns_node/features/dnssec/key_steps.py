@@ -4,6 +4,8 @@ when the operator is told to act."""
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from msgspec.structs import replace
+
 from dns_node.cluster.operations.conditions import SecretIs
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.config.schema import Settings
@@ -13,7 +15,7 @@ from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.bootstrap_signals import find_places
 from dns_node.features.dnssec.delegation_steps import plan_delegation
 from dns_node.features.dnssec.key_schedule import plan_scheduled, schedule_of
-from dns_node.features.dnssec.server_lag import Lag, describe_behind
+from dns_node.features.dnssec.server_lag import Lag, depends_on_servers, describe_behind
 from dns_node.features.dnssec.signing_plans import plan_step
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.zone_signing import find_keys, knows_delegations, put_keys
@@ -65,18 +67,25 @@ def plan_new_waits(
     apex: WireName,
     keys: Mapping[str, bytes],
     now: SigningTime,
-    caught_up_ms: int = 0,
+    lag: Lag | None,
 ) -> Edits | None:
-    """Return the edits that start the zone's waits again, or None if their dates hold. A wait does
-    not hold if it began before the clock jumped, or before all servers had *caught_up_ms*."""
+    """Return the edits that suspend the zone's waits or start them again, or None if they hold.
+    *lag* is the result of the last check of the zone's servers, if there was one."""
     if (before := find_keys(snapshot, apex, keys)) is None:
         return None
-    not_before_ms = max(ms for ms in (0, now.jumped_ms, caught_up_ms) if ms <= now.ms)
-    if (after := restart_waits(before, now.ms, not_before_ms)) == before:
+    has_spread = not lag.checks if lag else not depends_on_servers(before)
+    has_wait = bool(before.until_ms or before.delegation_ms)
+    if before.is_suspended and has_spread:
+        after = replace(restart_waits(before, now.ms, now.ms), is_suspended=False)
+        how = "start again, because all servers have caught up"
+    elif lag and lag.is_late and has_wait and not before.is_suspended:
+        after, how = replace(before, is_suspended=True), "are suspended, because a server is behind"
+    else:
+        after = restart_waits(before, now.ms, now.jumped_ms if now.jumped_ms <= now.ms else 0)
+        how = "start again, because the clock has jumped"
+    if after == before:
         return None
-    name = secret_name(apex)
-    why = "a server was behind" if not_before_ms == caught_up_ms > 0 else "the clock has jumped"
-    reason = f"the waits for the keys of {name_text(apex)} start again, because {why}"
+    name, reason = secret_name(apex), f"the waits for the keys of {name_text(apex)} {how}"
     is_same = SecretIs(name, snapshot.secret(name))
     return Edits((put_keys(snapshot, apex, after, keys),), (is_same,), reason)
 

@@ -101,7 +101,7 @@ class RolloverSteps:
             now, lag = store.signing_time(), self._lags.get(apex)
             if (edits := plan_arrived(snapshot, apex, keys, now)) or now.is_disputed:
                 return edits
-            edits = plan_new_waits(snapshot, apex, keys, now, lag.caught_up_ms if lag else 0)
+            edits = plan_new_waits(snapshot, apex, keys, now, lag)
             if edits is None and may_step and apex not in held:
                 return plan_next_step(snapshot, apex, keys, now, parents.get(apex))
             return edits
@@ -178,13 +178,16 @@ class RolloverSteps:
             for known in (self._waiting, self._wrong_ds, self._findings.by_zone):
                 known.pop(apex, None)
             return ROUND_S
-        self._note_findings(snapshot, apex, parent)
+        lag = self._lags.get(apex)
+        self._note_findings(apex, lag.list_secondaries(zone_keys, now_ms) if lag else (), parent)
+        if parent is not None and not parent.problem:
+            self._check_ds(snapshot, apex, parent)
         notice = registrar_alarm(apex, zone_keys, now_ms)
         if notice and find_managed_cut(snapshot, apex, self._api.settings, keys):
             notice = ""
         self._waiting[apex] = (
             self._wrong_ds.get(apex)
-            or lag_alarm(apex, self._lags.get(apex), self._seconds())
+            or lag_alarm(apex, lag, self._seconds())
             or overdue_alarm(apex, zone_keys, now_ms, parent)
             or notice
         )
@@ -192,14 +195,16 @@ class RolloverSteps:
         longest_s = ROLLOVER_S if notice or apex in self._wrong_ds else ROUND_S
         return min([longest_s, *(wait_s if wait_s > 0 else ROLLOVER_S for wait_s in waits_s)])
 
-    def _note_findings(self, snapshot: LmdbReader, apex: WireName, parent: ParentDs | None) -> None:
-        lag, seen = self._lags.get(apex), parent or ParentDs()
-        found = Findings(lag.secondaries if lag else (), seen.common, seen.records)
+    def _note_findings(
+        self, apex: WireName, secondaries: tuple[str, ...], parent: ParentDs | None
+    ) -> None:
+        seen = parent or ParentDs()
+        found = Findings(secondaries, seen.common, seen.records)
         self._findings.by_zone.pop(apex, None)
         if found != NO_FINDINGS:
             self._findings.by_zone[apex] = found
-        if parent is None or parent.problem:
-            return
+
+    def _check_ds(self, snapshot: LmdbReader, apex: WireName, parent: ParentDs) -> None:
         self._wrong_ds.pop(apex, None)
         if (cut := find_cut(snapshot, apex)) and cut.ds:
             return  # Records in the store are checked on every change.

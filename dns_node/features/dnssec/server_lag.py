@@ -1,7 +1,7 @@
 """Tracks the servers that a zone's next key step has to wait for. No I/O.
 
 The wait of a step assumes that every server has published the previous step from its beginning. So
-no step is taken while a server is behind, and the wait starts again if one got the step late.
+no step is taken while a server is behind, and the wait is suspended if one gets the step late.
 """
 
 from collections.abc import Iterable, Sequence
@@ -22,8 +22,7 @@ class Lag:
 
     *members* and *secondaries* lack the *serial*, as they have in the last *checks* checks, the
     first of them at *since_s* (monotonic). *has_spread* means that all servers were seen to have
-    the step. *is_late* means that one lacked it for too long; *caught_up_ms* is then the cluster
-    time at which all had it.
+    the step. *is_late* means that one has lacked it for too long.
     """
 
     step: object
@@ -34,7 +33,10 @@ class Lag:
     since_s: float = 0.0
     has_spread: bool = False
     is_late: bool = False
-    caught_up_ms: int = 0
+
+    def list_secondaries(self, keys: ZoneKeys, now_ms: int) -> tuple[str, ...]:
+        """Return the `secondaries`, unless they have hardly had time to get the step of *keys*."""
+        return self.secondaries if self.checks > 1 or now_ms - keys.since_ms > LATE_MS else ()
 
 
 def depends_on_servers(keys: ZoneKeys) -> bool:
@@ -64,9 +66,8 @@ def follow_servers(
     if members or secondaries:
         # A single check may have come just after a change of the zone.
         is_late = bool(lag.checks) and not lag.has_spread and now_ms - keys.since_ms > LATE_MS
-        return replace(lag, checks=lag.checks + 1, is_late=lag.is_late or is_late)
-    caught_up_ms = now_ms if lag.is_late else lag.caught_up_ms
-    return replace(lag, checks=0, has_spread=True, is_late=False, caught_up_ms=caught_up_ms)
+        return replace(lag, checks=lag.checks + 1, is_late=is_late)
+    return replace(lag, checks=0, has_spread=True, is_late=False)
 
 
 def describe_behind(secondaries: Sequence[str]) -> str:

@@ -56,6 +56,9 @@ DELETE_CDNSKEY: Final = RRset(CDNSKEY, KEY_TTL_S, (b"\0\0\3\0\0",))
 """The CDS and CDNSKEY records that ask the parent to remove all DS records (RFC 8078 section 4,
 with erratum 5049)."""
 
+_SUSPENDED_MS: Final = 1000 * 365 * 86_400_000
+"""Added to the stored end of a suspended wait, so that an older release keeps waiting too."""
+
 ParentSet = tuple[frozenset[bytes], int]
 """The DS records of the parent's servers, and their TTL."""
 
@@ -96,6 +99,7 @@ class ZoneKeys(msgspec.Struct, frozen=True):
       zones (`bootstrap_signals`).
     - *other_keys*: DNSKEY records of other signers (RFC 8901), kept until a user removes them.
     - *is_custom*: the operator sets the state of each key (`custom_keys`); requires schema 9.
+    - *is_suspended*: a server has lacked this step for too long, so the waits must start again.
 
     *delegation*, *delegation_ms* and *signal_domains* require schema 2; *other_keys*, schema 5.
     """
@@ -114,6 +118,7 @@ class ZoneKeys(msgspec.Struct, frozen=True):
     signal_domains: tuple[WireName, ...] = ()
     other_keys: tuple[bytes, ...] = ()
     is_custom: bool = False
+    is_suspended: bool = False
 
     @property
     def signing(self) -> list[SigningKey]:
@@ -179,9 +184,13 @@ def compose_keys(keys: ZoneKeys) -> bytes:
         for key in keys.keys
     ]
     guests = [_text(guest) for guest in keys.guests]
-    state = (keys.until_ms, keys.ds_ttl_s, keys.is_hashed, guests)
+    until_ms, delegation_ms = (
+        ms + _SUSPENDED_MS if ms and keys.is_suspended else ms
+        for ms in (keys.until_ms, keys.delegation_ms)
+    )
+    state = (until_ms, keys.ds_ttl_s, keys.is_hashed, guests)
     later = (keys.since_ms, keys.is_manual, keys.is_adopted, keys.has_opt_out)
-    newest = (keys.delegation, keys.delegation_ms, [_text(each) for each in keys.signal_domains])
+    newest = (keys.delegation, delegation_ms, [_text(each) for each in keys.signal_domains])
     if keys.other_keys or keys.is_custom:
         other_keys = [_text(each) for each in keys.other_keys]
         custom = [True] if keys.is_custom else []
@@ -207,6 +216,9 @@ def parse_keys(plain: bytes) -> ZoneKeys:
     found = ZoneKeys(keys, until_ms, ds_ttl_s, is_hashed, others, *later)
     return msgspec.structs.replace(
         found,
+        until_ms=found.until_ms % _SUSPENDED_MS,
+        delegation_ms=found.delegation_ms % _SUSPENDED_MS,
+        is_suspended=max(found.until_ms, found.delegation_ms) >= _SUSPENDED_MS,
         signal_domains=tuple(map(read, found.signal_domains)),
         other_keys=tuple(map(read, found.other_keys)),
     )
@@ -419,7 +431,8 @@ def waits_for_parent(keys: ZoneKeys) -> bool:
 
 def needs_operator(keys: ZoneKeys, now_ms: int) -> bool:
     """Return whether a rollover, or unsigning the zone, is waiting for the operator."""
-    return waits_for_parent(keys) or (keys.is_manual and _may_step(keys, now_ms))
+    is_due = _may_step(keys, now_ms) and not keys.is_suspended
+    return waits_for_parent(keys) or (keys.is_manual and is_due)
 
 
 def describe_step(keys: ZoneKeys, now_ms: int) -> str:
@@ -434,7 +447,8 @@ def describe_step(keys: ZoneKeys, now_ms: int) -> str:
             f"an active CSK, or an active KSK and ZSK, are left (since {since})"
         )
     if not needs_operator(keys, now_ms):
-        minutes = max(0, keys.until_ms - now_ms) // 60_000 + 1
+        from_ms = keys.since_ms if keys.is_suspended else now_ms
+        minutes = max(0, keys.until_ms - from_ms) // 60_000 + 1
         who = "nobody has to act yet" if keys.is_manual else "nobody has to act"
         return f"{_describe_wait(keys, minutes)} (since {since}; {who})"
     if keys.find(WANTED) and not keys.until_ms:

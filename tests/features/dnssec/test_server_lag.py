@@ -44,8 +44,8 @@ def node(tmp_path, monkeypatch):
         yield made
 
 
-@pytest.mark.parametrize("is_listed", [True, False])
-def test_the_wait_begins_when_the_last_server_has_the_step(node, is_listed):
+@pytest.mark.parametrize(("is_listed", "has_new_leader"), [(True, True), (False, False)])
+def test_the_wait_begins_when_the_last_server_has_the_step(node, is_listed, has_new_leader):
     node.answer = node.current(is_listed=is_listed)
     node.do(f"DNSSEC {ZONE} roll zsk")
     for _ in range(3):
@@ -54,6 +54,8 @@ def test_the_wait_begins_when_the_last_server_has_the_step(node, is_listed):
     assert SERVER in node.alarms.by_subject()[f"rollover {ZONE}."]
     assert SERVER in node.do(f"DNSSEC {ZONE}")[2]
     node.answer = None
+    if has_new_leader:
+        node.restart_tasks()
     node.wait(60)
     node.wait(DAY_S)
     assert node.count_keys() == 2 and not node.alarms.texts()
@@ -97,7 +99,8 @@ def test_a_server_that_is_always_one_change_behind_does_not_stop_a_rollover(node
 def test_a_manual_step_needs_force_while_a_server_is_behind(node):
     node.answer = node.current()
     node.do(f"DNSSEC {ZONE} manual", f"DNSSEC {ZONE} roll zsk")
-    node.wait(2 * DAY_S)
+    for _ in range(3):
+        node.wait(DAY_S)
     refused = node.say(f"DNSSEC {ZONE} step")
     assert refused.exit_status == 1 and SERVER in " ".join(refused.lines)
     node.do(f"DNSSEC {ZONE} step force")
