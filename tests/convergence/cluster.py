@@ -21,6 +21,7 @@ from twisted.internet.defer import ensureDeferred, maybeDeferred, succeed
 from twisted.internet.task import Clock
 from twisted.python.failure import Failure
 
+from dns_node.cluster.event import Event
 from dns_node.cluster.members.key_exchange import read_keys, write_keys
 from dns_node.cluster.operations.command import Command
 from dns_node.cluster.operations.members import FormCluster, PutMember
@@ -72,8 +73,9 @@ class Replica(FakeReplica):
         self._cluster, self.node, self.followers = cluster, node, []
         self.progress.now_ms = lambda: int(cluster.now_s() * 1000)
 
-    async def propose(self, *arguments, **options):
-        outcome = await super().propose(*arguments, **options)
+    async def propose(self, command, *arguments, **options):
+        outcome = await super().propose(command, *arguments, **options)
+        self._cluster.applied.emit(command)
         for node in self._cluster.nodes:
             node.follow_store()
         return outcome
@@ -196,6 +198,8 @@ class Cluster:
         self.clock, self._started_s, self.leader = Clock(), NOW_MS / 1000, "0"
         self.sent_outside = set()
         """The names that other servers were asked about."""
+        self.applied = Event()
+        """Emitted with each command that has been applied."""
         self._simulate_surroundings(monkeypatch)
         self.data_dir.mkdir()
         write_keys(self.data_dir, first_keyring()[1])

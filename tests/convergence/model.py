@@ -2,10 +2,11 @@
 
 import re
 
-from dns.rdatatype import CDS, DNSKEY, DS, SOA
+from dns.rdatatype import CDS, DNSKEY, DS, SOA, A
 
+from dns_node.features.pools.stored import read_view_nodes
 from dns_node.service.known_views import find_visibility
-from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
 from tests.convergence import oracle, signatures
 from tests.convergence.cluster import Cluster
@@ -55,6 +56,10 @@ def _text(name):
     return name_text(name).removesuffix(".")
 
 
+def _records(rrset):
+    return records(rrset.ttl_s, *(rdata_text(rrset.rrtype, each) for each in rrset.rdatas))
+
+
 class Model:
     """The state of one run. *transcript* collects all requests and replies."""
 
@@ -69,7 +74,10 @@ class Model:
         """For each account, whether each request was allowed right after its rules were set."""
         self.is_just_restored = False
         """Restored signed zones get their new serials from a task, so they count only at rest."""
+        self.pool_answers = {}
+        """For each revision, the addresses at the names that may have pools."""
         self._pointed_to, self._at_rest = set(), {}
+        self.cluster.applied.add_listener(self._note_pool_answers)
 
     # Requests
 
@@ -128,14 +136,28 @@ class Model:
     def published(self, view):
         """Return the records that the clients of *view* get, in the oracle's terms."""
         return {
-            (_text(apex), _text(owner), type_text(rrtype)): records(
-                rrset.ttl_s, *(rdata_text(rrtype, each) for each in rrset.rdatas)
-            )
+            (_text(apex), _text(owner), type_text(rrtype)): _records(rrset)
             for apex, nodes in self.zones_for(view).items()
             for owner, node in nodes.items()
             for rrtype, rrset in node.items()
             if type_text(rrtype) not in CHECKED_APART
         }
+
+    def _note_pool_answers(self, _command):
+        found = {}
+        with self.cluster.node.store.snapshot() as snapshot:
+            for name in POOLS:
+                for apex in ancestors(owner := parse_name(name)):
+                    if (header := snapshot.zone(apex)) is None:
+                        continue
+                    nodes = read_view_nodes(snapshot, header, owner)
+                    nodes[PUBLIC] = snapshot.node(header.zone_id, owner) or {}
+                    found |= {
+                        Key("records", _text(apex), name, "A", view): _records(node[A])
+                        for view, node in nodes.items()
+                        if A in node
+                    }
+            self.pool_answers[snapshot.revision()] = found
 
     # Invariants
 

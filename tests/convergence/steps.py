@@ -344,8 +344,7 @@ def _earlier(model, age):
 def undo(model, age, sender):
     revision, before, after = _earlier(model, age)
     changed = {key for key in before.keys() | after.keys() if before.get(key) != after.get(key)}
-    if any(key.kind == "pool" and key not in before for key in changed):
-        model.rest()  # As in `remove_pool`.
+    last = model.pool_answers[model.cluster.revision()]
     _either(model, sender, f"UNDO {revision}", f"POST /v1/history/{revision}/undo")
     if len(views := [key for key in changed if key.kind == "view"]) == 2:
         new, old = sorted(views, key=lambda key: key in before)
@@ -353,6 +352,11 @@ def undo(model, age, sender):
         return
     model.forget(lambda key: key in changed)
     model.entered |= {key: value for key, value in before.items() if key in changed}
+    # UNDO reverses only its revision, in which the addresses of a pool are records like any other.
+    old, new = model.pool_answers[revision - 1], model.pool_answers[revision]
+    reversed_keys = {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
+    answers = last | {key: old.get(key) for key in reversed_keys}
+    _keep_answers(model, reversed_keys | {key for key in changed if key.kind == "pool"}, answers)
     model.forget(lambda key: key.zone and Key("zone", key.zone) not in model.entered)
     if any(key.name == HOSTED_TARGET for key in changed):
         model.cluster.clock.advance(OUTSIDE_TTL_S)
@@ -467,9 +471,17 @@ def maintain_member(model, name, order, sender):
 def remove_pool(model, name, sender):
     key = Key("pool", model.zone(name), name)
     require(key in model.entered)
-    model.rest()  # The addresses that were answered last stay.
+    last = model.pool_answers[model.cluster.revision()]
     _either(model, sender, f"POOL remove {name}", f"DELETE /v1/pools/{name}")
-    model.entered |= oracle.pool_records(key, model.entered.pop(key), model.outside)
+    del model.entered[key]
+    _keep_answers(model, [key], last)
+
+
+def _keep_answers(model, keys, answers):
+    """Make the *answers* ordinary records at those names of *keys* that have no pool."""
+    places = {key[1:3] for key in keys if Key("pool", *key[1:3]) not in model.entered}
+    model.forget(lambda key: key.kind == "records" and key[1:3] in places)
+    model.entered |= {key: rrset for key, rrset in answers.items() if rrset and key[1:3] in places}
 
 
 @step(2, POOL_MEMBERS)

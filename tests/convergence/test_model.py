@@ -57,6 +57,15 @@ RARE_SEQUENCES = {
         reverse_on firm.example; add_address www.firm.example 60 10.0.0.1;
         hide www.firm.example A office; delegate 0.10.in-addr.arpa; rest;
         remove www.firm.example A office console""",
+    "UNDO of a new pool leaves its last answers if it had changed no address": """
+        pool pool.shop.example - admin; remove_pool pool.shop.example admin;
+        pool pool.shop.example - admin; toggle_server 192.0.2.101; rest; undo 1 console""",
+    "UNDO removes a pool before it has put its addresses back": """
+        pool pool.shop.example - admin; remove_pool pool.shop.example admin; undo 1 console;
+        load shop.example none 192.0.2.1 console; undo 2 console""",
+    "UNDO of a load brings back the addresses of a pool that is gone": """
+        pool pool.shop.example office console; load shop.example none 192.0.2.1 console; rest;
+        undo 2 console; undo 2 console""",
 }
 
 
