@@ -102,8 +102,10 @@ class _AddressPlan:
                 wanted, source = after, target_of(after)
             elif ALIAS in after:
                 wanted, source = self._beside_alias(name, before, after)
+            elif is_replaced:
+                wanted, source = after, None
             else:
-                wanted, source = after if is_replaced else self._entered.get(name, {}), None
+                wanted, source = self._unmarked(name, after) | self._entered.get(name, {}), None
             operations += name.replacements(after, wanted)
             operations += self._marks(name, wanted, source)
             if old is not None:
@@ -142,6 +144,17 @@ class _AddressPlan:
         if is_edited if ALIAS in before else addresses_in(before):
             self._remark(name)
         return {rrtype: each.with_ttl(after[ALIAS].ttl_s) for rrtype, each in kept.items()}, source
+
+    def _unmarked(self, name: ZoneName, after: Node) -> dict[int, RRset]:
+        """Return the addresses that the change turns back into ordinary records without editing
+        them, as UNDO does if the ALIAS record has not replaced them yet."""
+        found = {}
+        for rrtype, rrset in addresses_in(after).items():
+            key = record_key(*name, rrtype)
+            was_marked = key and source_in(key, self._snapshot.value(key))
+            if key and was_marked and not source_in(key, self._after.value(key)):
+                found[rrtype] = rrset
+        return found
 
     def _remark(self, name: ZoneName) -> None:
         if self._change.actor.may(Need("read", plain(name.apex)), self._change.now_ms):
