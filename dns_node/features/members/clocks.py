@@ -49,7 +49,8 @@ class ClockWatch:
         for node in members.keys() & shown.keys():
             self._evaluate(node, shown[node] - now_ms)
         if len(shown) > 1 and not self._wrong.keys().isdisjoint(shown):
-            agreeing = {node: ms if node in self._wrong else now_ms for node, ms in shown.items()}
+            # A clock that was just corrected still counts as wrong, so it must not confirm itself.
+            agreeing = {node: now_ms + self._wrong.get(node, 0) for node in shown}
             self._is_confirmed = is_confirmed(now_ms, agreeing, members, 0)
         for node in members:
             is_blamed = self._is_confirmed and node in self._wrong

@@ -35,6 +35,14 @@ def test_without_a_majority_of_the_clocks_no_member_is_blamed(clocks):
     assert watching.look(_0=0, _1=0, _2=0) == []
 
 
+def test_no_member_is_blamed_while_the_alarm_about_a_difference_ends():
+    watching = Watching()
+    watching.look(_0=0, _1=30_000)
+    for _ in range(LOOKS - 1):
+        watching.look(1, _0=0, _1=0)
+        assert list(watching.alarms.by_subject()) == [DIFFERENCE]
+
+
 def test_a_third_clock_decides_which_member_is_named():
     watching = Watching()
     watching.look(_0=0, _1=30_000)
