@@ -24,6 +24,10 @@ GAP_MIN = 1_000_000
 GAP_MAX = 1 << 30
 GAP_PER_S = 1000
 """Assumed upper bound on the changes per second to one zone; more than a disk can make durable."""
+BUSY_MS_MAX = 86_400_000
+"""How long a zone is assumed to change at that rate."""
+LATER_GAP_PER_S = 10
+"""Assumed upper bound on the average changes per second after that."""
 
 _SERIALS = 1 << 32
 _STEP_MAX = _SERIALS // 2 - GAP_MIN
@@ -54,10 +58,15 @@ def gap_after(elapsed_ms: int) -> int:
     """Return the amount by which to raise zone serials, given that other nodes may have kept
     changing the zones for *elapsed_ms*.
 
-    The amount is enough for any rate of changes, but less than half of the serial space (RFC 1982
+    The amount grows with the time, so that a second restore of a backup overtakes the first. But it
+    grows slowly after a day: once a serial is half of the serial space ahead of today's date, the
+    next change jumps to that date, which a lagging secondary server takes for a step back (RFC 1982
     section 3.2).
     """
-    return max(GAP_MIN, min(GAP_MAX, elapsed_ms * GAP_PER_S // 1000))
+    span_ms = abs(elapsed_ms)  # It is negative if a clock is wrong, and may be that far off.
+    busy_ms = min(span_ms, BUSY_MS_MAX)
+    later_ms = span_ms - busy_ms
+    return min(GAP_MAX, GAP_MIN + (busy_ms * GAP_PER_S + later_ms * LATER_GAP_PER_S) // 1000)
 
 
 def known_serials(snapshot: LmdbSnapshot) -> dict[WireName, int]:
