@@ -2,13 +2,13 @@
 
 import re
 
-from dns.rdatatype import CDS, DNSKEY, DS, SOA, A
+from dns.rdatatype import SOA, A
 
 from dns_node.features.pools.stored import read_view_nodes
-from dns_node.service.known_views import find_visibility
+from dns_node.service.access.zone_access import read_access
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
-from tests.convergence import oracle, signatures
+from tests.convergence import oracle
 from tests.convergence.cluster import Cluster
 from tests.convergence.names import (
     ADMIN,
@@ -25,31 +25,12 @@ from tests.convergence.names import (
     memo_of,
 )
 from tests.convergence.oracle import PUBLIC, Key, keys_of, records, zone_of
+from tests.convergence.signing_invariants import SigningInvariants
+from tests.convergence.verdicts import NotDoneError, ViolationError, check, require
 from tests.interfaces.fake_node import session_at
 
 CHECKED_APART = {"SOA", "DNSKEY", "CDS", "CDNSKEY", "DS", "NSEC", "NSEC3", "NSEC3PARAM"}
 """The types that the checks of serials and signatures cover."""
-
-
-class ViolationError(Exception):
-    """An invariant does not hold. The arguments are its name and the details."""
-
-
-class NotDoneError(Exception):
-    """A step does not apply in this state, or the cluster has refused it."""
-
-
-def require(condition):
-    """Return *condition*; end the step if it is false."""
-    if not condition:
-        raise NotDoneError
-    return condition
-
-
-def check(condition, invariant, details):
-    """Raise ViolationError unless *condition* is true."""
-    if not condition:
-        raise ViolationError(invariant, details)
 
 
 def _text(name):
@@ -72,12 +53,13 @@ class Model:
         """For each change that people made: its revision, and `entered` before and after it."""
         self.access = {}
         """For each account, whether each request was allowed right after its rules were set."""
-        self.is_just_restored = False
-        """Restored signed zones get their new serials from a task, so they count only at rest."""
+        self.old_cluster_serials = {}
+        """The serials before the last restore or recovery, which a secondary may still have."""
         self.pool_answers = {}
         """For each revision, the addresses at the names that may have pools."""
         self._pointed_to, self._at_rest = set(), {}
-        self.cluster.applied.add_listener(self._note_pool_answers)
+        self.cluster.applied.add_listener(self.note_pool_answers)
+        self.signing = SigningInvariants(self.cluster, lambda: self.entered)
 
     # Requests
 
@@ -88,6 +70,14 @@ class Model:
         check(reply.exit_status in (0, 1), "no internal error", line)
         require(reply.exit_status == 0)
         return "\n".join(reply.lines)
+
+    def is_accepted(self, line):
+        """Type *line* at the console, and return whether it was accepted."""
+        try:
+            self.say(line)
+        except NotDoneError:
+            return False
+        return True
 
     def send(self, account, route, body=None):
         """Send an HTTP request, and check the reply for leaks. End the step if it is refused."""
@@ -123,27 +113,18 @@ class Model:
 
     # What is published
 
-    def zones_for(self, view):
-        """Return the nodes of all zones, read as answers and transfers for *view* read them."""
-        node = self.cluster.node
-        with node.store.snapshot() as snapshot:
-            seen = find_visibility(snapshot, node.settings).zones_for(snapshot, view)
-            return {
-                apex: {owner: dict(rrsets) for owner, rrsets in seen.walk(header.zone_id) if rrsets}
-                for apex, header in list(seen.zones())
-            }
-
     def published(self, view):
         """Return the records that the clients of *view* get, in the oracle's terms."""
         return {
             (_text(apex), _text(owner), type_text(rrtype)): _records(rrset)
-            for apex, nodes in self.zones_for(view).items()
+            for apex, nodes in self.cluster.zones_for(view).items()
             for owner, node in nodes.items()
             for rrtype, rrset in node.items()
             if type_text(rrtype) not in CHECKED_APART
         }
 
-    def _note_pool_answers(self, _command):
+    def note_pool_answers(self, _command):
+        """Record the addresses that the present revision has at the names of pools."""
         found = {}
         with self.cluster.node.store.snapshot() as snapshot:
             for name in POOLS:
@@ -166,10 +147,14 @@ class Model:
         if keys_of(self.entered, "pool"):
             self.cluster.clock.pump([1] * 15)  # A member is up after three checks.
         check(self.cluster.settle(), "the cluster comes to rest", "the revision keeps rising")
-        for node in self.cluster.nodes:
-            for subject, text in node.alarms.by_subject().items():
-                check(not subject.startswith("duty "), "no task fails", text)
-        self.is_just_restored = False
+        self.check_published()
+
+    def check_published(self):
+        """Check all that the cluster publishes now."""
+        for subject, text in self.cluster.alarms():
+            check(not subject.startswith("duty "), "no task fails", text)
+        self.signing.check_changes()
+        self._check_grants()
         self.check_serials()
         self.check_lookups()
         for view, wanted in oracle.expected(self.entered, self.outside).items():
@@ -178,38 +163,22 @@ class Model:
                 value, choices = found.get(place), wanted.get(place, {None})
                 details = f"{view or 'the public'} gets {value} at {place}, not one of {choices}"
                 check(value in choices, f"{place[2]} records are as entered or derived", details)
-            zones = self.zones_for(view)
-            self._check_signatures(view, zones)
-            self._check_delegations(zones)
+            zones = self.cluster.zones_for(view)
+            self.signing.check_at_rest(view, zones)
             if view == PUBLIC:
                 self._check_changes_raise_serials(zones)
 
-    def _check_signatures(self, view, zones):
-        for apex, nodes in zones.items():
-            is_signed, wanted = DNSKEY in nodes[apex], self.entered.get(Key("signing", _text(apex)))
-            if wanted is not False:  # Signatures outlast DNSSEC off while resolvers may need them.
-                check(is_signed == bool(wanted), "zones are signed as ordered", _text(apex))
-            if is_signed:
-                faults = list(signatures.find_faults(apex, nodes, self.cluster.now_s()))
-                check(not faults, "signed zones validate", f"{view or 'public'}: {faults}")
-
-    def _check_delegations(self, zones):
-        for key in keys_of(self.entered, "managed"):
-            above, apex = parse_name(key.zone), parse_name(key.name)
-            if (
-                above in zones
-                and apex in zones
-                and key._replace(kind="records", rrtype="NS") in self.entered
-            ):
-                ds, cds = zones[above][apex].get(DS), zones[apex][apex].get(CDS)
-                # Nothing is copied between zones that different clients see.
-                views = [
-                    set(oracle.private_to(self.entered, each)) for each in (key.zone, key.name)
+    def _check_grants(self):
+        with self.cluster.node.store.snapshot() as snapshot:
+            for key in keys_of(self.entered, "zone"):
+                access = read_access(snapshot, parse_name(key.zone))
+                server = self.entered.get(Key("grant", key.zone))
+                found = [
+                    each.partition("/")[0].partition(":")[0]
+                    for each in (*access.transfer_from, *access.notify)
                 ]
-                is_due = cds and views[0] == views[1] and self.entered.get(Key("signing", key.name))
-                if ds or is_due:
-                    is_trusted = ds and signatures.is_trusted_by(ds.rdatas, apex, zones[apex])
-                    check(is_trusted, "DS records follow the keys", f"{key.name} has {ds}")
+                details = f"{key.zone} has {access}, not {server}"
+                check(found == ([server] * 2 if server else []), "grants stay with a zone", details)
 
     def _check_changes_raise_serials(self, zones):
         for apex in zones.keys() & self._at_rest.keys():
@@ -223,18 +192,24 @@ class Model:
         with self.cluster.node.store.snapshot() as snapshot:
             for apex, header in snapshot.zones():
                 node = snapshot.node(header.zone_id, apex)
-                if self.is_just_restored and DNSKEY in node:
-                    continue
                 new = int.from_bytes(node[SOA].rdatas[0][-20:-16])
                 old, self.serials[apex] = self.serials.get(apex, new), new
                 details = f"{_text(apex)} went from {old} to {new}"
                 check((new - old) % 2**32 < 2**31, "no serial goes back", details)
+                # Two steps forward can add up to one step back.
+                first = self.old_cluster_serials.get(apex, new)
+                details = f"{_text(apex)} had {first} in the old cluster, and has {new}"
+                check((new - first) % 2**32 < 2**31, "no serial goes back", details)
 
     def check_lookups(self):
         """Check that no name of a private zone has left the cluster since the last call."""
         names, self.cluster.sent_outside = self.cluster.sent_outside, set()
+        public = [key.zone for key in keys_of(self.entered, "zone")]
+        public = [zone for zone in public if oracle.is_visible(self.entered, zone, PUBLIC)]
         for name in sorted(names):
             is_private = oracle.private_to(self.entered, zone_of(self.entered, name))
+            # The parent of a public zone is looked up whether or not it is a private zone here.
+            is_private = is_private and not any(oracle.is_within(zone, name) for zone in public)
             check(not is_private, "private names stay inside", name)
 
     def check_access(self):

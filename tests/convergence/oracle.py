@@ -19,6 +19,7 @@ class Key(NamedTuple):
     - records: `Records`
     - pool: {address: the view that gets this member}
     - signing: True, or False once it has been turned off
+    - grant: the address of a server that may transfer the zone, and is notified
     - managed: True, for the delegation of *name* in *zone*
     - view: its network; private: True, for the zone *name* in *view*
     - account: the domains whose names it may see

@@ -8,10 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.convergence.model import Model, NotDoneError, ViolationError
+from tests.convergence import clock_steps, recovery_steps, signing_steps
+from tests.convergence.model import Model
 from tests.convergence.names import FIRM, LAB, SHOP
 from tests.convergence.oracle import belongs_to_alias
 from tests.convergence.steps import STEPS, set_up
+from tests.convergence.verdicts import NotDoneError, ViolationError
 
 OPENING = (
     "recursion",
@@ -22,10 +24,16 @@ OPENING = (
     "add_address",
     "add_address",
     "alias",
+    "sign",
 )
 """Every sequence begins with these steps, so that the others have something to act on."""
-WITHOUT_UNDO = "rest", "wait_hours", "restore", "account", "remove_account", "dnssec", "move_target"
-"""The steps whose last revision is not a person's change that UNDO covers."""
+SIGNING_MODULES = tuple(each.__name__ for each in (clock_steps, recovery_steps, signing_steps))
+"""The modules whose steps every third seed favours."""
+WITHOUT_UNDO = (
+    "rest", "wait_hours", "account", "remove_account", "move_target", "grant", "sign", "dnssec",
+    "lifetime", "restore", "lose_majority", "set_clock", "correct_clocks", "toggle_secondary",
+)  # fmt: skip
+"""The steps whose last revision is not a person's whole change that UNDO covers."""
 
 
 @dataclass
@@ -53,7 +61,11 @@ def draw(seed: int, count: int) -> list[str]:
     def choose(words: tuple[str, ...]) -> str:
         return rng.choices(words, [6 if word.endswith(domain) else 1 for word in words])[0]
 
-    weights = [weight * rng.choice((1, 1, 3)) for _, weight, _ in STEPS.values()]
+    def factor(function) -> int:
+        is_about_signing = function.__module__ in SIGNING_MODULES
+        return rng.choice((1, 1, 3)) * (4 if is_about_signing and seed % 3 == 0 else 1)
+
+    weights = [weight * factor(function) for function, weight, _ in STEPS.values()]
     names = [*OPENING, *rng.choices(list(STEPS), weights, k=count - len(OPENING))]
     return [" ".join([name, *map(choose, STEPS[name][2])]) for name in names]
 
@@ -91,6 +103,7 @@ def _take_step(model: Model, name: str, *arguments: str) -> bool:
     model.forget(lambda key: belongs_to_alias(model.entered, key))
     model.check_serials()
     model.check_lookups()
+    model.signing.check_changes()
     if model.cluster.revision() != revision and name not in WITHOUT_UNDO:
         model.history.append((model.cluster.revision(), before, dict(model.entered)))
     if model.entered != before:

@@ -8,7 +8,7 @@ import dns.dnssec
 import dns.name
 import dns.rdata
 import dns.rrset
-from dns.rdatatype import DNSKEY, DS, NS, NSEC, NSEC3, NSEC3PARAM, RRSIG, to_text
+from dns.rdatatype import DNSKEY, DS, NS, NSEC, NSEC3, NSEC3PARAM, RRSIG, SOA, to_text
 
 
 @lru_cache(maxsize=4096)
@@ -100,3 +100,20 @@ def _links(apex, nodes):
                 if bitmap[bit // 8] & (128 >> bit % 8)
             }
             yield _name(owner), (after, types)
+
+
+def can_validate(apex, keys_node, data_node) -> bool:
+    """Return whether the keys of one version of a zone's apex validate the SOA record of another,
+    whatever the time."""
+    keys = keys_node[DNSKEY].rdatas
+    return bool(_valid_periods(apex, keys, apex, data_node[SOA]))
+
+
+def first_expiry_s(nodes) -> int:
+    """Return when the first RRset of a signed zone has no signature left."""
+    return min(
+        max(_rdata(RRSIG, each).expiration for each in rrset.signatures)
+        for node in nodes.values()
+        for rrset in node.values()
+        if rrset.signatures
+    )

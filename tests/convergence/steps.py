@@ -5,7 +5,6 @@ entered, but nothing that follows from it: that is the oracle's job. Its argumen
 sequence of steps is a text that can be shortened and replayed.
 """
 
-import copy
 import json
 import re
 
@@ -14,17 +13,13 @@ import dns.update
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.service.changes.request import Actor
 from dns_node.wire.messages import parse
-from dns_node.wire.names import parse_name
 from tests.convergence import oracle
-from tests.convergence.cluster import NAME_SERVER, OUTSIDE_TTL_S
-from tests.convergence.model import check, require
 from tests.convergence.names import (
     ACCOUNTS,
     ADDRESSES,
     ADMIN,
     ALIASES,
     CORP,
-    FIRM,
     FORWARD,
     HOSTED_TARGET,
     HOSTS,
@@ -44,7 +39,9 @@ from tests.convergence.names import (
     ZONES,
     memo_of,
 )
+from tests.convergence.node import NAME_SERVER, OUTSIDE_TTL_S
 from tests.convergence.oracle import PUBLIC, Key, address_type, is_within, keys_of, records
+from tests.convergence.verdicts import check, require
 
 STEPS = {}
 """For each name: the function, its weight, and the choices for each of its arguments."""
@@ -74,8 +71,8 @@ def set_up(model):
     for zone in ("example.net", *FORWARD, *REVERSE):
         if zone not in PARENTS:
             create(model, zone, "console")
-    _put(model, "console", NAME_SERVER[:-1], "A", records(60, "198.51.100.53"))
-    _put(model, "console", HOSTED_TARGET, "A", records(60, "198.51.100.2"))
+    put(model, "console", NAME_SERVER[:-1], "A", records(60, "198.51.100.53"))
+    put(model, "console", HOSTED_TARGET, "A", records(60, "198.51.100.2"))
 
 
 def _either(model, sender, line, route, body=None):
@@ -85,7 +82,7 @@ def _either(model, sender, line, route, body=None):
 # Records
 
 
-def _put(model, sender, name, rrtype, rrset, view=PUBLIC):
+def put(model, sender, name, rrtype, rrset, view=PUBLIC):
     """Replace an RRset with one record, or remove it if *rrset* is None."""
     key = Key("records", model.zone(name), name, rrtype, view)
     option = f"view={view}" if view else ""
@@ -117,7 +114,7 @@ def _send_update(model, key, rrset):
 
 @step(10, HOSTS, TTLS, ADDRESSES, PLACES, SENDERS)
 def address(model, name, ttl_s, value, view, sender):
-    _put(model, sender, name, address_type(value), records(ttl_s, value), model.view(view))
+    put(model, sender, name, address_type(value), records(ttl_s, value), model.view(view))
 
 
 @step(5, HOSTS, TTLS, ADDRESSES)
@@ -130,12 +127,12 @@ def add_address(model, name, ttl_s, value):
 
 @step(3, HOSTS, PLACES)
 def memo(model, name, view):
-    _put(model, "console", name, "TXT", records(60, f'"{memo_of(name)}"'), model.view(view))
+    put(model, "console", name, "TXT", records(60, f'"{memo_of(name)}"'), model.view(view))
 
 
 @step(4, HOSTS, ("A", "A", "AAAA"), PLACES, SENDERS)
 def remove(model, name, rrtype, view, sender):
-    _put(model, sender, name, rrtype, None, model.view(view))
+    put(model, sender, name, rrtype, None, model.view(view))
 
 
 @step(2, (*HOSTS, *ALIASES, *POINTERS, *POINTERS))
@@ -145,12 +142,12 @@ def comment(model, name):
 
 @step(5, ALIASES, TTLS, TARGETS, ("console", ADMIN))
 def alias(model, name, ttl_s, target, sender):
-    _put(model, sender, name, "ALIAS", records(ttl_s, f"{target}."))
+    put(model, sender, name, "ALIAS", records(ttl_s, f"{target}."))
 
 
 @step(2, ALIASES, ("console", ADMIN))
 def remove_alias(model, name, sender):
-    _put(model, sender, name, "ALIAS", None)
+    put(model, sender, name, "ALIAS", None)
 
 
 @step(1, TARGETS, ("198.51.100.3", "192.0.2.1"), ("-", "2001:db8::3"))
@@ -158,7 +155,7 @@ def move_target(model, target, ipv4, ipv6):
     if target == OUTSIDE_TARGET:
         model.outside.addresses[target] = [each for each in (ipv4, ipv6) if each != "-"]
     else:
-        _put(model, "console", target, "A", records(60, ipv4))
+        put(model, "console", target, "A", records(60, ipv4))
     model.cluster.clock.advance(OUTSIDE_TTL_S)
 
 
@@ -212,7 +209,7 @@ def adopt_pointers(model, zone):
 
 @step(2, POINTERS, ("-", "chosen.example.net."), SENDERS)
 def pointer(model, name, target, sender):
-    _put(model, sender, name, "PTR", None if target == "-" else records(60, target))
+    put(model, sender, name, "PTR", None if target == "-" else records(60, target))
 
 
 # Zones
@@ -267,9 +264,7 @@ def load(model, zone, kept, value, sender):
     new[Key("records", zone, zone, "NS")] = NAME_SERVERS
     if zone in FORWARD:
         new[Key("records", zone, f"db.{zone}", address_type(value))] = records(300, value)
-    # The serial is outdated. A fixed one could be further ahead than a restore can make up for.
-    serial = (model.serials.get(parse_name(zone), 2) - 1) % 2**32
-    text = f"{zone}. 300 SOA {NAME_SERVER} hostmaster.example.net. {serial} 3600 600 604800 300\n"
+    text = f"{zone}. 300 SOA {NAME_SERVER} hostmaster.example.net. 1 3600 600 604800 300\n"
     for key, (ttl_s, values) in new.items():
         text += "".join(f"{key.name}. {ttl_s} {key.rrtype} {each}\n" for each in sorted(values))
     file = model.cluster.folder / f"{zone}.zone"
@@ -323,26 +318,27 @@ def delegate(model, zone):
     entered[Key("managed", above, zone)] = True
 
 
-@step(5, (*ZONES, FIRM, LAB, LAB), ("on", "on", "on", "off", "roll", "nsec3", "nsec"))
-def dnssec(model, zone, order):
+@step(2, ZONES, ("192.0.2.53", "192.0.2.54"))
+def grant(model, zone, server):
+    """Let *server* transfer the zone, and notify it, through the PowerDNS API."""
     require(Key("zone", zone) in model.entered)
-    require(order == "on" or Key("signing", zone) in model.entered)
-    model.say(f"DNSSEC {zone} {order}")
-    if order in ("on", "off"):
-        model.entered[Key("signing", zone)] = order == "on"
+    for kind in ("ALLOW-AXFR-FROM", "ALSO-NOTIFY"):
+        route = f"PUT /api/v1/servers/localhost/zones/{zone}./metadata/{kind}"
+        model.send(ADMIN, route, {"metadata": [server]})
+    model.entered[Key("grant", zone)] = server
 
 
 # History
 
 
-def _earlier(model, age):
+def earlier(model, age):
     require(len(model.history) >= int(age))
     return model.history[-int(age)]
 
 
 @step(6, AGES, ("console", "console", ADMIN, *ACCOUNTS))
 def undo(model, age, sender):
-    revision, before, after = _earlier(model, age)
+    revision, before, after = earlier(model, age)
     changed = {key for key in before.keys() | after.keys() if before.get(key) != after.get(key)}
     last = model.pool_answers[model.cluster.revision()]
     _either(model, sender, f"UNDO {revision}", f"POST /v1/history/{revision}/undo")
@@ -367,7 +363,7 @@ def roll_back(model, zone, age):
     def is_content(key):
         return key.zone == zone and key.kind in ("records", "hidden", "pool")
 
-    revision, _, then = _earlier(model, age)
+    revision, _, then = earlier(model, age)
     require(Key("zone", zone) in then and Key("zone", zone) in model.entered)
     model.say(f"UNDO {zone} {revision}")
     model.forget(is_content)
@@ -571,12 +567,6 @@ def rest(model):
     model.rest()
 
 
-@step(3, ("2", "30", "200"))
-def wait_hours(model, hours):
-    model.cluster.clock.advance(int(hours) * 3600)
-    model.rest()
-
-
 @step(2, ("0", "0", "40"))
 def restart(model, downtime_days):
     model.cluster.stop(int(downtime_days) * 86_400)
@@ -593,20 +583,3 @@ def recursion(model, state, sender):
     value = ["127.0.0.0/8"] if state == "on" else []
     line = f"SETTINGS access.recursion {json.dumps(value)}"
     _either(model, sender, line, "PUT /v1/settings/access.recursion", {"value": value})
-
-
-@step(1)
-def back_up(model):
-    state = model.entered, model.history, model.tokens, model.access, set(model.serials)
-    model.backup = model.cluster.back_up(f"{len(model.transcript)}.backup"), copy.deepcopy(state)
-
-
-@step(2)
-def restore(model):
-    (backup, state), model.backup = require(model.backup), None
-    model.cluster.restore(*backup)
-    model.entered, model.history, model.tokens, model.access, known = state
-    # A backup can't know the serials of zones that were first created after it.
-    model.serials = {apex: model.serials[apex] for apex in known}
-    model.is_just_restored = True
-    model.say("SETTINGS quiet false")

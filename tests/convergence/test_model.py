@@ -16,19 +16,22 @@ TOUR = """
     reverse_on shop.example; address www.shop.example 60 192.0.2.1 - first;
     add_address db.shop.example 60 10.0.0.1; memo www.lab.firm.example office;
     comment www.shop.example; alias firm.example 60 edge.provider.example console;
-    move_target edge.provider.example 198.51.100.3 -; dnssec firm.example on;
+    move_target edge.provider.example 198.51.100.3 -; sign firm.example separate;
     delegate lab.firm.example; dnssec lab.firm.example on; wait_hours 30;
     pool pool.shop.example - admin; maintain_member pool.shop.example pause admin;
     maintain_member pool.shop.example resume admin; pool pool.firm.example office console;
     toggle_server 192.0.2.101; back_up; new_leader; browse first www.shop.example -;
-    preview first www.shop.example 192.0.2.2; remove_pool pool.shop.example admin; restore;
+    preview first www.shop.example 192.0.2.2; remove_pool pool.shop.example admin;
+    rehearse_restore - unverified; restore -;
     rename_view office; hide db.corp.example A guests; clear_view corp.example guests;
     remove_view guests; add_view guests; toggle_private corp.example office;
     pointer 2.2.0.192.in-addr.arpa chosen.example.net. update; undo 1 console;
     load shop.example all 192.0.2.2 console; roll_back shop.example 2; drop shop.example; undelete;
     create 0.10.in-addr.arpa admin; remove www.shop.example A - admin; restart 40; rest;
     remove_alias firm.example console; keep_pointers shop.example; reverse_on corp.example;
-    reverse_off corp.example; adopt_pointers shop.example; remove_account first
+    reverse_off corp.example; adopt_pointers shop.example; remove_account first;
+    grant shop.example 192.0.2.53; lifetime firm.example 1d zsk; toggle_secondary;
+    set_clock 1 -30d running; correct_clocks restart; lose_majority 20 recover
 """
 """A sequence in which every kind of step is accepted."""
 
@@ -41,7 +44,7 @@ RARE_SEQUENCES = {
         pool pool.lab.firm.example - console; undelete; toggle_server 192.0.2.102; rest;
         delegate lab.firm.example""",
     "a zone that is delegated again after a restore continues its serials": """
-        delegate lab.firm.example; drop lab.firm.example; back_up; restart 40; restore;
+        delegate lab.firm.example; drop lab.firm.example; back_up; restart 40; restore -;
         delegate lab.firm.example""",
     "a zone that was deleted during a rollover returns with its views and pools": """
         dnssec firm.example on; dnssec firm.example roll; memo www.firm.example office;
@@ -57,6 +60,34 @@ RARE_SEQUENCES = {
         reverse_on firm.example; add_address www.firm.example 60 10.0.0.1;
         hide www.firm.example A office; delegate 0.10.in-addr.arpa; rest;
         remove www.firm.example A office console""",
+    "no DS record follows the keys of a public zone into a private one": """
+        delegate 0.10.in-addr.arpa; dnssec 10.in-addr.arpa on; dnssec 0.10.in-addr.arpa on;
+        wait_hours 2; toggle_private 10.in-addr.arpa office; dnssec 0.10.in-addr.arpa roll;
+        wait_hours 2; wait_hours 2; wait_hours 2; toggle_private 10.in-addr.arpa office""",
+    "UNDO of an ALIAS keeps the addresses that it has not replaced yet": """
+        add_address db.shop.example 300 192.0.2.1;
+        alias db.shop.example 300 origin.example.net console; undo 1 console; rest;
+        alias db.shop.example 300 origin.example.net console; roll_back shop.example 2""",
+    "a restore overtakes the serials of a recovery": """
+        back_up; lose_majority 20 recover; add_address www.firm.example 60 10.1.0.1; restore -""",
+    "serials stay ahead of the date after two long outages": """
+        sign firm.example combined; lose_majority 40 recover; back_up; restore -;
+        lose_majority 20 recover; delegate lab.firm.example""",
+    "a scheduled rollover waits for a secondary server": """
+        sign shop.example separate; wait_hours 2; lifetime shop.example 1d zsk; toggle_secondary;
+        wait_hours 30; wait_hours 2; wait_hours 2; toggle_secondary; rest; wait_hours 2;
+        wait_hours 2""",
+    "a rollover survives clocks that jump, disagree and are corrected": """
+        sign shop.example separate; dnssec shop.example roll:zsk; set_clock both +365d running;
+        set_clock 0 -30d restart; wait_hours 2; wait_hours 2; correct_clocks restart;
+        wait_hours 2""",
+    "a zone from before a rollover is restored with the key that the registry has": """
+        sign shop.example combined; grant shop.example 192.0.2.53; memo www.shop.example -;
+        wait_hours 2; dnssec shop.example roll; wait_hours 2; wait_hours 2; wait_hours 2;
+        wait_hours 2; back_up; restore 1; drop shop.example; undelete""",
+    "a backup that lacks the registry's key is restored with an alarm": """
+        sign shop.example combined; wait_hours 2; back_up; dnssec shop.example roll; wait_hours 2;
+        wait_hours 2; wait_hours 2; restore -""",
     "UNDO of a new pool leaves its last answers if it had changed no address": """
         pool pool.shop.example - admin; remove_pool pool.shop.example admin;
         pool pool.shop.example - admin; toggle_server 192.0.2.101; rest; undo 1 console""",

@@ -1,0 +1,143 @@
+"""The steps that lose a node or the whole cluster, and bring the cluster back."""
+
+import copy
+import time
+from contextlib import closing
+from dataclasses import dataclass
+
+from dns.rdatatype import DNSKEY
+
+from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.features.backups.restore import restore as restore_backup
+from dns_node.store.reader import LmdbReader
+from dns_node.wire.names import name_text, parse_name
+from tests.convergence import oracle, signatures
+from tests.convergence.cluster import first_node
+from tests.convergence.oracle import PUBLIC, Entered, keys_of
+from tests.convergence.steps import step
+from tests.convergence.verdicts import ViolationError, check, require
+
+AS_OF = "-", "-", "1", "3", "8"
+"""The latest revision, or that of an earlier change that people made."""
+
+
+@dataclass
+class Backup:
+    """A backup *file*, the cluster's *keys*, and the state of the model when it was made. *zones*
+    are the public zones, and *apexes* all that had ever existed. *recoveries* counts the recoveries
+    since then."""
+
+    file: str
+    keys: dict
+    zones: dict
+    apexes: set
+    clock_error_s: int
+    entered: Entered
+    history: list
+    tokens: dict
+    access: dict
+    recoveries: int = 0
+
+    def as_of(self, age):
+        """Return the option --as-of, and what was entered then, and the history until then."""
+        if age == "-":
+            return None, self.entered, self.history
+        require(len(self.history) >= int(age))
+        history = self.history[: len(self.history) - int(age) + 1]
+        revision, _, then = history[-1]
+        entered = {key: value for key, value in then.items() if key.kind != "account"}
+        entered |= {key: self.entered[key] for key in keys_of(self.entered, "account")}
+        for key in keys_of(then, "zone"):
+            # The parent may trust the keys of the backup, so only they say how a zone is signed.
+            signing = key._replace(kind="signing")
+            if signing in self.entered:
+                entered[signing] = self.entered[signing]
+            elif signing in then:
+                entered[signing] = False
+        return str(revision), entered, history
+
+
+@step(2)
+def back_up(model):
+    zones = model.cluster.zones_for(PUBLIC)
+    state = copy.deepcopy((model.entered, model.history, model.tokens, model.access))
+    file, keys = model.cluster.back_up(f"{len(model.transcript)}.backup")
+    error_s = model.cluster.clock_errors_s["0"]
+    model.backup = Backup(file, keys, zones, set(model.serials), error_s, *state)
+
+
+@step(2, AS_OF)
+def restore(model, age):
+    backup = require(model.backup)
+    as_of, model.entered, model.history = backup.as_of(age)
+    model.tokens, model.access, model.backup = backup.tokens, backup.access, None
+    without_keys = model.signing.expect_keys(backup.zones)
+    try:
+        model.cluster.restore(backup.file, backup.keys, as_of)
+    except DnsNodeError as error:
+        raise ViolationError("every backup restores", str(error)) from error
+    if as_of:  # The present rules of the accounts apply to the earlier zones.
+        model.access = {account: {} for account in model.access}
+    # A backup can't know the serials of zones that were first created after it.
+    model.serials = {apex: model.serials[apex] for apex in backup.apexes}
+    # It outdoes a recovery since then only by its age, so only one, and only if it looks its age.
+    looks_younger = model.cluster.clock_errors_s["0"] < backup.clock_error_s
+    if backup.recoveries > 1 or (backup.recoveries and looks_younger):
+        model.serials = {}
+    model.old_cluster_serials = dict(model.serials)
+    model.check_serials()
+    model.cluster.clock.advance(0)  # The nodes start their tasks before they take commands.
+    model.say("SETTINGS quiet false")
+    model.signing.replace_lost_keys(without_keys)
+
+
+@step(1, AS_OF, ("unverified", "serial-gap", "serial-gap"))
+def rehearse_restore(model, age, option):
+    """Restore the backup beside the cluster, with an *option* that loses keys or serials."""
+    backup = require(model.backup)
+    as_of, entered, _ = backup.as_of(age)
+    folder = model.cluster.folder / f"{len(model.transcript)}.data"
+    place = first_node(folder, serial_gap=1 if option == "serial-gap" else None)
+    try:
+        restore_backup(backup.file, place, as_of, None if option == "unverified" else backup.keys)
+    except DnsNodeError as error:
+        raise ViolationError("every backup restores", str(error)) from error
+    with closing(LmdbReader(folder)) as reader:
+        found = {apex for apex, _ in reader.zones()}
+    wanted = {parse_name(key.zone) for key in keys_of(entered, "zone")}
+    check(found == wanted, "every backup restores", f"these zones differ: {found ^ wanted}")
+
+
+@step(2, ("0", "3", "20", "40"), ("return", "recover"))
+def lose_majority(model, days, end):
+    """Let node 0 run alone for some *days*, until node 1 returns or the cluster is recovered."""
+    cluster, idle_s = model.cluster, int(days) * 86_400
+    model.rest()
+    cluster.stop_node("1")
+    for wait_s in (0, idle_s):
+        cluster.clock.pump([wait_s, *[1] * 10])
+        _check_alarm(model)
+    if end == "return":
+        cluster.start_node("1")
+    else:
+        cluster.recover(idle_s)
+        model.old_cluster_serials = dict(model.serials)
+        if model.backup:
+            model.backup.recoveries += 1
+    model.rest()
+
+
+def _check_alarm(model):
+    text = dict(model.cluster.alarms()).get("majority", "")
+    check(" recover " in text, "a lost majority names the way out", text)
+    cluster, expiries_s = model.cluster, []
+    for view in oracle.all_views(model.entered):
+        for apex, nodes in cluster.zones_for(view).items():
+            if DNSKEY in nodes[apex]:
+                expiries_s.append(signatures.first_expiry_s(nodes))
+                is_valid = expiries_s[-1] > cluster.now_s() or cluster.clock_errors_s["0"]
+                has_alarm = cluster.node.alarms.is_on(f"signatures {name_text(apex)}")
+                check(is_valid or has_alarm, "expired signatures have an alarm", name_text(apex))
+    if expiries_s:
+        date = time.strftime("%Y-%m-%d %H:%M", time.gmtime(min(expiries_s)))
+        check(date in text, "a lost majority has the first expiry date", f"{date}: {text}")
