@@ -1,6 +1,7 @@
 """A cluster, the record of what people have entered into it, and the invariants that link them."""
 
 import re
+from functools import lru_cache
 
 from dns.rdatatype import SOA, A
 
@@ -37,6 +38,7 @@ def _text(name):
     return name_text(name).removesuffix(".")
 
 
+@lru_cache(maxsize=4096)
 def _records(rrset):
     return records(rrset.ttl_s, *(rdata_text(rrset.rrtype, each) for each in rrset.rdatas))
 
