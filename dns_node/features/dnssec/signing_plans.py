@@ -50,6 +50,7 @@ from dns_node.service.signing import zone_digests
 from dns_node.service.signing.custom_keys import begin_beside
 from dns_node.service.signing.delegation import begin_early, describe_ending, with_delegation
 from dns_node.service.signing.signature_life import lifetime_for
+from dns_node.service.signing.waits import restart_waits
 from dns_node.service.signing.zone_keys import (
     ENDING,
     OFFERED,
@@ -353,6 +354,8 @@ def plan_rollover(
     header = find_zone(snapshot, apex)
     others = (*_published(snapshot, apex, header), *(key.dnskey for key in zone_keys.signing))
     fresh = make_keys(algorithm, wish.roles(is_separate=zone_keys.is_separate), others)
+    # The rollover replaces the start time, which is the only sign of a wait with a false date.
+    zone_keys = restart_waits(zone_keys, now.ms, now.jumped_ms if now.jumped_ms <= now.ms else 0)
     rolling = begin_rollover(zone_keys, fresh, _longest_ttl_s(snapshot, header), now.ms)
     return plan_keys(snapshot, apex, rolling, keys, now, f"a new key for {name}")
 
