@@ -34,7 +34,7 @@ def _set_clocks(model, names, error_s, moment):
         model.signing.forget_caches()
         cluster.stop()
         cluster.start()
-    cluster.clock.pump([1] * 60)
+    cluster.clock.pump([1] * 20 + [5] * 8)
     for zone in FORWARD:
         if model.entered.get(Key("signing", zone)):
             _require_change(model, zone)

@@ -235,7 +235,7 @@ class Cluster:
         """Let time pass until the cluster is at rest; return False if that never happens."""
         for _ in range(20):
             before = self.revision()
-            self.clock.pump([0.5] * 2 * REST_S)
+            self.clock.pump([1] * REST_S)
             if self.revision() == before:
                 return True
         return False

@@ -11,7 +11,7 @@ from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.backups.restore import restore as restore_backup
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text, parse_name
-from tests.convergence import oracle, signatures
+from tests.convergence import signatures
 from tests.convergence.cluster import first_node
 from tests.convergence.oracle import PUBLIC, Entered, keys_of
 from tests.convergence.steps import step
@@ -131,7 +131,7 @@ def _check_alarm(model):
     text = dict(model.cluster.alarms()).get("majority", "")
     check(" recover " in text, "a lost majority names the way out", text)
     cluster, expiries_s = model.cluster, []
-    for view in oracle.all_views(model.entered):
+    for view in {key.view for key in model.entered}:  # A removed view keeps its records.
         for apex, nodes in cluster.zones_for(view).items():
             if DNSKEY in nodes[apex]:
                 expiries_s.append(signatures.first_expiry_s(nodes))

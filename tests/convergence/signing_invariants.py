@@ -121,7 +121,10 @@ class SigningInvariants:
         """Check that each zone at *apexes* has an alarm, and give up its DS record."""
         if apexes:
             self._cluster.settle()
-        for apex in set(apexes) & self._cluster.registry.ds.keys():
+        registry, zones = self._cluster.registry, self._cluster.zones_for(PUBLIC)
+        for apex in set(apexes) & registry.ds.keys():
+            if signatures.is_trusted_by(registry.ds[apex], apex, zones[apex]):
+                continue  # The backup had the key, and its rollover has now published it.
             texts = [text for _, text in self._cluster.alarms() if name_text(apex) in text]
             has_alarm = any("WRONG DS RECORD" in text for text in texts)
             check(has_alarm, "a zone whose key was lost has an alarm", f"{_text(apex)}: {texts}")

@@ -88,6 +88,9 @@ RARE_SEQUENCES = {
     "a backup that lacks the registry's key is restored with an alarm": """
         sign shop.example combined; wait_hours 2; back_up; dnssec shop.example roll; wait_hours 2;
         wait_hours 2; wait_hours 2; restore -""",
+    "a rollover does not hide the false date of a new zone's DS record": """
+        sign corp.example separate; set_clock both +30d restart; set_clock 1 +5h restart;
+        dnssec corp.example roll; correct_clocks restart""",
     "UNDO of a new pool leaves its last answers if it had changed no address": """
         pool pool.shop.example - admin; remove_pool pool.shop.example admin;
         pool pool.shop.example - admin; toggle_server 192.0.2.101; rest; undo 1 console""",
