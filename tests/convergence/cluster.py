@@ -29,13 +29,11 @@ from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.cluster.replication.recovery_journal import JOURNAL, begin_journal
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.dns.zone.pool_checks import Result
-from dns_node.features.accounts.logins import Logins
 from dns_node.features.backups.backup import back_up
 from dns_node.features.backups.restore import FirstNode, recover, restore
 from dns_node.features.dnssec import commands
 from dns_node.features.pools import probe
-from dns_node.integrations.powerdns import metadata
-from dns_node.interfaces.http.router import HttpRequest, Router, endpoints_of
+from dns_node.interfaces.http.router import HttpRequest
 from dns_node.service.known_views import find_visibility
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.keyrings import first_keyring, first_keys
@@ -165,9 +163,7 @@ class Cluster:
         for each in self.running():
             each.replica.access.outage = outage
             each.scheduler.ticker.wake()
-        self.node = node = self.nodes[0]
-        endpoints = [*endpoints_of(node.features), *metadata.ENDPOINTS]
-        self._router = Router(node, node.features.get(Logins), endpoints)
+        self.node = self.nodes[0]
         self._beat()
 
     def _start_tasks(self, node):
@@ -259,5 +255,5 @@ class Cluster:
         request = HttpRequest(*route.split(), headers, octets, "127.0.0.1")
         if isinstance(body, str):
             request = msgspec.structs.replace(request, file=io.BytesIO(body.encode()))
-        reply = self.finish(self._router.answer(request))
+        reply = self.finish(self.node.router.answer(request))
         return reply.status, reply.octets.decode()

@@ -4,6 +4,7 @@ Its replica, its workers and its connection to the other node are simulated.
 """
 
 import copy
+from functools import cached_property
 from types import SimpleNamespace
 
 import dns.message
@@ -20,9 +21,12 @@ from dns_node.config.load import parse_settings
 from dns_node.config.shared_settings import LIVE
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.dns.answer.respond import answer_settings
+from dns_node.features.accounts.logins import Logins
 from dns_node.features.members.clocks import MemberClocks
 from dns_node.features.members.health import HealthMonitor
 from dns_node.features.zone_files.managed_files import ManagedFiles
+from dns_node.integrations.powerdns import metadata
+from dns_node.interfaces.http.router import Router, endpoints_of
 from dns_node.processes.node.features import FEATURES
 from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.service.changes.host import Host
@@ -188,6 +192,12 @@ class Node(NodeApi):
 
         self.handlers[topic] = handler
         return SimpleNamespace(ask=ask)
+
+    @cached_property
+    def router(self):
+        """The node's HTTP interface, with the zone metadata of the PowerDNS API."""
+        endpoints = [*endpoints_of(self.features), *metadata.ENDPOINTS]
+        return Router(self, self.features.get(Logins), endpoints)
 
     def follow_store(self):
         """Put the stored settings in force, and wake the tasks."""

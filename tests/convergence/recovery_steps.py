@@ -108,7 +108,7 @@ def rehearse_restore(model, age, option):
     check(found == wanted, "every backup restores", f"these zones differ: {found ^ wanted}")
 
 
-@step(2, ("0", "3", "20", "40"), ("return", "recover"))
+@step(1, ("0", "3", "20", "40"), ("return", "recover"))
 def lose_majority(model, days, end):
     """Let node 0 run alone for some *days*, until node 1 returns or the cluster is recovered."""
     cluster, idle_s = model.cluster, int(days) * 86_400

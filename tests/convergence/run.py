@@ -63,7 +63,7 @@ def draw(seed: int, count: int) -> list[str]:
 
     def factor(function) -> int:
         is_about_signing = function.__module__ in SIGNING_MODULES
-        return rng.choice((1, 1, 3)) * (4 if is_about_signing and seed % 3 == 0 else 1)
+        return rng.choice((1, 1, 3)) * (3 if is_about_signing and seed % 3 == 0 else 1)
 
     weights = [weight * factor(function) for function, weight, _ in STEPS.values()]
     names = [*OPENING, *rng.choices(list(STEPS), weights, k=count - len(OPENING))]

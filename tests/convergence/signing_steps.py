@@ -48,7 +48,7 @@ def toggle_secondary(model):
     model.cluster.secondary.toggle()
 
 
-@step(5, ("2", "2", "30", "200"))
+@step(3, ("2", "2", "30", "200"))
 def wait_hours(model, hours):
     """Let time pass. A rollover whose wait ends meanwhile must go on, or say why it can't."""
     cluster = model.cluster
