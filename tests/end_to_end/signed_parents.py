@@ -2,6 +2,7 @@
 Unbounds that validate from that root down."""
 
 import subprocess
+import time
 from pathlib import Path
 
 import dns.exception
@@ -13,6 +14,9 @@ from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
 from tests.integrations.backends.servers import Server
 from tests.needs import missing
+
+VALID_S = 3 * 365 * 86_400
+"""The signatures of the parent zones outlast the time that any test lets pass."""
 
 
 class SignedDomain(Server):
@@ -58,7 +62,10 @@ class SignedDomain(Server):
             f"$ORIGIN {self.apex}\n$TTL 3600\n@ SOA ns h {self._serial} 3600 600 86400 60\n"
             f"@ NS ns\nns {self.address_record}\n{records}\n"
         )
-        self._run("ldns-signzone", "-o", self.apex, "-f", "signed.new", "zone", self._key)
+        until = time.strftime("%Y%m%d", time.gmtime(time.time() + VALID_S))
+        self._run(
+            "ldns-signzone", "-e", until, "-o", self.apex, "-f", "signed.new", "zone", self._key
+        )
         (self.folder / "signed.new").rename(self.folder / "signed")
 
     def reload(self) -> None:
@@ -75,6 +82,8 @@ class Parents:
         [number] = free_ports(1)  # No other test has the loopback addresses that it stands for.
         network = f"127.{number >> 8}.{number & 255}"
         addresses = {n: f"{network}.{10 + n}" for n in cluster.ports}
+        self.addresses = addresses
+        """The address at which each node answers on port 53."""
         self.root = SignedDomain(folder / "root", ".", f"{network}.1")
         self.domain = SignedDomain(
             folder / "domain", "example.", "::1" if is_ipv6 else f"{network}.2"
@@ -120,9 +129,9 @@ class Parents:
 
 class Unbound(Server):
     """Unbound, which resolves from *root* down and validates; *clock* are variables for its
-    environment."""
+    environment, and *more* is appended to its configuration."""
 
-    def __init__(self, folder: Path, root: SignedDomain, clock: dict[str, str]):
+    def __init__(self, folder: Path, root: SignedDomain, clock: dict[str, str], more: str = ""):
         super().__init__(folder)
         [self.port] = free_ports(1)
         self._clock = [f"{name}={value}" for name, value in clock.items()]
@@ -134,7 +143,7 @@ class Unbound(Server):
             f'  num-threads: 1\n  root-hints: hints\n  trust-anchor: "{root.ds}"\n'
             '  module-config: "validator iterator"\n  val-log-level: 2\n'
             f'remote-control:\n  control-enable: yes\n  control-interface: "{folder}/control"\n'
-            "  control-use-cert: no\n"
+            f"  control-use-cert: no\n{more}"
         )
 
     def command(self) -> list[str]:
