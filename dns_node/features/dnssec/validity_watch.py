@@ -50,6 +50,8 @@ ROWS_PER_LOOK: Final = 200
 milliseconds."""
 APEX_ROWS: Final = 10
 """Verifying the apex of a zone takes as long as reading this many rows."""
+BACKLOG_MAX: Final = 50
+"""Number of changed zones that may wait to be read at one step per second."""
 UPDATE_S: Final = 10
 """Interval at which the alarms follow the time, and the progress of a long check."""
 NAMED_MAX: Final = 20
@@ -88,7 +90,7 @@ class ValidityWatch:
         self._unseen: set[WireName] = set()
         self._is_changed = self._has_alarms = False
         self._updated_s = 0
-        self.is_starting = True
+        self._is_starting = True
         """Whether some zones have never been read."""
         self.period: Period | None = None
         """The period in which all signatures that were read are valid."""
@@ -99,6 +101,11 @@ class ValidityWatch:
     def is_reading(self) -> bool:
         """Whether some zones have yet to be read."""
         return self._zone_key is not None or bool(self._reading)
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether the next step should follow at once: after a start, or if many zones wait."""
+        return self._is_starting or len(self._reading) > BACKLOG_MAX
 
     @property
     def has_work(self) -> bool:
@@ -123,8 +130,8 @@ class ValidityWatch:
         rows_left = ROWS_PER_LOOK
         while self._reading and rows_left > 0:
             rows_left -= self._read_names(snapshot, now_s, keys, rows_left)
-        if self.is_starting and self._zone_key is None:
-            self.is_starting = not self._reading.keys() <= self._checked.keys()
+        if self._is_starting and self._zone_key is None:
+            self._is_starting = not self._reading.keys() <= self._checked.keys()
         if self._are_alarms_outdated(now_s):
             self._update_alarms(now_s)
 
@@ -256,11 +263,11 @@ class ValidityCheck:
 
     @task("watching signatures", interval_s=1.0, has_work=lambda self: self.watch.has_work)
     def look(self) -> bool:
-        """Continue the check. After a start, there is no pause until all zones have been read."""
+        """Continue the check, and return whether it should go on without a pause."""
         if self._member.machine is None:
             return False
         store = self._api.store
         with store.snapshot() as snapshot:
             private = find_visibility(snapshot, self._api.settings).private
             self.watch.look(snapshot, store.signing_time().s, store.keys(), private)
-        return self.watch.is_starting
+        return self.watch.is_behind
