@@ -177,7 +177,8 @@ def advise_voters(voters: Sequence[str]) -> str:
         return (
             f"2 voters ({' and '.join(voters)}) tolerate no failure: if either is lost no change "
             "can be made (DNS is still answered), and a majority can't form again without "
-            "it. Add a third voter, or make one of them a learner."
+            "it. Add a third voter or a witness. If you sign no zones, you can also make one of "
+            "them a learner."
         )
     if len(voters) and len(voters) % 2 == 0:
         failures = len(voters) // 2 - 1
