@@ -109,7 +109,7 @@ def the_secondary_misses_a_zsk_rollover(year: Year) -> None:
 def the_secondary_misses_a_ksk_rollover(year: Year) -> None:
     """The secondary server can't transfer after the first step of a rollover."""
     approach_rollover(year, "ksk")
-    while not year.world.signing()["step"]:
+    while year.next_rollover_s("ksk") <= DAY_S:  # A ZSK rollover may come first.
         year.stride()
     cut_off_secondary(year)
 

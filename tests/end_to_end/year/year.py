@@ -151,7 +151,10 @@ class Year:
 
     def _next_step_s(self, step: str | None) -> int:
         """Return the time until the cluster says that it takes the next step, or 0 if the step is
-        overdue. If the cluster waits too little, caches still have the records of the last step."""
+        held up. If the cluster waits too little, caches still have the records of the last step."""
+        secondary = self.world.secondary
+        if step and secondary.is_cut_off and secondary.address in step:
+            return 0
         if step:
             minutes = re.search(r"(\d+) min", step)
             left_s = 60 * int(minutes[1]) if minutes else 0
