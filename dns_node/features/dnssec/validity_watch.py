@@ -63,7 +63,7 @@ _Version = tuple[bytes, str | None, tuple[str, ...]]
 
 @dataclass(slots=True)
 class _Checked:
-    """What is known about one *version* of a signed zone. While it is being read, *unread* has the
+    """The findings for one *version* of a signed zone. While it is being read, *unread* has the
     ids of the rows that are left (the zone's and its overlays'), and *after* the last name read."""
 
     version: _Version
