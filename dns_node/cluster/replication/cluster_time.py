@@ -8,6 +8,7 @@ Signatures and key rollovers also need to know how far that time can be trusted:
 of the clocks agrees with it, and whether it has jumped (`Clocks.read`).
 """
 
+import math
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 
@@ -93,14 +94,14 @@ class Clocks:
         known.ahead_ms = max(known.ahead_ms, ahead_ms)
         known.heard_s = now_s
 
-    def show(self, roles: Mapping[str, str]) -> dict[str, int]:
+    def show(self, roles: Mapping[str, str], silent_s: float = SILENT_S) -> dict[str, int]:
         """Return the estimated current time on this node and on each member in *roles* that has
-        sent a frame recently."""
+        sent a frame in the last *silent_s*."""
         now_s = self._seconds()
         shown = {
             node: int(max(heard.ahead_ms, heard.before_ms) + now_s * 1000)
             for node, heard in self._heard.items()
-            if node in roles and now_s - heard.heard_s <= SILENT_S
+            if node in roles and now_s - heard.heard_s <= silent_s
         }
         return {**shown, self._own: self.read_ms()}
 
@@ -140,6 +141,10 @@ class Clocks:
         is_disputed = not is_confirmed(now_ms, shown, roles, AGREED_MS)
         if 2 * sum(node in shown for node in voters) > len(voters):
             self._follow(now_ms, is_disputed)
+        else:
+            # After a pause, a leader signs before it has heard the other clocks again.
+            shown = self.show(roles, silent_s=math.inf)
+            is_disputed = not is_confirmed(now_ms, shown, roles, AGREED_MS)
         possible = [now_ms]
         if is_disputed:
             # A member without a vote must not prolong signatures, which could then be replayed.

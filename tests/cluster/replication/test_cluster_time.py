@@ -102,6 +102,16 @@ def test_two_clocks_that_disagree_may_both_be_right(days, span):
         assert watcher.clocks.read(roles).is_disputed and watcher.span_days(roles) == span
 
 
+@pytest.mark.parametrize("others", ["1", "12"])
+def test_a_pause_does_not_make_a_wrong_clock_right(others):
+    watcher = Watcher()
+    watcher.own_ms = 40 * DAY_MS
+    for node in others:
+        watcher.hear(node)
+    watcher.now_s += 2 * SILENT_S
+    assert watcher.clocks.read(VOTERS).is_disputed and watcher.span_days() == (0, 40)
+
+
 def test_a_majority_of_the_clocks_ends_all_doubt():
     watcher = Watcher()
     watcher.own_ms = 30 * DAY_MS
