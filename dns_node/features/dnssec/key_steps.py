@@ -143,10 +143,17 @@ def overdue_alarm(apex: WireName, zone_keys: ZoneKeys, now_ms: int, parent: Pare
     )
 
 
-def lag_alarm(apex: WireName, lag: Lag | None, now_s: float) -> str:
+def lag_alarm(
+    apex: WireName, zone_keys: ZoneKeys, lag: Lag | None, *, now_s: float, now_ms: int
+) -> str:
     """Return the alarm text if secondary servers have held up the zone's keys for `BEHIND_S_MAX`,
-    or ''. *now_s* is monotonic."""
-    if lag is None or not lag.secondaries or now_s - lag.since_s < BEHIND_S_MAX:
+    or ''. *now_s* is monotonic, and *now_ms* is cluster time."""
+    if lag is None or not lag.secondaries:
+        return ""
+    behind_s = now_s - lag.since_s
+    if zone_keys.is_suspended:  # The lag may have begun under an earlier leader.
+        behind_s = max(behind_s, (now_ms - zone_keys.since_ms) / 1000)
+    if behind_s < BEHIND_S_MAX:
         return ""
     what = (
         f"the next step for the keys of {name_text(apex)} waits, because "

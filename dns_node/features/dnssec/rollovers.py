@@ -78,6 +78,9 @@ class RolloverSteps:
         """The texts of the rollover alarms."""
 
     def _forget(self) -> None:
+        for subject in (MORE_ROLLOVERS, *(ROLLOVER.about(name_text(a)) for a in self._waiting)):
+            ended = f"{subject}: this node no longer leads, so the next leader checks this again"
+            self._api.alarms.note(subject, "", ended)
         self._steps.clear()
         self._update_alarms()
 
@@ -187,7 +190,7 @@ class RolloverSteps:
             notice = ""
         self._waiting[apex] = (
             self._wrong_ds.get(apex)
-            or lag_alarm(apex, lag, self._seconds())
+            or lag_alarm(apex, zone_keys, lag, now_s=self._seconds(), now_ms=now_ms)
             or overdue_alarm(apex, zone_keys, now_ms, parent)
             or notice
         )

@@ -7,6 +7,7 @@ import pytest
 from dns_node.features.transfers.processes.exchange_control import SerialsFound, ServerSerial
 from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.wire.soa import soa_serial
+from tests.service.background import run_tasks
 from tests.service.signed_node import DAY_S, HOUR_S, SignedNode
 
 ZONE, SERVER = "z.example", "192.0.2.53:53"
@@ -61,6 +62,36 @@ def test_the_wait_begins_when_the_last_server_has_the_step(node, is_listed, has_
     assert node.count_keys() == 2 and not node.alarms.texts()
     node.wait(HOUR_S)
     assert node.count_keys() == 3
+
+
+@pytest.mark.parametrize(("lag_s", "has_alarm"), [(300, False), (HOUR_S, True)])
+def test_a_new_leader_has_the_alarm_of_the_former_one_at_once(node, lag_s, has_alarm):
+    node.answer = node.current()
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    node.wait()
+    node.wait(lag_s)
+    assert node.alarms.is_on(f"rollover {ZONE}.") == has_alarm
+    run_tasks(node, *node.tasks, is_leading=False)
+    assert not node.alarms.texts()
+    node.restart_tasks()
+    node.wait()
+    assert node.alarms.is_on(f"rollover {ZONE}.") == has_alarm
+
+
+def test_a_leader_that_steps_down_does_not_report_a_recovery(node):
+    endings = []
+    node.alarms.cleared.add_listener(lambda _, message: endings.append(message))
+    node.answer = node.current()
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    node.wait()
+    node.wait(HOUR_S)
+    run_tasks(node, *node.tasks, is_leading=False)
+    node.wait()
+    node.wait(HOUR_S)
+    node.answer = None
+    node.wait(60)
+    stepped_down, recovered = endings
+    assert stepped_down != recovered
 
 
 def test_a_new_leader_waits_too(node):
