@@ -1,10 +1,10 @@
 """The background task on the leader that takes the steps of key rollovers and delegations.
 
 It is separate from `renewal`, so that a slow parent zone or the rollover of a large zone never
-delays the renewal of signatures.
+delays the renewal of signatures. A second task checks the DS records of all zones once per leader.
 """
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable
 from itertools import islice
 from typing import Final
 
@@ -28,11 +28,11 @@ from dns_node.features.dnssec.server_lag import Lag, depends_on_servers, follow_
 from dns_node.features.dnssec.signing_plans import find_zone, plan_arrived
 from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings, StepFindings
 from dns_node.features.dnssec.validity_faults import describe_wrong_ds, fits_ds
-from dns_node.features.dnssec.zone_batches import Visit, ZoneQueue, change_zones
+from dns_node.features.dnssec.zone_batches import ZoneQueue, change_zones
 from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.service.alarms import AlarmKind, Audience, Place
 from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import find_keys
+from dns_node.service.changes.zone_signing import find_keys, find_signed_zones
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.signing.parent_ds import ParentDs
@@ -51,6 +51,8 @@ RECHECK_S: Final = 5.0
 LOOKUPS_MAX: Final = 4
 """Maximum number of zones whose parents are asked at once; each takes one of the reactor's
 threads."""
+PAUSE_S: Final = 5.0
+"""Minimum pause between the lookups with which a new leader checks the DS records of all zones."""
 
 
 class RolloverSteps:
@@ -70,10 +72,13 @@ class RolloverSteps:
         self._lags: dict[WireName, Lag] = {}
         self._wrong_ds: dict[WireName, str] = {}
         """The alarm texts of the zones that don't fit the DS records last seen at their parents."""
+        self._unasked: dict[WireName, float] | None = None
+        """The zones whose parents have not answered this leader, each with the time of the next
+        attempt; None until they have been listed."""
+        self._listed_s = self._next_lookup_s = 0.0
         self._was_quiet = False
-        self._restored: set[WireName] = set()
-        """The zones whose parents have not been asked since a restore, which may have brought back
-        retired keys."""
+        """Whether quiet mode has just ended. A restore may have brought back retired keys, so the
+        parents are then asked without pauses."""
         self._waiting: dict[WireName, str] = {}
         """The texts of the rollover alarms."""
 
@@ -90,10 +95,13 @@ class RolloverSteps:
         api, store = self._api, self._api.store
         if self._renewer.has_invalid_zones():
             return False  # They come first.
-        self._follow_quiet_mode()
         zones, parents = await self._steps.next_zones(), dict[WireName, ParentDs]()
         may_step = bool(zones) and self._may_step()
-        apexes = [apex for apex, visit in zones.items() if not (visit.rank and may_step)]
+        apexes = [
+            apex
+            for apex, visit in zones.items()
+            if not (visit.rank and (may_step or self._may_recheck_ds(apex)))
+        ]
         if zones and not apexes:
             apexes = list(parents := await self._ask_parents(zones))
         held, keys = await self._check_servers(apexes), store.keys()
@@ -119,13 +127,46 @@ class RolloverSteps:
         self._update_alarms()
         return bool(zones)
 
-    def _follow_quiet_mode(self) -> None:
-        """Have the DS records of all zones checked once when quiet mode ends."""
-        is_quiet = bool(self._api.quiet_reason())
-        if self._was_quiet and not is_quiet:
-            self._restored = set(self._steps.visits)
-            self._steps.clear()
-        self._was_quiet = is_quiet
+    def _forget_parents(self) -> None:
+        self._unasked, self._was_quiet = None, False
+        self._wrong_ds.clear()
+
+    @task("checking DS records", interval_s=5.0, is_leader_only=True, on_step_down=_forget_parents)
+    async def check_parents(self) -> bool:
+        """Compare the next zones with the DS records of their parents. Each zone is checked once
+        after this node has become the leader, and once after quiet mode has ended."""
+        store = self._api.store
+        if self._api.quiet_reason():
+            self._unasked, self._was_quiet = None, True
+            return False
+        if self._unasked is None:
+            self._unasked = await store.plan(
+                "signed zones", lambda snapshot: {a: 0.0 for a, _ in find_signed_zones(snapshot)}
+            )
+            self._listed_s = self._next_lookup_s = self._seconds()
+        unasked, now_s = self._unasked, self._seconds()
+        if now_s < self._next_lookup_s:
+            return False
+        parents = await self._ask_parents(a for a, due_s in unasked.items() if due_s <= now_s)
+        snapshot, now_s = store.shared_snapshot(), self._seconds()
+        for apex, parent in parents.items():
+            del unasked[apex]
+            if find_keys(snapshot, apex, store.keys()) is None:
+                continue
+            if parent.problem:  # The delay doubles with each failure.
+                unasked[apex] = now_s + max(ROLLOVER_S, now_s - self._listed_s)
+                continue
+            self._check_ds(snapshot, apex, parent)
+            if apex in self._wrong_ds:
+                self._steps.make_due(apex)  # `step` raises the alarm, and keeps asking.
+        self._was_quiet = self._was_quiet and bool(parents)
+        if parents and not self._was_quiet:
+            self._next_lookup_s = now_s + PAUSE_S
+        return self._was_quiet
+
+    def _may_recheck_ds(self, apex: WireName) -> bool:
+        """Return whether the zone's parent is asked even while no step may be taken."""
+        return apex in self._wrong_ds and not self._api.quiet_reason()
 
     def _may_step(self) -> bool:
         # A partitioned member still answers, with the keys and signatures of the previous step. And
@@ -159,14 +200,13 @@ class RolloverSteps:
         return held
 
     def _needs_lookup(self, snapshot: LmdbReader, apex: WireName) -> bool:
-        if apex in self._wrong_ds or apex in self._restored:
+        if apex in self._wrong_ds:
             return find_keys(snapshot, apex, self._api.store.keys()) is not None
         return depends_on_parent(snapshot, apex, self._api.settings, self._api.store.keys())
 
-    async def _ask_parents(self, zones: Mapping[WireName, Visit]) -> dict[WireName, ParentDs]:
+    async def _ask_parents(self, zones: Iterable[WireName]) -> dict[WireName, ParentDs]:
         """Return the DS records of the first `LOOKUPS_MAX` of *zones*."""
-        apexes = list(zones)[:LOOKUPS_MAX]
-        self._restored.difference_update(apexes)
+        apexes = list(islice(zones, LOOKUPS_MAX))
         lookups = [ensureDeferred(find_parent_ds(self._api, apex)) for apex in apexes]
         results = await DeferredList(lookups, consumeErrors=True)
         return {
