@@ -247,7 +247,7 @@ def report_signing(call: Call, findings: Findings = NO_FINDINGS) -> SigningRepor
     with store.snapshot() as snapshot:
         now_s, obstacle = store.now_ms() // 1000, _find_obstacle(call, findings)
         state = describe_signing(snapshot, apex, store.keys(), now_s, obstacle, findings)
-        state = with_hosted_parent(state, snapshot, apex, call.api.settings, store.keys())
+        state = with_hosted_parent(state, snapshot, apex, call.api.settings, store.keys(), obstacle)
         has_zone = snapshot.zone(apex) is not None
     return SigningReport(state, has_zone, store.large_signing.describe(apex))
 

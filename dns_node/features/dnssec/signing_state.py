@@ -27,6 +27,7 @@ from dns_node.service.signing.zone_keys import (
     ZoneKeys,
     advise_rollover,
     describe_step,
+    describe_waiting,
     ds_rdata,
     needs_operator,
     refers_only_to,
@@ -125,11 +126,12 @@ def describe_signing(
     zone_keys, now_ms = find_keys(snapshot, apex, keys), now_s * 1000
     if zone_keys is None:
         return shown
-    step = (describe_ending if shown.is_ending else describe_step)(zone_keys, now_ms)
+    describe = describe_ending if shown.is_ending else describe_step
+    step = describe(zone_keys, now_ms, is_blocked=bool(obstacle))
     if waits_for_parent(zone_keys) and not shown.is_ending:
         step = _describe_removal(snapshot, apex, zone_keys, findings) or step
     if obstacle and (step or shown.is_early):
-        step = f"{step}; {obstacle}" if step else obstacle
+        step = f"{step or 'the parent zone must not get the DS record yet'}; {obstacle}"
     advice = advise_rollover(apex) if zone_keys.is_deprecated else ""
     return replace(
         shown,
@@ -164,10 +166,11 @@ def _describe_removal(
 
 def with_hosted_parent(
     state: SigningState, snapshot: LmdbReader, apex: WireName, settings: Settings,
-    keys: Mapping[str, bytes],
+    keys: Mapping[str, bytes], obstacle: str,
 ) -> SigningState:  # fmt: skip
     """Return *state*, adapted if the parent zone is here too: the operator need not change a
-    managed DS record, and is told how to get one otherwise."""
+    managed DS record, and is told how to get one otherwise. *obstacle* is as for
+    `describe_signing`."""
     cut = find_cut(snapshot, apex)
     if cut is None or not state.ds or find_obstacle(snapshot, cut, settings, keys):
         return state
@@ -183,7 +186,8 @@ def with_hosted_parent(
         todo = f"remove the DS records that the cluster did not add from {above}: {records}"
         return replace(state, step=f"YOUR TURN: {todo} (since {since})")
     wait = f"the cluster changes the DS record in {above}, and waits until all its servers follow"
-    return replace(state, step=f"{wait} (since {since}; nobody has to act)", is_waiting=False)
+    step = describe_waiting(wait, since, is_blocked=bool(obstacle))
+    return replace(state, step=f"{step}; {obstacle}" if obstacle else step, is_waiting=False)
 
 
 def _is_ending(apex_node: Node) -> bool:

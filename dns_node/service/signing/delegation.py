@@ -27,6 +27,7 @@ from dns_node.service.signing.zone_keys import (
     WANTED,
     ZoneKeys,
     after_caches_ms,
+    describe_waiting,
     time_text,
 )
 
@@ -77,13 +78,13 @@ def may_end(keys: ZoneKeys, now_ms: int, parent: ParentDs | None) -> bool:
     return keys.delegation == ENDING and is_gone and 0 < keys.delegation_ms <= now_ms
 
 
-def describe_ending(keys: ZoneKeys, now_ms: int) -> str:
+def describe_ending(keys: ZoneKeys, now_ms: int, *, is_blocked: bool = False) -> str:
     """Return a status line for a zone being unsigned: the pending step, since when, and who must
-    act."""
+    act. For *is_blocked*, see `describe_waiting`."""
     since = time_text(keys.since_ms)
     if not keys.delegation_ms:
         todo = "remove the DS record from the parent zone, unless that follows CDS records"
         return f"YOUR TURN: {todo} (since {since})"
     minutes = max(0, keys.delegation_ms - now_ms) // 60_000 + 1
     wait = f"the parent zone has no DS record; caches need {minutes} min to forget it"
-    return f"{wait} (since {since}; nobody has to act)"
+    return describe_waiting(wait, since, is_blocked=is_blocked)

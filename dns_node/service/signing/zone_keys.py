@@ -435,9 +435,9 @@ def needs_operator(keys: ZoneKeys, now_ms: int) -> bool:
     return waits_for_parent(keys) or (keys.is_manual and is_due)
 
 
-def describe_step(keys: ZoneKeys, now_ms: int) -> str:
+def describe_step(keys: ZoneKeys, now_ms: int, *, is_blocked: bool = False) -> str:
     """Return a status line for the rollover: the pending step, since when, and who must act.
-    Returns '' if there is no rollover."""
+    Returns '' if there is no rollover. For *is_blocked*, see `describe_waiting`."""
     if not keys.is_rolling:
         return ""
     since = time_text(keys.since_ms)
@@ -449,12 +449,21 @@ def describe_step(keys: ZoneKeys, now_ms: int) -> str:
     if not needs_operator(keys, now_ms):
         from_ms = keys.since_ms if keys.is_suspended else now_ms
         minutes = max(0, keys.until_ms - from_ms) // 60_000 + 1
-        who = "nobody has to act yet" if keys.is_manual else "nobody has to act"
-        return f"{_describe_wait(keys, minutes)} (since {since}; {who})"
+        wait = _describe_wait(keys, minutes)
+        return describe_waiting(wait, since, is_blocked=is_blocked, is_manual=keys.is_manual)
     if keys.find(WANTED) and not keys.until_ms:
         todo = "replace the DS record in the parent zone by the one above"
         return f"YOUR TURN: {todo} (since {since})"
     return f"YOUR TURN: the next step can be taken, to {_describe_next(keys)} (since {since})"
+
+
+def describe_waiting(wait: str, since: str, *, is_blocked: bool, is_manual: bool = False) -> str:
+    """Return a status line for a *wait* that began at the time *since*. It says that nobody has to
+    act, unless the step *is_blocked* by a fault, such as a server that is behind."""
+    if is_blocked:
+        return f"{wait} (since {since})"
+    who = "nobody has to act yet" if is_manual else "nobody has to act"
+    return f"{wait} (since {since}; {who})"
 
 
 def advise_rollover(apex: WireName) -> str:

@@ -144,3 +144,13 @@ def test_no_ds_record_is_asked_for_while_a_server_has_the_unsigned_zone(node):
     node.do(f"DNSSEC {ZONE} on")
     node.wait(2 * DAY_S)
     assert not node.rdatas(ZONE, "CDS")
+
+
+def test_the_step_names_the_server_in_place_of_saying_that_nobody_has_to_act(node):
+    node.answer = node.current()
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    *_, who_acts = node.do(f"DNSSEC {ZONE}")[2].split(";")
+    node.wait()
+    node.wait(HOUR_S)
+    step = node.do(f"DNSSEC {ZONE}")[2]
+    assert SERVER in step and who_acts not in step

@@ -119,6 +119,13 @@ def test_no_key_is_withdrawn_while_two_clocks_disagree(node):
     assert node.keys() < both
 
 
+def test_a_new_zone_says_what_waits_for_the_clocks(node):
+    node.set_error(DAY_S, "1")
+    node.do("ADD: www.new.example 60 A 192.0.2.1", "DNSSEC new.example on")
+    step = node.do("DNSSEC new.example")[2]
+    assert "DS" in step and "clocks" in step
+
+
 def test_a_jump_of_the_clock_does_not_shorten_a_wait(node):
     before = node.keys()
     node.do(f"DNSSEC {ZONE} roll zsk")
