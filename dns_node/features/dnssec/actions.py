@@ -10,6 +10,7 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from msgspec import UNSET, Struct, UnsetType
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.diagnostics.alarm_text import summary_of
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import (
@@ -29,6 +30,8 @@ from dns_node.features.dnssec.signing_state import (
     with_hosted_parent,
 )
 from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings, StepFindings
+from dns_node.features.dnssec.validity_faults import describe_wrong_ds
+from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -65,6 +68,8 @@ class Signing(Struct):
     *other_keys* has the DNSKEY data of other signers; only voters report it. *parent* is the
     parent zone if the cluster maintains the DS record there. *schedule* lists the keys that have a
     lifetime; only voters report it.
+
+    *fault* says why the zone does not validate, and what helps. It is absent if no fault is known.
     """
 
     signed: Literal["no", "here", "elsewhere"]
@@ -82,6 +87,7 @@ class Signing(Struct):
     other_keys: list[str] | UnsetType = UNSET
     parent: str | UnsetType = UNSET
     schedule: list[ScheduledRollover] | UnsetType = UNSET
+    fault: str | UnsetType = UNSET
 
 
 class SigningOrder(Struct, forbid_unknown_fields=True):
@@ -136,14 +142,22 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
 @dataclass(frozen=True, slots=True)
 class SigningReport(Result):
     """The signing *state* of a zone. If *has_zone* is false, keys exist but the zone does not yet.
-    *progress* describes how much of a large zone is signed."""
+    *progress* describes how much of a large zone is signed, and *fault* why the zone does not
+    validate."""
 
     state: SigningState
     has_zone: bool
     progress: str
+    fault: str = ""
 
     def document(self) -> Signing:
         """Return the API representation of the state."""
+        document = self._state_document()
+        if self.fault:
+            document.fault = summary_of(self.fault)
+        return document
+
+    def _state_document(self) -> Signing:
         state = self.state
         step = self.progress or state.step or None
         if state.is_elsewhere:
@@ -186,17 +200,18 @@ def _right_to_sign(call: Call) -> list[Need]:
 class SigningActions:
     """The API actions for signing zones."""
 
-    def __init__(self, findings: StepFindings):
-        self._findings = findings
+    def __init__(self, findings: StepFindings, check: ValidityCheck):
+        self._findings, self._watch = findings, check.watch
 
     @action("GET /v1/zones/{zone}/dnssec", Signing, right=_right_to_read)
     async def show_signing(self, call: Call) -> SigningReport:
         """Return whether a zone is signed, and its DS record."""
         try:
-            report = report_signing(call)
-            if report.state.step or report.state.is_early:
-                return report_signing(call, await self._find(call))
-            return report
+            report, findings = report_signing(call), NO_FINDINGS
+            if report.state.step or report.state.ds:
+                findings = await self._find(call)
+                report = report_signing(call, findings)
+            return replace(report, fault=self._describe_fault(call, findings))
         except InputError as error:
             raise ActionError.of(Code.NOT_FOUND, str(error)) from error
 
@@ -220,6 +235,14 @@ class SigningActions:
         return await change_signing(
             call.api, call.actor, apex, asked.order, wish, options, note_progress=call.progress
         )
+
+    def _describe_fault(self, call: Call, findings: Findings) -> str:
+        """Return why the zone does not validate, or ''. The caller may read the whole zone."""
+        apex, store = _read_apex(call), call.api.store
+        with store.snapshot() as snapshot:
+            if findings.has_wrong_ds and (header := snapshot.zone(apex)):
+                return describe_wrong_ds(apex, snapshot.node(header.zone_id, apex) or {})
+            return self._watch.describe_invalid(snapshot, apex, store.signing_time().s)
 
     async def _find(self, call: Call) -> Findings:
         return await self._findings.find(_read_apex(call))

@@ -222,9 +222,9 @@ class RolloverSteps:
                 known.pop(apex, None)
             return ROUND_S
         lag = self._lags.get(apex)
-        self._note_findings(apex, lag.list_secondaries(zone_keys, now_ms) if lag else (), parent)
         if parent is not None and not parent.problem:
             self._check_ds(snapshot, apex, parent)
+        self._note_findings(apex, lag.list_secondaries(zone_keys, now_ms) if lag else (), parent)
         notice = registrar_alarm(apex, zone_keys, now_ms)
         if notice and find_managed_cut(snapshot, apex, self._api.settings, keys):
             notice = ""
@@ -242,7 +242,7 @@ class RolloverSteps:
         self, apex: WireName, secondaries: tuple[str, ...], parent: ParentDs | None
     ) -> None:
         seen = parent or ParentDs()
-        found = Findings(secondaries, seen.common, seen.records)
+        found = Findings(secondaries, seen.common, seen.records, apex in self._wrong_ds)
         self._findings.by_zone.pop(apex, None)
         if found != NO_FINDINGS:
             self._findings.by_zone[apex] = found

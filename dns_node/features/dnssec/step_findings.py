@@ -12,11 +12,13 @@ from dns_node.wire.rrset import WireName
 
 class Findings(msgspec.Struct, frozen=True):
     """The *secondaries* that a step waits for, and the data of the DS records that all servers of
-    the parent zone (*common_ds*), and that any of them (*parent_ds*), had when last asked."""
+    the parent zone (*common_ds*), and that any of them (*parent_ds*), had when last asked.
+    *has_wrong_ds* means that none of these records fits a key of the zone."""
 
     secondaries: tuple[str, ...] = ()
     common_ds: frozenset[bytes] = frozenset()
     parent_ds: frozenset[bytes] = frozenset()
+    has_wrong_ds: bool = False
 
 
 NO_FINDINGS: Final = Findings()

@@ -165,6 +165,11 @@ def describe_fault(apex: WireName, fault: Fault, *, is_ours: bool) -> str:
     )
 
 
+def is_valid_at(period: Period, now_s: int) -> bool:
+    """Return whether signatures with *period* are valid at *now_s*."""
+    return period.inception_s <= now_s < period.expiration_s
+
+
 def is_alarming(period: Period, now_s: int) -> bool:
     """Return whether signatures with *period* are invalid now, or will be within `WARNING_S`."""
     return period.inception_s > now_s or period.expiration_s - now_s < WARNING_S

@@ -18,6 +18,7 @@ from dns_node.dns.dnssec.validity import Period
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.dnssec.validity_faults import (
+    BadSignature,
     Fault,
     breaks_hosted_ds,
     check_apex,
@@ -26,6 +27,7 @@ from dns_node.features.dnssec.validity_faults import (
     describe_period,
     describe_wrong_ds,
     is_alarming,
+    is_valid_at,
     key_names,
     overlap,
     period_of,
@@ -134,6 +136,18 @@ class ValidityWatch:
             self._is_starting = not self._reading.keys() <= self._checked.keys()
         if self._are_alarms_outdated(now_s):
             self._update_alarms(now_s)
+
+    def describe_invalid(self, snapshot: LmdbReader, apex: WireName, now_s: int) -> str:
+        """Return why the zone at *apex* does not validate; '' if it does, or if its version in
+        *snapshot* has not been read yet. The text may name any record of the zone."""
+        if apex in self._wrong_ds:
+            return self._describe(apex, now_s)
+        checked, header = self._checked.get(apex), snapshot.zone(apex)
+        if checked is None or header is None or checked.version[0] != header.digest:
+            return ""
+        is_outdated = checked.period is not None and not is_valid_at(checked.period, now_s)
+        is_invalid = is_outdated or isinstance(checked.fault, BadSignature)
+        return self._describe(apex, now_s) if is_invalid else ""
 
     def _are_alarms_outdated(self, now_s: int) -> bool:
         if self._is_changed and not self.is_reading:

@@ -94,7 +94,7 @@ _EXAMPLE_KEY: Final = "256 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4="
 def show_signing(zone: Zone) -> Invocation:
     path = {"zone": name_text(zone)}
     return Invocation(
-        actions.SigningActions.show_signing, path, render=_describe, explain=_explain_missing
+        actions.SigningActions.show_signing, path, render=_render_status, explain=_explain_missing
     )
 
 
@@ -307,6 +307,11 @@ def _warn_of_missing_zone(report: actions.SigningReport, call: Call) -> list[str
         above = None
     what = f"is a name in the zone {name_text(above[0])}" if above else "is not a zone here."
     return [warning_line(f"{name} {what} If you expect no such zone, write: DNSSEC {name} off")]
+
+
+def _render_status(report: actions.SigningReport, call: Call) -> VerbReply:
+    reply = _describe(report, call)
+    return VerbReply((*reply.lines, str(report.fault))) if report.fault else reply
 
 
 def _describe(report: actions.SigningReport, call: Call) -> VerbReply:

@@ -10,9 +10,11 @@ import pytest
 from dns_node.dns.dnssec.keys import ED25519
 from dns_node.dns.dnssec.signing import make_key
 from dns_node.features.dnssec import commands as signing_orders
+from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.service.signing.parent_ds import ParentDs
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ask
+from tests.service.background import run_tasks
 
 PATH = "/v1/zones/example.com/dnssec"
 WWW = {"do": "add", "name": "www.example.com", "type": "A", "records": ["192.0.2.1"]}
@@ -105,3 +107,16 @@ def test_off_asks_nobody_about_a_private_zone(client, node, console, has_ds):
 def test_keys_where_none_are_wanted_are_refused(client):
     for order in ({"order": "off", "keys": "separate"}, {"order": "on", "only": "zsk"}):
         assert client.ask("POST", PATH, order)[0] in (400, 409, 422), order
+
+
+def test_a_zone_that_does_not_validate_has_a_fault_without_console_commands(client, node):
+    node.store.keys = lambda: first_keyring()[1]
+    client.ask("POST", "/v1/changes", {"changes": [WWW]})
+    client.ask("POST", PATH, {"order": "on"})
+    run_tasks(node, ValidityCheck)
+    _, valid = client.ask("GET", PATH)
+    later_ms = node.store.now_ms() + 200 * 86_400_000
+    node.replica.progress.now_ms = lambda: later_ms
+    run_tasks(node, ValidityCheck)
+    (summary,) = node.alarms.summaries().values()
+    assert "fault" not in valid and client.ask("GET", PATH)[1] == valid | {"fault": summary}

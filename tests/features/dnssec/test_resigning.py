@@ -43,6 +43,13 @@ def alarms(node):
     return list(node.alarms.by_subject())
 
 
+def shown_faults(node, zone=ZONE):
+    """Return the lines that ``DNSSEC`` *zone* has in addition after a check of all zones."""
+    before = node.do(f"DNSSEC {zone}")
+    run_tasks(node, ValidityCheck)
+    return [line for line in node.do(f"DNSSEC {zone}") if line not in before]
+
+
 def write(node, nodes):
     """Put signed *nodes* into the zone as they are, with a new SOA record."""
     with node.store.snapshot() as snapshot:
@@ -181,3 +188,38 @@ def test_the_parent_is_asked_when_a_restored_cluster_goes_into_service(node):
     node.do("SETTINGS quiet false")
     node.wait(5)
     assert alarms(node) == [f"rollover {ZONE}."]
+
+
+@pytest.mark.parametrize("shift_s", [200 * DAY_S, -200 * DAY_S])
+def test_the_status_shows_signatures_with_wrong_dates_until_they_are_replaced(node, shift_s):
+    assert shown_faults(node) == []
+    node.now_s += shift_s
+    (alarm,) = alarms(node)
+    text = node.alarms.by_subject()[alarm]
+    assert text in node.do(f"DNSSEC {ZONE}")
+    node.do(f"DNSSEC {ZONE} resign")
+    assert len(node.do(f"DNSSEC {ZONE}")) == 2
+
+
+def test_the_status_shows_no_fault_while_signatures_are_about_to_expire(node):
+    while not alarms(node):
+        node.now_s += DAY_S
+    assert len(node.do(f"DNSSEC {ZONE}")) == 2
+
+
+@pytest.mark.parametrize(
+    "line", ["DNSSEC {} off force", f"REPLACE: zone={ZONE} {{}} DS {WRONG_DS}"]
+)
+def test_the_status_shows_a_wrong_ds_record_in_a_parent_zone_here(node, child, line):
+    node.do(line.format(child))
+    assert shown_faults(node, child) == node.alarms.texts() != []
+
+
+def test_the_status_shows_a_wrong_ds_record_that_the_leader_has_seen(node):
+    wrong = frozenset([bytes.fromhex("30390d02" + "ab" * 32)])
+    node.parents[ZONE] = ParentDs(wrong, wrong, 3600)
+    node.restart_tasks()
+    for _ in range(2):
+        node.wait(5)
+    (text,) = node.alarms.texts()
+    assert text in node.do(f"DNSSEC {ZONE}")

@@ -1,7 +1,7 @@
 // Whether a zone is signed (DNSSEC), the record for its parent, and what can be done.
 import { useState } from "preact/hooks";
 import { ask, get, may, type Changed, type Signing } from "../api";
-import { changes } from "../live";
+import { alarms, changes } from "../live";
 import { open } from "../route";
 import { t } from "../texts";
 import { texts as delegationTexts } from "../texts/delegations";
@@ -92,7 +92,7 @@ export function SignButton({ zone }: { zone: string }) {
 
 export function ZoneSigning({ zone }: { zone: string }) {
   const path = pathOf(zone);
-  const loaded = useLoad(() => get<Signing>(path), [zone, changes.value[0]?.revision]);
+  const loaded = useLoad(() => get<Signing>(path), [zone, changes.value[0]?.revision, alarms.value?.length]);
   const { problems, isBusy, run } = useAction();
   const order = (word: "on" | "resign" | "roll" | "step" | "zonemd" | "no-zonemd" | "off") => {
     void run(async () => {
@@ -105,8 +105,9 @@ export function ZoneSigning({ zone }: { zone: string }) {
   return (
     <section class="scroll signing">
       <Contents of={loaded}>
-        {({ signed, ds, dnskey, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning, parent, schedule }) => (
+        {({ signed, ds, dnskey, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning, parent, schedule, fault }) => (
           <>
+            {fault && <p class="warning" role="alert">{fault}</p>}
             <p>{ending ? t.signing.ending : parent ? delegationTexts.keptIn(parent, ds_from_ms ? time(ds_from_ms + 59_999) : "") : ds_early ? t.signing.early(ds_from_ms ? time(ds_from_ms + 59_999) : "") : t.signing[signed]}</p>
             {ds && (parent ? <pre>{ds}</pre> : <ForRegistrar ds={ds} dnskey={dnskey} />)}
             {step && <p>{step}</p>}
