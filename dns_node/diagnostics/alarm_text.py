@@ -14,6 +14,8 @@ class AlarmText(str):
     """
 
     summary: str
+    ends_with_command: bool = False
+    """Whether the summary ends with a shell command, which a full stop would break."""
 
     def __new__(cls, text: str, summary: str = "") -> Self:
         """Return *text* with *summary* attached."""
@@ -37,6 +39,12 @@ class AlarmText(str):
         """Join *parts* in both wordings. An f-string would lose the wording for the page."""
         return cls(separator.join(map(str, parts)), separator.join(map(_for_page, parts)))
 
+    def with_command(self, command: str) -> Self:
+        """Return both wordings followed by a shell *command* that the reader may copy."""
+        joined = self.of(self, command, separator=" ")
+        joined.ends_with_command = True
+        return joined
+
     def without_stop(self) -> Self:
         """Return both wordings without a final full stop, for use inside a sentence."""
         return type(self)(self.removesuffix("."), self.summary.removesuffix("."))
@@ -49,7 +57,10 @@ class AlarmText(str):
 def summary_of(text: str) -> str:
     """Return the alarm *text* as whole sentences for the web page."""
     summary = _for_page(text).strip()
-    return summary[:1].upper() + summary[1:] + ("" if summary.endswith((".", "?", "!")) else ".")
+    has_command = isinstance(text, AlarmText) and text.ends_with_command
+    if not has_command and not summary.endswith((".", "?", "!")):
+        summary += "."
+    return summary[:1].upper() + summary[1:]
 
 
 def _for_page(part: object) -> str:

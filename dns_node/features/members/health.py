@@ -191,7 +191,9 @@ class HealthMonitor:
         if state.has_majority:
             return state
         expiry_ms, recover = self._signatures.first_expiry_ms(), recover_command(self._api.launch)
-        return replace(state, expiry_ms=expiry_ms, recover=recover)
+        return replace(
+            state, expiry_ms=expiry_ms, now_ms=replica.progress.now_ms(), recover=recover
+        )
 
     @alarm_check()
     def problems(self) -> dict[Subject, str]:

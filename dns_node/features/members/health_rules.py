@@ -45,7 +45,8 @@ class ClusterState:
     if no leader has a majority. *members* maps node ids to roles, and *missing* maps each
     disconnected member to the addresses being tried. *seen* has the members that have been
     connected since this node started, however briefly. *expiry_ms* is when the first signature in
-    the store expires, and *recover* the shell command that makes a new cluster from this node.
+    the store expires, *now_ms* is cluster time, and *recover* is the shell command that makes a new
+    cluster from this node.
     """
 
     node: str
@@ -56,6 +57,7 @@ class ClusterState:
     missing: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     seen: frozenset[str] = frozenset()
     expiry_ms: int | None = None
+    now_ms: int = 0
     recover: str = "dns-node recover --force-new-cluster"
 
     @property
@@ -156,18 +158,29 @@ def _describe_minority(state: ClusterState) -> AlarmText:
     if not voters:  # Their connections have not ended yet.
         silent = "The other voters or the network are not responding"
         cause = Hint(f"{silent}: see MEMBER list.", page=f"{silent}.")
-    expiry = ""
-    if state.expiry_ms is not None:
-        expiry = (
-            " No signatures are renewed, and signed zones stop validating when theirs expire: the "
-            f"first at {time_text(state.expiry_ms)}."
-        )
     facts = f"{state.count}. No changes are accepted; {ANSWERS} "
-    way_out = f" If the majority is lost for good, stop this node and run: {state.recover}"
-    if state.members.get(state.node) in FOLLOWING:  # It lacks the keys of the voters.
-        way_out = " If the majority is lost for good, run dns-node recover on a voter."
     label = Hint("NO MAJORITY", page="No majority")
-    return AlarmText.of(label, ": ", facts, cause, expiry, way_out)
+    text = AlarmText.of(
+        label, ": ", facts, cause, _describe_expiry(state), " If the majority is lost for good, "
+    )
+    if state.members.get(state.node) in FOLLOWING:  # It lacks the keys of the voters.
+        return AlarmText.of(text, "run dns-node recover on a voter.")
+    return AlarmText.of(text, "stop this node and run:").with_command(state.recover)
+
+
+def _describe_expiry(state: ClusterState) -> str:
+    if state.expiry_ms is None:
+        return ""
+    when = time_text(state.expiry_ms)
+    if state.expiry_ms <= state.now_ms:
+        return (
+            f" No signatures are renewed. The first ones expired at {when}, so at least one signed "
+            "zone no longer validates."
+        )
+    return (
+        " No signatures are renewed, and signed zones stop validating when theirs expire: the "
+        f"first at {when}."
+    )
 
 
 def is_remote(subject: Subject) -> bool:

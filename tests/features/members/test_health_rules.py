@@ -5,6 +5,7 @@ from dataclasses import replace
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.diagnostics.alarm_text import summary_of
 from dns_node.features.members.health_rules import (
     ARRIVAL_S,
     BACK_S,
@@ -69,6 +70,18 @@ def test_a_lost_majority_gives_the_first_expiry_and_the_way_out_also_on_the_page
     alarm = find_conditions(state)["majority"]
     for text in (alarm, alarm.summary):
         assert "2027-01-15 08:00" in text and "RECOVER" in text
+
+
+def test_the_page_gives_the_recover_command_as_it_is_typed():
+    state = replace(WELL, reachable=1, leader=None, recover="RECOVER -c node.json")
+    assert summary_of(find_conditions(state)["majority"]).endswith(state.recover)
+
+
+def test_a_lost_majority_tells_expired_signatures_from_those_that_will_expire():
+    state = replace(WELL, reachable=1, leader=None, expiry_ms=1_800_000_000_000)
+    before = find_conditions(replace(state, now_ms=state.expiry_ms - 1))["majority"]
+    after = find_conditions(replace(state, now_ms=state.expiry_ms + 1))["majority"]
+    assert before != after and "2027-01-15 08:00" in after
 
 
 def test_a_node_without_the_keys_of_the_voters_is_not_offered_for_recovery():
