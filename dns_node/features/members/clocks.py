@@ -63,7 +63,10 @@ class ClockWatch:
             self._note(CLOCK.about(node), text, ended)
         is_open = self._wrong and not self._is_confirmed
         text = self._describe_difference(shown) if is_open else ""
-        self._note(DIFFERENCE, text, "a majority of the clocks agrees again")
+        ended = (
+            "a majority now says which clock is right" if self._wrong else "the clocks agree again"
+        )
+        self._note(DIFFERENCE, text, ended)
 
     def _evaluate(self, node: str, ahead_ms: int) -> None:
         is_known = node in self._wrong

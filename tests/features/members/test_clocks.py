@@ -50,6 +50,16 @@ def test_a_third_clock_decides_which_member_is_named():
     assert list(watching.alarms.by_subject()) == [CLOCK.about("1")]
 
 
+def test_clocks_that_agree_again_are_told_from_a_majority_that_decides():
+    watching, endings = Watching(), []
+    watching.alarms.cleared.add_listener(lambda _, message: endings.append(message))
+    for clocks in ({"_0": 0, "_1": 0}, {"_0": 0, "_1": 30_000, "_2": 0}):
+        watching.look(_0=0, _1=30_000)
+        watching.look(**clocks)
+    agreed, decided = endings
+    assert agreed != decided
+
+
 def test_a_clock_at_the_limit_gives_one_alarm_and_not_many():
     watching = Watching()
     for wrong_ms in (1010, 990) * 20:
