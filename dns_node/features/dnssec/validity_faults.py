@@ -175,8 +175,11 @@ def is_alarming(period: Period, now_s: int) -> bool:
     return period.inception_s > now_s or period.expiration_s - now_s < WARNING_S
 
 
-def describe_period(apex: WireName, period: Period, now_s: int, *, is_ours: bool) -> str:
-    """Return the alarm text for a zone whose *period* `is_alarming`."""
+def describe_period(
+    apex: WireName, period: Period, now_s: int, *, is_ours: bool, may_change: bool
+) -> str:
+    """Return the alarm text for a zone whose *period* `is_alarming`. *may_change* says whether the
+    cluster accepts changes."""
     name = name_text(apex)
     if period.inception_s > now_s:
         label, verb, time_s = "SIGNATURES NOT VALID YET", "begin", period.inception_s
@@ -188,7 +191,9 @@ def describe_period(apex: WireName, period: Period, now_s: int, *, is_ours: bool
         f"signatures of {name} {verb} on {when}, and validating resolvers can't resolve the zone "
         "without them."
     )
-    if is_ours:
+    if is_ours and not may_change:
+        console = page = "The cluster renews them as soon as it accepts changes again."
+    elif is_ours:
         advice = "The cluster renews them while it accepts changes. If this alarm stays,"
         console, page = f"{advice} write: DNSSEC {name} resign", f"{advice} sign the zone afresh."
     else:

@@ -32,7 +32,7 @@ from dns_node.features.dnssec.validity_faults import (
     overlap,
     period_of,
 )
-from dns_node.service.alarms import AlarmKind, Alarms, Place, Subject
+from dns_node.service.alarms import AlarmKind, Alarms, Place, Subject, Urgency
 from dns_node.service.changes.zone_signing import is_ours
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
@@ -249,7 +249,10 @@ class ValidityWatch:
         if apex in self._wrong_ds:
             return self._wrong_ds[apex]
         assert checked is not None and checked.period is not None
-        return describe_period(apex, checked.period, now_s, is_ours=checked.is_ours)
+        may_change = all(each.kind.urgency != Urgency.NO_CHANGES for each in self._alarms.listed())
+        return describe_period(
+            apex, checked.period, now_s, is_ours=checked.is_ours, may_change=may_change
+        )
 
 
 def _row_ids(header: ZoneHeader) -> list[int]:

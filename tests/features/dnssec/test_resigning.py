@@ -9,6 +9,7 @@ from dns_node.cluster.operations.zones import PutSigned
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.features.dnssec import signing_plans
 from dns_node.features.dnssec.validity_watch import ValidityCheck
+from dns_node.features.members.health_rules import MAJORITY
 from dns_node.service.changes.zone_signing import next_soa, open_keys, sign_nodes
 from dns_node.service.signing.parent_ds import ParentDs
 from dns_node.wire.names import parse_name
@@ -223,3 +224,12 @@ def test_the_status_shows_a_wrong_ds_record_that_the_leader_has_seen(node):
         node.wait(5)
     (text,) = node.alarms.texts()
     assert text in node.do(f"DNSSEC {ZONE}")
+
+
+@pytest.mark.parametrize("has_majority", [True, False])
+def test_resign_is_advised_only_while_the_cluster_accepts_changes(node, has_majority):
+    node.alarms.note(MAJORITY, "" if has_majority else "no majority")
+    node.now_s += 200 * DAY_S
+    run_tasks(node, ValidityCheck)
+    text = node.alarms.by_subject()[f"signatures {ZONE}."]
+    assert (f"DNSSEC {ZONE}. resign" in text) == has_majority
