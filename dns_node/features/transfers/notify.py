@@ -26,6 +26,8 @@ class NotifiedServers:
         self._api, self._member = api, member
         self._states: list[SecondaryState] = []
         self._coming: list[SecondaryState] = []
+        self._unix_offset_s = 0.0
+        """Unix time minus monotonic time when the states arrived."""
 
     @reports(NodeStatus, "secondaries")
     @reports(Readings, "secondaries")
@@ -70,11 +72,13 @@ class NotifiedServers:
             self._coming.append(report.state)
         if report.is_last:
             self._states = self._coming[:SERVERS_SHOWN]
+            self._unix_offset_s = time.time() - time.monotonic()
 
     def problems(self) -> dict[Subject, str]:
         """Return alarms, by subject, for lagging servers listed in `transfers.notify`. Servers
         known only from NS records raise no alarm, because they may be run by third parties."""
-        now_ms = time.time_ns() // 1_000_000
+        # A jump of the clock since the states arrived must not count as a delay.
+        now_ms = int((time.monotonic() + self._unix_offset_s) * 1000)
         return {
             BEHIND.about(state.server): describe_delay(state, now_ms)
             for state in self._states

@@ -1,10 +1,20 @@
 """The secondary servers over HTTP and in STATUS, and the alarm about one that stays behind."""
 
+import time
+
+import pytest
+
 from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US
 from dns_node.features.statistics.readings import Readings, compose_readings, parse_readings
 from dns_node.features.transfers.notify import NotifiedServers
+from dns_node.features.transfers.processes.exchange_control import SecondaryReport
 from dns_node.transfers.notify_schedule import NotifyScheduler, Secondary, TaskResult
-from dns_node.transfers.secondary_state import BEHIND_S_MAX, describe_delay, describe_states
+from dns_node.transfers.secondary_state import (
+    BEHIND_S_MAX,
+    SecondaryState,
+    describe_delay,
+    describe_states,
+)
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import FakeNode
 from tests.interfaces.http.conftest import Client
@@ -32,3 +42,16 @@ def test_the_list_says_which_serials_a_server_has(client: Client, node: FakeNode
 
     readings = Readings({}, {}, [0] * (len(LATENCY_BOUNDS_US) + 1), secondaries=list(states))
     assert parse_readings(compose_readings(readings)).secondaries == list(states)
+
+
+@pytest.mark.parametrize("lag_s", [60, BEHIND_S_MAX + 10])
+@pytest.mark.parametrize("jump_s", [400 * 86_400, -400 * 86_400])
+def test_a_jump_of_the_clock_does_not_change_the_alarm(node, monkeypatch, lag_s, jump_s):
+    servers, now_s = node.features.get(NotifiedServers), int(time.time())
+    state = SecondaryState("192.0.2.53:53", behind=1, behind_since_ms=(now_s - lag_s) * 1000)
+    servers.take(SecondaryReport(state, is_first=True, is_last=True))
+    before = servers.problems()
+    assert any(before.values()) == (lag_s > BEHIND_S_MAX)
+    monkeypatch.setattr(time, "time", lambda: now_s + jump_s)
+    monkeypatch.setattr(time, "time_ns", lambda: (now_s + jump_s) * 10**9)
+    assert servers.problems() == before
