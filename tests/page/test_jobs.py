@@ -168,6 +168,16 @@ def test_nsec_records_are_shown_only_on_request(person, api):
     person.row("www", "NSEC").wait_for()
 
 
+def test_signing_afresh_is_confirmed(person, api):
+    person.cluster.done(0, "ADD", "www.afresh.test", "300", "A", "192.0.2.1")
+    api("POST", "/v1/zones/afresh.test/dnssec?wait=all", {"order": "on"})
+    person.open("zones", "afresh.test.", "dnssec")
+    confirmation = person.page.locator(".signing > [role=status]")
+    assert not confirmation.count()
+    person.click("Sign afresh")
+    confirmation.wait_for()
+
+
 def test_an_account_is_edited_with_the_role_that_it_has(person, api):
     api("PUT", "/v1/accounts/keeper", {"rules": ["allow read, update on a.test"]})
     person.open("access")

@@ -105,6 +105,7 @@ export const t = {
     asDs: "If the registrar asks for the DS record’s fields", asKey: "If the registrar asks for the key (DNSKEY)",
     fields: { tag: "Key tag", algorithm: "Algorithm", kind: "Digest type", digest: "Digest", flags: "Flags", protocol: "Protocol", key: "Public key" },
     on: "Sign this zone", resign: "Sign afresh", roll: "Replace the key", step: "Take the next step", off: "Remove the signatures",
+    resigned: "All signatures of this zone have been replaced.",
     offSure: (zone: string) => `Remove the signatures of ${zone}?`,
     offMeans: "If the parent zone has a DS record for it, the zone asks for its removal, and stays signed until no cache has it.",
   },

@@ -94,11 +94,14 @@ export function ZoneSigning({ zone }: { zone: string }) {
   const path = pathOf(zone);
   const loaded = useLoad(() => get<Signing>(path), [zone, changes.value[0]?.revision, alarms.value?.length]);
   const { problems, isBusy, run } = useAction();
+  const [resigned, setResigned] = useState("");
   const order = (word: "on" | "resign" | "roll" | "step" | "zonemd" | "no-zonemd" | "off") => {
     void run(async () => {
       const question = { title: t.signing.offSure(zone), lines: [t.signing.offMeans], yes: t.signing.off };
       if (word === "off" && !(await isConfirmed(question))) return;
+      setResigned("");
       await ask<Changed>("POST", `${path}?wait=all`, { order: word });
+      if (word === "resign") setResigned(zone);
       loaded.reload();
     });
   };
@@ -152,6 +155,7 @@ export function ZoneSigning({ zone }: { zone: string }) {
           </>
         )}
       </Contents>
+      {resigned === zone && <p role="status">{t.signing.resigned}</p>}
       <ZoneDelegation zone={zone} />
       <Problems of={problems} />
     </section>
