@@ -9,6 +9,7 @@ from dns_node.cluster.operations.zones import PutSigned
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.features.dnssec import signing_plans
 from dns_node.features.dnssec.validity_watch import ValidityCheck
+from dns_node.features.members.health_rules import MAJORITY
 from dns_node.service.changes.zone_signing import next_soa, open_keys, sign_nodes
 from dns_node.service.signing.parent_ds import ParentDs
 from dns_node.wire.names import parse_name
@@ -41,6 +42,13 @@ def alarms(node):
     """Return the subjects of the node's alarms after a check of all zones."""
     run_tasks(node, ValidityCheck)
     return list(node.alarms.by_subject())
+
+
+def shown_faults(node, zone=ZONE):
+    """Return the lines that ``DNSSEC`` *zone* has in addition after a check of all zones."""
+    before = node.do(f"DNSSEC {zone}")
+    run_tasks(node, ValidityCheck)
+    return [line for line in node.do(f"DNSSEC {zone}") if line not in before]
 
 
 def write(node, nodes):
@@ -181,3 +189,47 @@ def test_the_parent_is_asked_when_a_restored_cluster_goes_into_service(node):
     node.do("SETTINGS quiet false")
     node.wait(5)
     assert alarms(node) == [f"rollover {ZONE}."]
+
+
+@pytest.mark.parametrize("shift_s", [200 * DAY_S, -200 * DAY_S])
+def test_the_status_shows_signatures_with_wrong_dates_until_they_are_replaced(node, shift_s):
+    assert shown_faults(node) == []
+    node.now_s += shift_s
+    (alarm,) = alarms(node)
+    text = node.alarms.by_subject()[alarm]
+    assert text in node.do(f"DNSSEC {ZONE}")
+    node.do(f"DNSSEC {ZONE} resign")
+    assert len(node.do(f"DNSSEC {ZONE}")) == 2
+
+
+def test_the_status_shows_no_fault_while_signatures_are_about_to_expire(node):
+    while not alarms(node):
+        node.now_s += DAY_S
+    assert len(node.do(f"DNSSEC {ZONE}")) == 2
+
+
+@pytest.mark.parametrize(
+    "line", ["DNSSEC {} off force", f"REPLACE: zone={ZONE} {{}} DS {WRONG_DS}"]
+)
+def test_the_status_shows_a_wrong_ds_record_in_a_parent_zone_here(node, child, line):
+    node.do(line.format(child))
+    assert shown_faults(node, child) == node.alarms.texts() != []
+
+
+def test_the_status_shows_a_wrong_ds_record_that_the_leader_has_seen(node):
+    wrong = frozenset([bytes.fromhex("30390d02" + "ab" * 32)])
+    node.parents[ZONE] = ParentDs(wrong, wrong, 3600)
+    node.restart_tasks()
+    for _ in range(2):
+        node.wait(5)
+    (text,) = node.alarms.texts()
+    assert text in node.do(f"DNSSEC {ZONE}")
+
+
+@pytest.mark.parametrize("has_majority", [True, False])
+def test_resign_is_advised_only_while_the_cluster_accepts_changes(node, has_majority):
+    node.alarms.note(MAJORITY, "" if has_majority else "no majority")
+    node.now_s += 200 * DAY_S
+    run_tasks(node, ValidityCheck)
+    text = node.alarms.by_subject()[f"signatures {ZONE}."]
+    assert (f"DNSSEC {ZONE}. resign" in text) == has_majority
