@@ -1,16 +1,16 @@
 """Return to an earlier revision by undoing the history, newest row first."""
 
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 
 import msgspec
 
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.dns.zone.owner import Secondary, compose_owner, is_secondary, owner_of
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
-from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_outline
+from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_history, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.rows import DeadZone, compose_u64
+from dns_node.store.rows import DeadZone, compose_u64, parse_dead
 from dns_node.store.tallies import tally_of
 from dns_node.store.transaction import WriteTransaction
 from dns_node.wire.names import name_text
@@ -112,6 +112,7 @@ def rewind(
             raise InputError([Problem("", what, "Use the backup that was restored then.")])
     for apex in rewound:
         _forget_primary_serial(transaction, apex)
+    _rewind_dead_zones(transaction, revision)
 
 
 def _revision_before(row: HistoryRow) -> int:
@@ -119,6 +120,48 @@ def _revision_before(row: HistoryRow) -> int:
     already undone those in between."""
     found = _RESTORED.match(row.others[0]) if row.interface == "restore" and row.others else None
     return int(found[1]) if found and int(found[2]) == row.revision - 1 else row.revision - 1
+
+
+def _rewind_dead_zones(transaction: WriteTransaction, revision: int) -> None:
+    """Correct the zone versions that were published after *revision* and are now withdrawn again.
+
+    A deleted zone is restored from its last version, with whatever the revision of its deletion
+    removed. So a version that had been withdrawn before gets that revision back, and a version that
+    did not exist yet becomes garbage.
+    """
+    undone = {
+        int.from_bytes(key): (dead.apex, dead.header)
+        for key, value in transaction.rows_of("dead")
+        if (dead := parse_dead(value)).revision > revision and dead.header is not None
+    }
+    withdrawals = _find_withdrawals(transaction, undone, revision) if undone else {}
+    for zone_id, (apex, header) in undone.items():
+        if zone_id in withdrawals:
+            transaction.put_dead(zone_id, DeadZone(withdrawals[zone_id], apex, header))
+            continue
+        transaction.put_dead(zone_id, DeadZone(revision))
+        for overlay in header.overlays:
+            transaction.put_dead(overlay.zone_id, DeadZone(revision))
+            transaction.put_dead(overlay.published_id, DeadZone(revision))
+
+
+def _find_withdrawals(
+    snapshot: LmdbSnapshot, zone_ids: Container[int], revision: int
+) -> dict[int, int]:
+    """Return, for each of *zone_ids* that was deleted or replaced up to *revision*, the last
+    revision that did so. Revisions that an earlier restore has discarded don't count."""
+    found: list[tuple[int, int]] = []
+    for _, value in snapshot.rows_of("history"):
+        row = parse_outline(value)
+        if row.revision > revision:
+            break
+        if row.interface == "restore":
+            last_kept = _revision_before(parse_history(value))
+            found = [(zone_id, number) for zone_id, number in found if number <= last_kept]
+        for zone in row.zones:
+            if zone.zone_id_before in zone_ids and zone.zone_id_before != zone.zone_id_after:
+                found.append((zone.zone_id_before, row.revision))
+    return dict(found)
 
 
 def _forget_primary_serial(transaction: WriteTransaction, apex: WireName) -> None:

@@ -249,6 +249,28 @@ def test_the_history_reaches_back_across_an_earlier_restore(site):
     assert entered(site.contents()) == entered(old)
 
 
+@pytest.mark.parametrize("route", [None, f"POST /v1/zones/{CHILD}/restore"])
+def test_a_zone_that_was_deleted_at_the_restored_revision_returns_as_it_was(site, route):
+    site.do(f"DELEGATE {CHILD}", f"ADD: www.{CHILD} A 192.0.2.2")
+    parent, child, token = entered(site.contents()), site.contents(CHILD), site.token("operator")
+    deleted = site.do(f"DROP {CHILD} force")
+    if route:
+        assert site.request(token, route)[0] == 200
+    else:
+        site.do(f"DELEGATE {CHILD}")
+    site.restore_with(site.back_up("backup"), deleted)
+    status, text = site.request(token, f"POST /v1/zones/{CHILD}/restore")
+    assert status == 200, text
+    assert (entered(site.contents()), entered(site.contents(CHILD))) == (parent, entered(child))
+
+
+def test_a_deletion_that_a_restore_has_discarded_is_not_listed(site):
+    token, before = site.token("operator"), site.do("VIEW add office 10.0.0.0/8")
+    site.do(f"ZONE add {COPY}", f"ADD: www.{COPY} A 10.0.0.1 view=office", f"DROP {COPY} force")
+    site.restore_with(site.back_up("backup"), before)
+    assert json.loads(site.request(token, "GET /v1/deleted-zones")[1])["zones"] == []
+
+
 def test_a_zone_without_keys_can_be_signed_again(site):
     site.do(f"DNSSEC {ZONE} on")
     serial = site.header().serial
