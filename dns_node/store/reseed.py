@@ -1,6 +1,7 @@
 """Convert a store into the store of a new single-member cluster, raising all zone serials above any
 previously published."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 import msgspec
@@ -9,7 +10,7 @@ from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store import layout, rows
-from dns_node.store.history import HistoryRow
+from dns_node.store.history import HistoryRow, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.tallies import tally_of
 from dns_node.store.transaction import WriteTransaction
@@ -30,8 +31,19 @@ LATER_GAP_PER_S = 10
 """Assumed upper bound on the average changes per second after that."""
 
 _SERIALS = 1 << 32
-_STEP_MAX = _SERIALS // 2 - GAP_MIN
-"""A larger step would look like a step back to a secondary server that has the old serial."""
+
+
+@dataclass(frozen=True, slots=True)
+class KnownSerial:
+    """The serials of a zone in the old cluster.
+
+    The zone continues from *latest*. *published* is the last serial that secondary servers could
+    transfer. It is earlier than *latest* if a restore or a recovery has raised the serial while the
+    zone was deleted, or without signing the zone.
+    """
+
+    latest: int
+    published: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,18 +81,39 @@ def gap_after(elapsed_ms: int) -> int:
     return min(GAP_MAX, GAP_MIN + (busy_ms * GAP_PER_S + later_ms * LATER_GAP_PER_S) // 1000)
 
 
-def known_serials(snapshot: LmdbSnapshot) -> dict[WireName, int]:
-    """Return the latest serial of every zone that is or was published."""
-    found = {layout.parse_zone_key(key): int.from_bytes(value, "big")
-             for key, value in snapshot.rows_of("retired")}  # fmt: skip
+def known_serials(snapshot: LmdbSnapshot) -> dict[WireName, KnownSerial]:
+    """Return the serials of every zone that is or was published. A zone whose deletion is no longer
+    in the history counts as published with its latest serial."""
+    retired = {layout.parse_zone_key(key): int.from_bytes(value, "big")
+               for key, value in snapshot.rows_of("retired")}  # fmt: skip
+    found = {}
     for apex, header in snapshot.zones():
-        known = found.get(apex)
-        if known is None or is_later(header.serial, known):
-            found[apex] = header.serial
+        latest = retired.pop(apex, header.serial)
+        if is_later(header.serial, latest):
+            latest = header.serial
+        found[apex] = KnownSerial(latest, header.serial)
+    published = _serials_in_history(snapshot) if retired else {}
+    for apex, latest in retired.items():
+        found[apex] = KnownSerial(latest, published.get(apex, latest))
     return found
 
 
-def reseed(transaction: WriteTransaction, seed: Seed, serials: dict[WireName, int]) -> None:
+def _serials_in_history(snapshot: LmdbSnapshot) -> dict[WireName, int]:
+    """Return the last serial of each zone in the history. Revisions that a restore has discarded
+    count too, because they were published."""
+    found = {}
+    for _, value in snapshot.rows_of("history"):
+        for zone in parse_outline(value).zones:
+            if zone.zone_id_after:
+                found[zone.apex] = zone.serial_after
+            elif zone.zone_id_before:
+                found[zone.apex] = zone.serial_before
+    return found
+
+
+def reseed(
+    transaction: WriteTransaction, seed: Seed, serials: Mapping[WireName, KnownSerial]
+) -> None:
     """Turn the store into that of the new single-member cluster *seed*, in one revision. Zone
     serials are raised above *serials*, the highest ones that the old cluster published."""
     meta = transaction.meta()
@@ -103,12 +136,15 @@ def reseed(transaction: WriteTransaction, seed: Seed, serials: dict[WireName, in
     transaction.put_revision(revision, meta.next_zone_id)
 
 
-def _raise_serials(transaction: WriteTransaction, serials: dict[WireName, int], seed: Seed) -> None:
+def _raise_serials(
+    transaction: WriteTransaction, serials: Mapping[WireName, KnownSerial], seed: Seed
+) -> None:
     """Raise the serials of all zones. Each is also recorded as the zone's retired serial, which is
     where a zone continues that is signed, or that does not exist now."""
-    raised = {apex: raised_serial(serial, seed) for apex, serial in serials.items()}
+    raised = {apex: raised_serial(known, seed) for apex, known in serials.items()}
     for apex, header in list(transaction.zones()):
-        serial = raised.pop(apex, None) or raised_serial(header.serial, seed)
+        own = KnownSerial(header.serial, header.serial)
+        serial = raised.pop(apex, None) or raised_serial(own, seed)
         # A secondary zone with a higher serial than its primary's would never be refreshed.
         if is_secondary(header) and not has_own_serials(owner_of(header)):
             serial = header.serial
@@ -157,7 +193,17 @@ def _forget_wrapped_serials(transaction: WriteTransaction) -> None:
             transaction.put_dead(int.from_bytes(key), msgspec.structs.replace(dead, header=header))
 
 
-def raised_serial(serial: int, seed: Seed) -> int:
-    """Return the serial in the cluster *seed* of a zone that last had *serial*."""
+def raised_serial(known: KnownSerial, seed: Seed) -> int:
+    """Return the serial in the cluster *seed* of a zone that had the serials *known*.
+
+    The result stays less than 2**31 ahead of the published serial, or a secondary server would take
+    it for a step back (RFC 1982 section 3.2). Some room is always left for later changes, and for
+    the next restore.
+    """
+    serial = known.latest
     step = (serial_from(serial, seed.serial_floor) - serial) % _SERIALS + seed.serial_gap
-    return serial_from((serial + min(step, _STEP_MAX)) % _SERIALS)
+    room = _SERIALS // 2
+    if is_later(serial, known.published):
+        room -= (serial - known.published) % _SERIALS
+    step_max = max(room - GAP_MIN, room // 2)
+    return serial_from((serial + min(step, step_max)) % _SERIALS)

@@ -24,13 +24,13 @@ AS_OF = "-", "-", "1", "3", "8"
 @dataclass
 class Backup:
     """A backup *file*, the cluster's *keys*, and the state of the model when it was made. *zones*
-    are the public zones, and *apexes* all that had ever existed. *recoveries* counts the recoveries
-    since then."""
+    are the public zones, and *serials* the last ones of all zones that had ever existed.
+    *recoveries* counts the recoveries since then."""
 
     file: str
     keys: dict
     zones: dict
-    apexes: set
+    serials: dict
     clock_error_s: int
     entered: Entered
     history: list
@@ -63,7 +63,7 @@ def back_up(model):
     state = copy.deepcopy((model.entered, model.history, model.tokens, model.access))
     file, keys = model.cluster.back_up(f"{len(model.transcript)}.backup")
     error_s = model.cluster.clock_errors_s["0"]
-    model.backup = Backup(file, keys, zones, set(model.serials), error_s, *state)
+    model.backup = Backup(file, keys, zones, dict(model.serials), error_s, *state)
 
 
 @step(2, AS_OF)
@@ -79,11 +79,12 @@ def restore(model, age):
     if as_of:  # The present rules of the accounts apply to the earlier zones.
         model.access = {account: {} for account in model.access}
     # A backup can't know the serials of zones that were first created after it.
-    model.serials = {apex: model.serials[apex] for apex in backup.apexes}
+    model.serials = {apex: model.serials[apex] for apex in backup.serials}
     # It outdoes a recovery since then only by its age, so only one, and only if it looks its age.
     looks_younger = model.cluster.clock_errors_s["0"] < backup.clock_error_s
     if backup.recoveries > 1 or (backup.recoveries and looks_younger):
-        model.serials = {}
+        # The serials that have not changed since the backup must be outdone in any case.
+        model.serials = dict(model.serials.items() & backup.serials.items())
     model.old_cluster_serials = dict(model.serials)
     model.check_serials()
     model.cluster.clock.advance(0)  # The nodes start their tasks before they take commands.

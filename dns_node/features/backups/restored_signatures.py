@@ -49,7 +49,7 @@ from dns_node.service.signing.zone_keys import (
     refers_only_to,
     waits_for_parent,
 )
-from dns_node.store.reseed import Seed, raised_serial
+from dns_node.store.reseed import KnownSerial, Seed, raised_serial
 from dns_node.store.transaction import WriteTransaction
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import Node, RRset, WireName
@@ -83,7 +83,7 @@ class RestoredSignatures:
         if not versions or is_signed(node):
             versions.append(node)
 
-    def sign(self, serials: Mapping[WireName, int]) -> Iterator[str]:
+    def sign(self, serials: Mapping[WireName, KnownSerial]) -> Iterator[str]:
         """Sign the zones, with serials above *serials*, the highest ones that the old cluster
         published. Yield a note for each zone that can't be signed."""
         ours = {apex: keys for apex, keys in self._zone_keys.items() if self._is_ours(apex, keys)}
@@ -95,7 +95,7 @@ class RestoredSignatures:
         for apex in sorted({*ours, *edits}):
             try:
                 if apex in ours:
-                    serial = raised_serial(serials.get(apex, 0), self._seed)
+                    serial = raised_serial(serials.get(apex, KnownSerial(0, 0)), self._seed)
                     self._sign_zone(apex, ours[apex], serial, edits.get(apex, {}))
                 elif not is_signed(self._apex_node(apex)):
                     self._replace_ds(apex, edits[apex])

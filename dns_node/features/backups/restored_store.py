@@ -20,7 +20,7 @@ from dns_node.store.backup_file import BackupManifest, copy_out
 from dns_node.store.generation import generation_path
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
 from dns_node.store.private_files import make_directory, new_file
-from dns_node.store.reseed import Seed, known_serials, reseed
+from dns_node.store.reseed import KnownSerial, Seed, known_serials, reseed
 from dns_node.store.rewind import describe_restore, rewind
 from dns_node.store.schema import check_schema
 from dns_node.store.transaction import WriteTransaction
@@ -137,7 +137,7 @@ def _reseed(
     manifest: BackupManifest,
     revision: int,
     seed: Seed,
-    serials: dict[WireName, int],
+    serials: Mapping[WireName, KnownSerial],
 ) -> None:
     text = describe_restore(revision, manifest.revision, printable_start(manifest.cluster_uuid))
     reseed(transaction, replace(seed, text=text), serials)

@@ -117,8 +117,8 @@ def _summary(snapshot: LmdbSnapshot) -> Iterator[RowMessage]:
 
 def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessage]:
     revision = wanted_revision(transaction, as_of)
-    for apex, serial in known_serials(transaction).items():
-        yield Serial(apex, serial)
+    for apex, known in known_serials(transaction).items():
+        yield Serial(apex, known.latest, known.published)
     rewind(transaction, revision)
     # Children come first, because a new zone is refused inside a signed zone that does not
     # delegate it, as is the case for a private zone.

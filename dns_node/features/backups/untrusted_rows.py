@@ -67,10 +67,11 @@ class Setting(msgspec.Struct, frozen=True, array_like=True, tag="setting"):
 
 
 class Serial(msgspec.Struct, frozen=True, array_like=True, tag="serial"):
-    """The latest SOA serial of a zone, which may have been deleted since."""
+    """The SOA serials of a zone, which may have been deleted since; see `KnownSerial`."""
 
     apex: WireName
-    serial: int
+    latest: int
+    published: int
 
 
 class Trouble(msgspec.Struct, frozen=True, array_like=True, tag="trouble"):

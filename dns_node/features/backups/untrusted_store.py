@@ -41,6 +41,7 @@ from dns_node.features.backups.untrusted_rows import (
     printable_start,
 )
 from dns_node.store.layout import STORE_SCHEMA
+from dns_node.store.reseed import KnownSerial
 from dns_node.store.transaction import WriteTransaction
 from dns_node.store.writer import StoreWriter
 from dns_node.system.process import exit_reason, start_isolated
@@ -66,7 +67,7 @@ class Imported:
     """The result of an import: the store's *revision*, and each zone's latest SOA serial."""
 
     revision: int = 0
-    serials: dict[WireName, int] = field(default_factory=dict)
+    serials: dict[WireName, KnownSerial] = field(default_factory=dict)
 
 
 def summary_of(path: Path, where: str) -> Summary:
@@ -110,8 +111,11 @@ def import_rows(
                         importing.put(transaction, PutKey(key, upgrade_note(key, value) or value))
                     case Setting(name, value):
                         importing.settings.append(PutSetting(name, value))
-                    case Serial(apex, serial):
-                        imported.serials[apex] = _checked_serial(where, apex, serial)
+                    case Serial(apex, latest, published):
+                        imported.serials[apex] = KnownSerial(
+                            _checked_serial(where, apex, latest),
+                            _checked_serial(where, apex, published),
+                        )
                     case End(revision):
                         importing.publish(transaction)
                         importing.put(transaction)

@@ -304,6 +304,20 @@ def test_no_change_takes_a_restored_serial_back(site, is_signed, options):
         serials.append(site.header().serial)
 
 
+@pytest.mark.parametrize("way", ["undelete", "as-of", "unverified"])
+def test_recoveries_keep_a_deleted_zone_ahead_of_its_last_serial(site, way):
+    token, before, serial = site.token("operator"), site.revision(), site.header().serial
+    site.do(f"DROP {ZONE} force")
+    for _ in range(3):
+        site.recover(40 * DAY_S)
+    if way == "undelete":
+        assert site.request(token, f"POST /v1/zones/{ZONE}/restore")[0] == 200
+    else:
+        file, keys = site.back_up("backup")
+        site.restore_with((file, None if way == "unverified" else keys), before)
+    assert serial == 1 and is_later(site.header().serial, serial)
+
+
 def test_a_restored_serial_can_be_reset_in_steps(site):
     site.do(f"ADD: a.{ZONE} A 192.0.2.4")
     site.restore_with(site.back_up("backup"), days=2)
