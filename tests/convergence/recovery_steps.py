@@ -50,11 +50,18 @@ class Backup:
         for key in keys_of(then, "zone"):
             # The parent may trust the keys of the backup, so only they say how a zone is signed.
             signing = key._replace(kind="signing")
-            if signing in self.entered:
-                entered[signing] = self.entered[signing]
+            last = self._last_with(key)
+            if signing in last:
+                entered[signing] = last[signing]
             elif signing in then:
                 entered[signing] = False
         return str(revision), entered, history
+
+    def _last_with(self, zone):
+        """Return what was entered when the key *zone* last existed. A deleted zone keeps its
+        DNSSEC keys, and its parent may still trust them."""
+        states = [state for _, before, after in self.history for state in (before, after)]
+        return next(state for state in reversed([*states, self.entered]) if zone in state)
 
 
 @step(2)

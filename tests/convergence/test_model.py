@@ -73,6 +73,16 @@ RARE_SEQUENCES = {
     "serials stay ahead of the date after two long outages": """
         sign firm.example combined; lose_majority 40 recover; back_up; restore -;
         lose_majority 20 recover; delegate lab.firm.example""",
+    "a zone that is deleted at the restored revision returns with its delegation": """
+        delegate 0.10.in-addr.arpa; drop 0.10.in-addr.arpa; memo www.shop.example -;
+        delegate 0.10.in-addr.arpa; back_up; restore 2; undelete""",
+    "a deleted zone stays ahead of its last serial through recoveries and a restore": """
+        load shop.example all 192.0.2.2 console; drop shop.example; back_up;
+        lose_majority 40 recover; lose_majority 40 recover; restore -; lose_majority 3 recover;
+        undelete""",
+    "a zone that was signed when it was deleted is restored with its keys": """
+        memo www.firm.example -; sign firm.example combined; drop firm.example; back_up;
+        restore 2""",
     "a scheduled rollover waits for a secondary server": """
         sign shop.example separate; wait_hours 2; lifetime shop.example 1d zsk; toggle_secondary;
         wait_hours 30; wait_hours 2; wait_hours 2; toggle_secondary; rest; wait_hours 2;
