@@ -57,9 +57,8 @@ LATE_S = 7200
 """How late the parent zone has the new DS record."""
 PAUSES = {
     "dns_node.features.dnssec.rollovers": {"ROLLOVER_S": 0.3, "RolloverSteps.step": 0.3},
-    "dns_node.cluster.replication.cluster_time": {"JUMP_MS": 1e15},
 }
-"""The leader sees quickly that time has passed, and does not take that for a wrong clock."""
+"""The leader sees quickly that time has passed."""
 
 pytestmark = [
     pytest.mark.slow,
@@ -107,11 +106,13 @@ class Scene:
     """A cluster with the zone z.example, the zones above it, three resolvers, and their time."""
 
     def __init__(self, folder: Path):
-        self._clock, self._node_clock = Clock(folder / "clock"), folder / "node-clock"
-        set_clock(self._node_clock, 0)
+        self._clock, self._passed = Clock(folder / "clock"), folder / "time-passed"
+        clock_error = folder / "clock-error"
+        set_clock(clock_error, 0)
+        set_clock(self._passed, 0)
         self.cluster = Cluster(folder / "cluster")
         self.parents = Parents(folder, self.cluster, is_ipv6=not missing("ipv6"))
-        variables = clock_variables(self._node_clock, str(ROOT))
+        variables = clock_variables(clock_error, str(ROOT), self._passed)
         for n in self.cluster.ports:
             self.cluster.variables[n] = {**variables, "TEST_PAUSES": json.dumps(PAUSES)}
         self.clients = [
@@ -186,7 +187,7 @@ class Scene:
         for client in self.clients:
             client.lock.acquire()
         self._clock.move(seconds)
-        set_clock(self._node_clock, int(self._clock.offset_s))
+        set_clock(self._passed, int(self._clock.offset_s))
         self.clients[1].resolver.flush()
         for client in self.clients:
             client.lock.release()
