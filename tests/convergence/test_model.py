@@ -83,6 +83,10 @@ RARE_SEQUENCES = {
     "a zone that was signed when it was deleted is restored with its keys": """
         memo www.firm.example -; sign firm.example combined; drop firm.example; back_up;
         restore 2""",
+    "a zone that is deleted at the restored revision returns with the keys of a later rollover": """
+        sign shop.example combined; wait_hours 2; drop shop.example; undelete;
+        dnssec shop.example roll; wait_hours 2; wait_hours 2; wait_hours 2; back_up; restore 2;
+        undelete""",
     "a scheduled rollover waits for a secondary server": """
         sign shop.example separate; wait_hours 2; lifetime shop.example 1d zsk; toggle_secondary;
         wait_hours 30; wait_hours 2; wait_hours 2; toggle_secondary; rest; wait_hours 2;

@@ -68,6 +68,12 @@ def acknowledgement_key(apex: WireName, finding_id: str = "") -> str:
     return f"{zone_key(apex)} {ACKNOWLEDGED}{finding_id}"
 
 
+def superseded_note(revision: int) -> str:
+    """Return the signing note for a zone that was deleted in *revision*, and whose stored keys come
+    from a later version that a restore has discarded. The deleted version needs these keys."""
+    return f"when its deletion in revision {revision} is undone"
+
+
 def signing_key(apex: WireName) -> str:
     """Return the key of the note about the signing of the zone at *apex*."""
     return f"{SIGNING}{name_text(apex)}"

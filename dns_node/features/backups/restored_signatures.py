@@ -13,7 +13,7 @@ from dns_node.cluster.operations.apply_entry import apply_command
 from dns_node.cluster.operations.command import Command, Operation, Rejected, new_operation_id
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.needs import secret_name
-from dns_node.cluster.operations.note_keys import AWAITED, REPLACING, signing_key
+from dns_node.cluster.operations.note_keys import AWAITED, REPLACING, signing_key, superseded_note
 from dns_node.cluster.operations.overlays import PutPublished
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.staging import PublishRows, StageRows
@@ -32,6 +32,7 @@ from dns_node.service.changes.zone_signing import (
     SIGNED_AT_ONCE,
     find_signed_zones,
     is_due,
+    is_signed_by,
     put_keys,
     sign_nodes,
     unseal_keys,
@@ -49,6 +50,7 @@ from dns_node.service.signing.zone_keys import (
     refers_only_to,
     waits_for_parent,
 )
+from dns_node.store.past_zone import search_deleted_zones
 from dns_node.store.reseed import KnownSerial, Seed, raised_serial
 from dns_node.store.transaction import WriteTransaction
 from dns_node.wire.names import name_text
@@ -71,6 +73,12 @@ class RestoredSignatures:
             if (found := unseal_keys(sealed, secret_name(apex), keys)) and found.signing:
                 self._zone_keys[apex] = found
         self._notes = {apex: transaction.value(signing_key(apex)) for apex in self._zone_keys}
+        self._superseded = {
+            apex
+            for apex, (revision, _) in _find_deletions(transaction).items()
+            if self._notes.get(apex) == superseded_note(revision)
+        }
+        """The deleted zones whose keys an earlier restore has found to be the stored ones."""
         self._versions: dict[WireName, list[Node]] = {}
         """For each rewound zone, its latest apex node and its latest signed one, if any."""
 
@@ -101,6 +109,25 @@ class RestoredSignatures:
                     self._replace_ds(apex, edits[apex])
             except (BadSignatureError, StoreError) as error:
                 yield f"{name_text(apex)} may NOT VALIDATE: {error}"
+        yield from self._note_superseded()
+
+    def _note_superseded(self) -> Iterator[str]:
+        """Note which deleted zones were signed with keys that have been replaced since. Only the
+        discarded versions show that, and they are gone when such a zone is brought back. Yield a
+        warning for each note that can't be stored."""
+        transaction = self._transaction
+        for apex, (revision, zone_id) in sorted(_find_deletions(transaction).items()):
+            keys, node = self._zone_keys.get(apex), transaction.node(zone_id, apex) or {}
+            if keys is None or not is_signed(node) or is_signed_by(node, keys):
+                continue
+            key, note = signing_key(apex), superseded_note(revision)
+            is_noted = transaction.value(key) in (note, AWAITED, REPLACING)
+            if is_noted or not self._needs_keys(apex, keys, node):
+                continue
+            try:
+                self._apply(PutKey(key, note))
+            except StoreError as error:
+                yield f"{name_text(apex)} may NOT VALIDATE if it is brought back: {error}"
 
     def _apex_node(self, apex: WireName) -> Node:
         return self._transaction.node(find_zone(self._transaction, apex).zone_id, apex) or {}
@@ -108,8 +135,12 @@ class RestoredSignatures:
     def _is_ours(self, apex: WireName, keys: ZoneKeys) -> bool:
         if self._transaction.zone(apex) is None:
             return False
-        versions = [*self._versions.get(apex, ()), self._apex_node(apex)]
+        return self._needs_keys(apex, keys, self._apex_node(apex))
+
+    def _needs_keys(self, apex: WireName, keys: ZoneKeys, restored: Node) -> bool:
+        versions = [*self._versions.get(apex, ()), restored]
         is_awaited = self._notes[apex] == AWAITED and apex in self._versions
+        is_awaited = is_awaited or apex in self._superseded
         return needs_our_keys(versions, keys, is_awaited=is_awaited)
 
     def _replace_ds(self, apex: WireName, ds: Mapping[WireName, RRset]) -> None:
@@ -187,6 +218,14 @@ class RestoredSignatures:
         ((_, outcome),) = apply_command(transaction, command)
         if isinstance(outcome, Rejected):
             raise StoreError(" ".join(outcome.reasons))
+
+
+def _find_deletions(transaction: WriteTransaction) -> dict[WireName, tuple[int, int]]:
+    """Return the revision that deleted each deleted zone, and the id of its last version."""
+    found: dict[WireName, tuple[int, int]] = {}
+    for zone_id, dead in filter(None, search_deleted_zones(transaction)):
+        found[dead.apex] = max(found.get(dead.apex, (0, 0)), (dead.revision, zone_id))
+    return found
 
 
 def _sign_parts(reader: ZoneReader, signer: PartSigner) -> Iterator[bytes]:

@@ -13,7 +13,7 @@ import msgspec
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition, SecretIs, ZoneIs
 from dns_node.cluster.operations.needs import secret_name
-from dns_node.cluster.operations.note_keys import AWAITED, signing_key
+from dns_node.cluster.operations.note_keys import AWAITED, signing_key, superseded_note
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.sealing import unseal
@@ -226,7 +226,9 @@ def _find_keys_to_restore(
         )
         what = "the keys that signed the zone are no longer active."
         raise InputError([Problem("UNDO", what, hint)])
-    is_awaited = snapshot.value(signing_key(apex)) == AWAITED
+    note = snapshot.value(signing_key(apex))
+    is_superseded = header is None and note == superseded_note(earlier[0].revision)
+    is_awaited = note == AWAITED or is_superseded
     return zone_keys if needs_our_keys(versions, zone_keys, is_awaited=is_awaited) else None
 
 

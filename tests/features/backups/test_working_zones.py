@@ -264,6 +264,24 @@ def test_a_zone_that_was_deleted_at_the_restored_revision_returns_as_it_was(site
     assert (entered(site.contents()), entered(site.contents(CHILD))) == (parent, entered(child))
 
 
+@pytest.mark.parametrize("then", ["undelete", "restore again", "restore further back"])
+def test_a_zone_that_is_deleted_at_the_restored_revision_returns_with_its_last_keys(site, then):
+    site.do(f"DNSSEC {ZONE} on")
+    signed, token = site.let_pass(), site.token("operator")
+    deleted = site.do(f"DROP {ZONE} force")
+    site.do(f"ZONE add {ZONE}", f"DNSSEC {ZONE} on", f"DNSSEC {ZONE} roll")
+    site.let_pass(6)
+    latest, serial = site.contents(), site.header().serial
+    site.restore_with(site.back_up("first"), deleted)
+    if then != "undelete":
+        site.restore_with(site.back_up("second"), deleted if then == "restore again" else signed)
+    if then != "restore further back":
+        status, text = site.request(token, f"POST /v1/zones/{ZONE}/restore")
+        assert status == 200, text
+    check_signed_like(latest, APEX, site.contents(), site.now_s())
+    assert is_later(site.header().serial, serial)
+
+
 def test_a_deletion_that_a_restore_has_discarded_is_not_listed(site):
     token, before = site.token("operator"), site.do("VIEW add office 10.0.0.0/8")
     site.do(f"ZONE add {COPY}", f"ADD: www.{COPY} A 10.0.0.1 view=office", f"DROP {COPY} force")
