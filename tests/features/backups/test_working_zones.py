@@ -249,6 +249,46 @@ def test_the_history_reaches_back_across_an_earlier_restore(site):
     assert entered(site.contents()) == entered(old)
 
 
+@pytest.mark.parametrize("route", [None, f"POST /v1/zones/{CHILD}/restore"])
+def test_a_zone_that_was_deleted_at_the_restored_revision_returns_as_it_was(site, route):
+    site.do(f"DELEGATE {CHILD}", f"ADD: www.{CHILD} A 192.0.2.2")
+    parent, child, token = entered(site.contents()), site.contents(CHILD), site.token("operator")
+    deleted = site.do(f"DROP {CHILD} force")
+    if route:
+        assert site.request(token, route)[0] == 200
+    else:
+        site.do(f"DELEGATE {CHILD}")
+    site.restore_with(site.back_up("backup"), deleted)
+    status, text = site.request(token, f"POST /v1/zones/{CHILD}/restore")
+    assert status == 200, text
+    assert (entered(site.contents()), entered(site.contents(CHILD))) == (parent, entered(child))
+
+
+@pytest.mark.parametrize("then", ["undelete", "restore again", "restore further back"])
+def test_a_zone_that_is_deleted_at_the_restored_revision_returns_with_its_last_keys(site, then):
+    site.do(f"DNSSEC {ZONE} on")
+    signed, token = site.let_pass(), site.token("operator")
+    deleted = site.do(f"DROP {ZONE} force")
+    site.do(f"ZONE add {ZONE}", f"DNSSEC {ZONE} on", f"DNSSEC {ZONE} roll")
+    site.let_pass(6)
+    latest, serial = site.contents(), site.header().serial
+    site.restore_with(site.back_up("first"), deleted)
+    if then != "undelete":
+        site.restore_with(site.back_up("second"), deleted if then == "restore again" else signed)
+    if then != "restore further back":
+        status, text = site.request(token, f"POST /v1/zones/{ZONE}/restore")
+        assert status == 200, text
+    check_signed_like(latest, APEX, site.contents(), site.now_s())
+    assert is_later(site.header().serial, serial)
+
+
+def test_a_deletion_that_a_restore_has_discarded_is_not_listed(site):
+    token, before = site.token("operator"), site.do("VIEW add office 10.0.0.0/8")
+    site.do(f"ZONE add {COPY}", f"ADD: www.{COPY} A 10.0.0.1 view=office", f"DROP {COPY} force")
+    site.restore_with(site.back_up("backup"), before)
+    assert json.loads(site.request(token, "GET /v1/deleted-zones")[1])["zones"] == []
+
+
 def test_a_zone_without_keys_can_be_signed_again(site):
     site.do(f"DNSSEC {ZONE} on")
     serial = site.header().serial
@@ -280,6 +320,20 @@ def test_no_change_takes_a_restored_serial_back(site, is_signed, options):
         change()
         assert all(is_later(site.header().serial, each) for each in serials)
         serials.append(site.header().serial)
+
+
+@pytest.mark.parametrize("way", ["undelete", "as-of", "unverified"])
+def test_recoveries_keep_a_deleted_zone_ahead_of_its_last_serial(site, way):
+    token, before, serial = site.token("operator"), site.revision(), site.header().serial
+    site.do(f"DROP {ZONE} force")
+    for _ in range(3):
+        site.recover(40 * DAY_S)
+    if way == "undelete":
+        assert site.request(token, f"POST /v1/zones/{ZONE}/restore")[0] == 200
+    else:
+        file, keys = site.back_up("backup")
+        site.restore_with((file, None if way == "unverified" else keys), before)
+    assert serial == 1 and is_later(site.header().serial, serial)
 
 
 def test_a_restored_serial_can_be_reset_in_steps(site):
