@@ -17,6 +17,8 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA, ZONEMD
 
+RESTORE_MARK = b"restored as of revision "
+"""Occurs in the encoded history row of every restore, so it can serve as a fast prefilter."""
 _RESTORED = re.compile(r"restored as of revision (\d+) from a backup at revision (\d+) ")
 _UNKNOWN_TO_PRIMARY = 1 << 30
 """The distance to an earlier serial for which no primary server has the changes."""
@@ -106,7 +108,7 @@ def rewind(
             transaction.put_value(key.key, key.before)
         for setting in row.settings:
             transaction.put_setting(setting.key, setting.before)
-        number = _revision_before(row)
+        number = revision_before(row)
         if number < revision:
             what = f"revision {revision} was discarded by the restore in revision {row.revision}."
             raise InputError([Problem("", what, "Use the backup that was restored then.")])
@@ -115,7 +117,7 @@ def rewind(
     _rewind_dead_zones(transaction, revision)
 
 
-def _revision_before(row: HistoryRow) -> int:
+def revision_before(row: HistoryRow) -> int:
     """Return the revision whose contents *row* has changed. A restore of an earlier revision has
     already undone those in between."""
     found = _RESTORED.match(row.others[0]) if row.interface == "restore" and row.others else None
@@ -156,7 +158,7 @@ def _find_withdrawals(
         if row.revision > revision:
             break
         if row.interface == "restore":
-            last_kept = _revision_before(parse_history(value))
+            last_kept = revision_before(parse_history(value))
             found = [(zone_id, number) for zone_id, number in found if number <= last_kept]
         for zone in row.zones:
             if zone.zone_id_before in zone_ids and zone.zone_id_before != zone.zone_id_after:

@@ -44,7 +44,7 @@ from dns_node.store.history import (
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.past_view import compare_contents
 from dns_node.store.past_zone import PastZone, search_rows
-from dns_node.store.rewind import check_history_covers
+from dns_node.store.rewind import RESTORE_MARK, check_history_covers, revision_before
 from dns_node.store.rows import StoreSnapshot, compose_u64
 from dns_node.store.setting_entries import access_name
 from dns_node.wire.names import name_text, parse_name
@@ -283,14 +283,23 @@ def find_deleted_access_list(
     snapshot: LmdbSnapshot, apex: WireName
 ) -> tuple[int, PutSetting] | None:
     """If the last change of the access list of *apex* was the deletion of its zone, return that
-    revision and the operation that puts the list back."""
-    name, found = access_name(apex), None
+    revision and the operation that puts the list back. Changes that a restore has discarded don't
+    count."""
+    name = access_name(apex)
     mark = name.encode()
-    for row in (parse_history(value) for _, value in snapshot.rows_of("history") if mark in value):
+    changes: list[tuple[int, PutSetting | None]] = []
+    for _, value in snapshot.rows_of("history"):
+        if mark not in value and RESTORE_MARK not in value:
+            continue
+        row = parse_history(value)
+        last_kept = revision_before(row)
+        while changes and changes[-1][0] > last_kept:
+            changes.pop()
         for setting in (each for each in row.settings if each.key == name):
-            is_deleted = _deletes_zone(row, apex)
-            found = (row.revision, PutSetting(name, setting.before)) if is_deleted else None
-    return found
+            undo = PutSetting(name, setting.before) if _deletes_zone(row, apex) else None
+            changes.append((row.revision, undo))
+    revision, undo = changes[-1] if changes else (0, None)
+    return None if undo is None else (revision, undo)
 
 
 def _deletes_zone(row: HistoryRow, apex: WireName) -> bool:

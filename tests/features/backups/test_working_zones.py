@@ -377,6 +377,15 @@ def test_an_operator_brings_back_the_access_list_with_its_zone(site, route):
     assert site.request(token, undo)[0] == 200 and site.header() is None
 
 
+def test_changes_that_a_restore_has_discarded_do_not_revoke_an_access_list(site):
+    site.make(ACCESS)
+    token, deleted = site.token("operator"), site.do(f"DROP {ZONE} force")
+    site.do(f"UNDO {deleted}")
+    site.restore_with(site.back_up("backup"), deleted)
+    status, text = site.request(token, f"POST /v1/zones/{ZONE}/restore")
+    assert (status, site.access_list()) == (200, ACCESS.value), text
+
+
 def test_a_revoked_access_list_does_not_come_back(site):
     site.make(ACCESS)
     first = site.revision()
