@@ -368,6 +368,20 @@ def roll_back(model, zone, age):
     model.say(f"UNDO {zone} {revision}")
     model.forget(is_content)
     model.entered |= {key: value for key, value in then.items() if is_content(key)}
+    _bring_back_grant(model, zone, revision)
+
+
+def _bring_back_grant(model, zone, revision):
+    """Restore the grant that was deleted with the *zone* of *revision*, unless it had another
+    since."""
+    grant = Key("grant", zone)
+    later = [(before, after) for number, before, after in model.history if number > revision]
+    for index, (before, after) in enumerate(later):
+        if Key("zone", zone) not in after:
+            since = [state for states in later[index + 1 :] for state in states]
+            if grant in before and not any(grant in state for state in (*since, model.entered)):
+                model.entered[grant] = before[grant]
+            return
 
 
 # Views

@@ -87,6 +87,9 @@ RARE_SEQUENCES = {
         sign shop.example combined; wait_hours 2; drop shop.example; undelete;
         dnssec shop.example roll; wait_hours 2; wait_hours 2; wait_hours 2; back_up; restore 2;
         undelete""",
+    "a zone that is rolled back across its deletion gets its grants back": """
+        memo www.shop.example -; grant shop.example 192.0.2.54; drop shop.example;
+        create shop.example admin; roll_back shop.example 3""",
     "a scheduled rollover waits for a secondary server": """
         sign shop.example separate; wait_hours 2; lifetime shop.example 1d zsk; toggle_secondary;
         wait_hours 30; wait_hours 2; wait_hours 2; toggle_secondary; rest; wait_hours 2;
