@@ -51,6 +51,8 @@ def test_a_voter_stands_for_election_if_it_reaches_a_majority(tmp_path, others, 
         core.set_up(node, is_readonly=False)
     for _ in range(3):
         now_s += ELECTION_MAX_S
+        if core.take_election_timeout():
+            core.campaign()
         core.tick()
     assert (core.term > 0) == is_majority
     core.destroy()

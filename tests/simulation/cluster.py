@@ -40,6 +40,8 @@ class FakePeer:
     node: str
     fingerprint: str
     supports_calls: bool = True
+    supports_pre_vote: bool = True
+    supports_compression: bool = True
     version: str = "1.0.0"
     reads: int = 1
 
@@ -54,7 +56,7 @@ class Host:
         self.replica: Replica | None = None
         self.machine: WatchedMachine | None = None
         self.executors: list[Executor] = []
-        self.supports_calls = True
+        self.supports_calls = self.supports_pre_vote = True
         """False: it tells the others that it runs an older release."""
         self.lives = 0
         self.paused_until_s = self.down_until_s = 0.0
@@ -241,7 +243,8 @@ class Cluster:
     # The network
 
     def _peer(self, node: str) -> FakePeer:
-        return FakePeer(node, self.hosts[node].fingerprint, self.hosts[node].supports_calls)
+        host = self.hosts[node]
+        return FakePeer(node, host.fingerprint, host.supports_calls, host.supports_pre_vote)
 
     def _is_listening(self, node: str) -> bool:
         return self.hosts[node].replica is not None and not self.is_paused(node)

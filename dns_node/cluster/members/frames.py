@@ -45,6 +45,11 @@ class FrameReader:
         """Add *octets* from the stream; `next_frame` returns the frames."""
         self._buffer += octets
 
+    @property
+    def has_partial_frame(self) -> bool:
+        """Whether octets are left that `next_frame` has not returned."""
+        return bool(self._buffer)
+
     def next_frame(self) -> tuple[int, bytes] | None:
         """Return (kind, payload) of the next complete frame, None while it is incomplete.
 

@@ -38,6 +38,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     - *calm* means that the node has no alarms for the other members to display.
     - *mute* means that none of its workers answers DNS queries.
     - *calls* means that its release supports calls to the leader (`replication.leader_calls`).
+    - *pre_vote* and *zlib* mean that it answers pre-votes and reads compressed envelopes.
     - *settings* holds checksums of the configuration keys that must be equal on all members.
     """
 
@@ -59,6 +60,8 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     calm: bool = False
     mute: bool = False
     calls: bool = False
+    pre_vote: bool = False
+    zlib: bool = False
     settings: dict[str, int] = {}
 
 
@@ -89,6 +92,8 @@ class Peer:
     is_calm: bool = False
     is_mute: bool = False
     supports_calls: bool = False
+    supports_pre_vote: bool = False
+    supports_compression: bool = False
     settings: tuple[tuple[str, int], ...] = ()
 
 
@@ -210,6 +215,8 @@ def peer_of(
         is_calm=hello.calm,
         is_mute=hello.mute,
         supports_calls=hello.calls,
+        supports_pre_vote=hello.pre_vote,
+        supports_compression=hello.zlib,
         settings=tuple(hello.settings.items()),
     )
 

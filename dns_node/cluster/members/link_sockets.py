@@ -41,7 +41,19 @@ class LinkCredentials(Protocol):
         TLS handshake."""
 
 
-class _Listening(TLSMemoryBIOProtocol):
+class _Link(TLSMemoryBIOProtocol):
+    """TLS protocol that tells the wrapped `PeerConnection` about octets that don't complete a TLS
+    record. A record of 16 KiB takes a second at 128 kbit/s."""
+
+    def dataReceived(self, data: bytes) -> None:
+        connection: Any = self.wrappedProtocol
+        before = connection.received_octets
+        super().dataReceived(data)
+        if connection.received_octets == before:
+            connection.note_partial_frame()
+
+
+class _Listening(_Link):
     """Server-side TLS protocol that delays the handshake until the first TLS record is complete.
 
     Only then does it ask the wrapped protocol whether the handshake may begin, so a client that
@@ -107,8 +119,8 @@ def connect(reactor: Any, location: str, factory: Factory, key: LinkCredentials)
         kind = TCP6ClientEndpoint if ":" in host else TCP4ClientEndpoint
     endpoint = kind(reactor, host, port, timeout=CONNECT_TIMEOUT_S)
     dialing: Any = TLSMemoryBIOFactory(key, True, factory)  # type: ignore[arg-type]
-    # The default protocol would hold each frame back until the reactor's next iteration.
-    dialing.protocol = TLSMemoryBIOProtocol
+    # The default protocol would also hold each frame back until the reactor's next iteration.
+    dialing.protocol = _Link
     return endpoint.connect(dialing).addCallback(lambda tls: tls.wrappedProtocol)
 
 

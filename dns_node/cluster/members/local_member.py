@@ -322,6 +322,7 @@ class LocalMember:
             on_disconnected=self.replica.peer_disconnected,
             on_hello=self.replica.peer_changed,
             on_frame=self.replica.frame_received,
+            on_partial_frame=self.replica.frame_arriving,
             on_request=self._requested,
             on_refused=lambda fingerprint, refusal: self.members.refused(fingerprint, refusal),
             admit=self._admit,
@@ -368,6 +369,8 @@ class LocalMember:
             "calm": self._is_calm,
             "mute": self._is_mute,
             "calls": True,
+            "pre_vote": True,
+            "zlib": True,
             "settings": self._checksums,
             **self.members.hello_fields(),
         }

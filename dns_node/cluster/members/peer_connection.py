@@ -56,6 +56,10 @@ class ConnectionOwner(Protocol):
         """Handle one data frame."""
         ...
 
+    def data_arriving(self, connection: "PeerConnection") -> None:
+        """Note that a part of a frame has arrived."""
+        ...
+
     def refused(self, connection: "PeerConnection", refusal: PeerRefusal) -> None:
         """Handle the peer's *refusal* to accept this node; the connection is closed afterwards."""
         ...
@@ -102,6 +106,7 @@ class PeerConnection(TwistedProtocol):
         self.is_closed = self._is_lost = False
         self.is_paused = False
         self.is_reading_paused = False
+        self.received_octets = 0
         self.drained: Event[[]] = Event()
         self._reader = FrameReader()
         self._queue: deque[bytes] = deque()
@@ -144,6 +149,7 @@ class PeerConnection(TwistedProtocol):
     def dataReceived(self, data: bytes) -> None:
         """Pass on each complete frame; malformed octets end the connection."""
         self._silent_ticks = 0
+        self.received_octets += len(data)
         if self.is_closed:
             return
         self._reader.feed(data)
@@ -154,6 +160,14 @@ class PeerConnection(TwistedProtocol):
         except WireError as error:
             self.owner.report(self, "bad_octets", f"sent {error}")
             self.abort()
+        if self._reader.has_partial_frame:
+            self.note_partial_frame()
+
+    def note_partial_frame(self) -> None:
+        """Count octets that don't complete a frame yet as a sign of life."""
+        self._silent_ticks = 0
+        if not self.is_closed:
+            self.owner.data_arriving(self)
 
     def connectionLost(self, reason: Failure) -> None:  # type: ignore[override]
         """Release the connection's resources and notify the owner."""

@@ -61,6 +61,8 @@ class LinkCallbacks:
     """A connected peer has sent a new hello."""
     on_frame: Callable[[Peer, bytes], None]
     """Frames come in the order of sending, and never after `on_disconnected`."""
+    on_partial_frame: Callable[[Peer], None]
+    """A part of a frame has arrived. On a slow link, the rest may take seconds."""
     on_request: Callable[[str, SideChannel], Any]
     """Called with the kind and the channel when a peer has opened a side connection, such as one
     for a snapshot. May be a coroutine function."""
@@ -308,6 +310,12 @@ class PeerLinks:
             self.counts["frames_received"] += 1
             self.counts["octets_received"] += len(octets)
             self._callbacks.on_frame(peer, octets)
+
+    def data_arriving(self, connection: PeerConnection) -> None:
+        """Report that a part of a frame has arrived on the live connection to a peer."""
+        peer = connection.peer
+        if peer is not None and self._live.get(peer.node) is connection:
+            self._callbacks.on_partial_frame(peer)
 
     def refused(self, connection: PeerConnection, refusal: PeerRefusal) -> None:
         """Log that the peer has refused this node, end any side channel on *connection*, and call

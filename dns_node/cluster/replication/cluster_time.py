@@ -17,6 +17,8 @@ from dns_node.dns.dnssec.validity import AGREED_MS, SigningTime
 WINDOW_S = 5.0
 """Window over which the largest clock offset of a peer is kept. Network delay only ever makes the
 sender's clock look slow."""
+DELAY_S_MIN, DELAY_S_MAX = 0.01, 120.0
+"""The range of the time that is allowed for a frame's way through the network and its queues."""
 SILENT_S = 15.0
 """A member's clock is ignored when no frame has arrived from that member for this long."""
 JUMP_MS = AGREED_MS
@@ -80,10 +82,14 @@ class Clocks:
         if changed_at_ms is not None and self._ahead_ms is None:
             self._trusted_ahead_ms = changed_at_ms - self._seconds() * 1000
 
-    def hear(self, node: str, clock_ms: int) -> None:
+    def hear(self, node: str, clock_ms: int, round_trip_s: float = 0.0) -> None:
         """Note that the clock of *node* showed *clock_ms* when it sent the frame that has just
-        arrived."""
+        arrived. The frame may have been on its way for up to *round_trip_s*, so the clock counts as
+        behind this node's only by what that does not explain."""
         now_s = self._seconds()
+        if round_trip_s > DELAY_S_MIN:
+            delay_ms_max = int(min(round_trip_s, DELAY_S_MAX) * 1000)
+            clock_ms += max(0, min(self.read_ms() - clock_ms, delay_ms_max))
         ahead_ms = clock_ms - now_s * 1000
         known = self._heard.get(node)
         if known is None or now_s - known.since_s > 2 * WINDOW_S:

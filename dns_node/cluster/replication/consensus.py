@@ -6,10 +6,11 @@ outbox until the journal is flushed; they are dropped if the term changes meanwh
 """
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Set
 from pathlib import Path
 
 from dns_node.cluster.replication.guard import (
+    Campaign,
     Deliver,
     Distrust,
     Forked,
@@ -19,8 +20,14 @@ from dns_node.cluster.replication.guard import (
     SendMessage,
 )
 from dns_node.cluster.replication.journal import Journal
-from dns_node.cluster.replication.raft import ELECTION_MIN_S, RaftCore
+from dns_node.cluster.replication.raft import (
+    ELECTION_MIN_S,
+    SLACK_ROUND_TRIPS,
+    SLACK_S_MAX,
+    RaftCore,
+)
 from dns_node.cluster.replication.raft_messages import ALIVE, Ack, RaftMessage
+from dns_node.cluster.replication.round_trips import RoundTrips
 
 QUORUM_CONTACT_S = 1.0
 ALIVE_EVERY_S = 0.25
@@ -36,6 +43,7 @@ class Consensus:
     """Drives the Raft core of one node.
 
     - *send(node, message)* returns False when the connection could not accept the message.
+    - *without_pre_vote()* returns the connected members whose release can't answer a pre-vote.
     - *on_stop(why)* is called when this node must stop replicating.
     - *on_need_snapshot(node)* is called when *node* needs entries that are no longer in the log.
     - *on_distrust(node, why)* is called when *node* sends a message that no correct leader would
@@ -56,7 +64,9 @@ class Consensus:
         on_need_snapshot: Callable[[str], None],
         on_distrust: Callable[[str, str], None],
         on_fork: Callable[[str], None],
-        now_ms: Callable[[], int] = lambda: 0,
+        now_ms: Callable[[], int],
+        round_trips: RoundTrips,
+        without_pre_vote: Callable[[], Set[str]],
     ):
         self.node, self.journal = node, journal
         self._directory, self._send = directory, send
@@ -64,7 +74,10 @@ class Consensus:
         self._on_stop, self._on_need_snapshot = on_stop, on_need_snapshot
         self._on_distrust, self._on_fork = on_distrust, on_fork
         self._now_ms = now_ms
-        self.guard = Guard(ELECTION_MIN_S)
+        self._round_trips, self._without_pre_vote = round_trips, without_pre_vote
+        self.guard = Guard(ELECTION_MIN_S, round_trips.latest_s)
+        self.round_trip_s = 0.0
+        """The round trip to a majority, or to the leader if that is longer, without queues."""
         self.core: RaftCore | None = None
         self._up: dict[str, bool] = {}
         self._outbox: deque[tuple[int, int, str, RaftMessage]] = deque()
@@ -119,6 +132,24 @@ class Consensus:
             facts = self.core.facts()
             self._do(self.guard.receive(node, envelope_term, message, facts, self.journal))
 
+    def receive_part(self, node: str) -> None:
+        """Note that a part of a frame from *node* has arrived."""
+        if self.core is not None:
+            self._do(self.guard.on_partial_frame(node, self.core.facts()))
+
+    def measure_distance(self) -> None:
+        """Update `round_trip_s`."""
+        if (core := self.core) is not None:
+            to_majority_s = self._round_trips.to_majority_s(core.facts().voters)
+            self.round_trip_s = max(to_majority_s, self._round_trips.shortest_s(core.leader()))
+
+    def set_timeouts(self, *, is_resting: bool) -> None:
+        """Adapt the timeouts to `round_trip_s`, and to whether the cluster is idle."""
+        slack_s = min(SLACK_ROUND_TRIPS * self.round_trip_s, SLACK_S_MAX)
+        self.guard.election_min_s = ELECTION_MIN_S + slack_s
+        if self.core is not None:
+            self.core.set_timeouts(slack_s, is_resting=is_resting)
+
     def step(self) -> None:
         """Act on journal writes that have become durable, then tick the Raft core.
 
@@ -138,6 +169,8 @@ class Consensus:
         # Without other voters, the core counts its own copy as the majority at once.
         if core.is_voter and not facts.voters and not self.journal.is_durable:
             return
+        if core.take_election_timeout():
+            self._do(self.guard.begin_pre_vote(facts, self.journal, self._without_pre_vote()))
         core.tick()
         if self._change is not None and self._change[0] != core.term:
             self._change_ended(LEADER_CHANGED)
@@ -189,11 +222,13 @@ class Consensus:
                     self._on_distrust(node, why)
                 case Forked(node):
                     self._on_fork(node)
+                case Campaign():
+                    self.core.campaign()
 
     def _post(self, node: str, message: RaftMessage, is_held: bool) -> None:
         if not is_held or self.journal.is_durable:
-            if not self._is_repeated(node, message) and self._send(node, message):
-                self.guard.sent(node, message)
+            if not self._is_repeated(node, message):
+                self.guard.sent(node, message, is_accepted=self._send(node, message))
             return
         assert self.core is not None
         self._outbox.append((self.journal.sequence, self.core.term, node, message))

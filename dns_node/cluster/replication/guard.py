@@ -2,8 +2,8 @@
 send, and when.
 
 Unmodified pysyncobj can lose acknowledged writes in several ways; each rule below prevents one of
-them. The guard does no I/O: it is given the core's state, the log and the time, and returns
-actions. The code refers to the rules by name:
+them, or a needless election or transfer. The guard does no I/O: it is given the core's state, the
+log and the time, and returns actions. The code refers to the rules by name:
 
 - G1: An ack counts only in the term in which it was made.
 - G2: A node has one vote per term, and only members vote.
@@ -13,6 +13,10 @@ actions. The code refers to the rules by name:
 - G6: The core never sends or receives its own snapshot format (a dump).
 - G7: A failed log check is always answered with "continue after my commit index".
 - G8: A stale leader or candidate is told the current term.
+- G9: A voter stands for election only after a majority has said that it would vote for it
+  (pre-vote, section 9.6 of Ongaro's dissertation). The leader and those who hear it don't say so.
+- G10: Arriving octets are a sign of life, even if their message is not complete yet.
+- G11: No entry is sent twice on one connection, unless the follower has failed a log check since.
 - D1: Acks and votes are sent only once they are durable.
 - D2: A follower's ack reaches the core only once the entries are durable on the leader too.
 - D3: The commit index never exceeds this node's own durable index, even if the leader's is higher.
@@ -20,7 +24,10 @@ actions. The code refers to the rules by name:
   elected and commits its no-op in one step, before either is on disk.)
 """
 
-from collections import deque
+import math
+from collections import defaultdict, deque
+from collections.abc import Callable, Set
+from dataclasses import dataclass
 from typing import Protocol
 
 import msgspec
@@ -29,8 +36,10 @@ from dns_node.cluster.replication.raft_messages import (
     ALIVE,
     Ack,
     AppendEntries,
+    PreVote,
     Quiet,
     RaftMessage,
+    RequestPreVote,
     RequestVote,
     ResponseVote,
     Snapshot,
@@ -118,20 +127,41 @@ class Forked(msgspec.Struct, frozen=True):
     node: str
 
 
-GuardAction = Deliver | SendMessage | NeedSnapshot | Distrust | Forked
+class Campaign(msgspec.Struct, frozen=True):
+    """Let the core stand for election, because this node has won the pre-vote."""
+
+
+GuardAction = Deliver | SendMessage | NeedSnapshot | Distrust | Forked | Campaign
+
+
+@dataclass(slots=True)
+class _Stream:
+    """The entries that this leader has sent on the connection to one follower."""
+
+    sent_index: int = 0
+    gap_after: int | None = None
+    """The last entry before those that the connection has refused, because its buffer was full."""
+    restarted_s: float = -math.inf
+    """When the stream last went back, after a failed log check."""
 
 
 class Guard:
     """Filters the messages to and from the Raft core, enforcing the safety rules that the module
     docstring lists. Keeps the votes and acks of the current term, and the time of the last message
-    from each node."""
+    from each node. *round_trip_s(node)* returns how long ago this node sent the frame that *node*
+    has just answered."""
 
-    def __init__(self, election_min_s: float):
-        self._sticky_s = 0.9 * election_min_s
+    def __init__(
+        self, election_min_s: float, round_trip_s: Callable[[str], float] = lambda node: 0.0
+    ):
+        self.election_min_s = election_min_s
+        self._round_trip_s = round_trip_s
+        self._pre_vote_number = 0
+        self._pre_votes: set[str] | None = None
         self._term = -1
         self._votes: set[str] = set()
         self._acks: dict[str, deque[int]] = {}
-        self._sent: dict[str, int] = {}
+        self._streams: defaultdict[str, _Stream] = defaultdict(_Stream)
         self._heard_s: dict[str, float] = {}
         self._leader: str | None = None
         self._leader_heard_s = float("-inf")
@@ -158,6 +188,11 @@ class Guard:
                 return [Deliver(node, message)]
             case RequestVote():
                 return self._on_request_vote(node, message, facts)
+            case RequestPreVote():
+                return self._on_request_pre_vote(node, message, facts, log)
+            case PreVote(number):
+                is_current = number == self._pre_vote_number
+                return self._count_pre_votes({node}, facts) if is_current else []
             case AppendEntries():
                 return self._on_append(node, message, facts, log)
             case Quiet(term, commit_index):
@@ -196,11 +231,42 @@ class Guard:
                 return [SendMessage(node, probe, is_held=not log.is_term_durable)]  # D4
         return [SendMessage(node, message)]
 
-    def sent(self, node: str, message: RaftMessage) -> None:
-        """Record that the connection has accepted *message*. Entries not recorded here are sent
-        again."""
+    def sent(self, node: str, message: RaftMessage, *, is_accepted: bool = True) -> None:
+        """Record whether the connection has accepted *message*. Refused entries are sent again."""
         if isinstance(message, AppendEntries) and message.entries:
-            self._sent[node] = max(self._sent.get(node, 0), message.entries[-1][1])
+            stream = self._streams[node]
+            stream.gap_after = None if is_accepted else message.previous_index
+            if is_accepted:
+                stream.sent_index = max(stream.sent_index, message.entries[-1][1])
+
+    def begin_pre_vote(self, facts: RaftState, log: TermLog, older: Set[str]) -> list[GuardAction]:
+        """Ask the voters for their pre-votes, because the election timeout has passed (G9). The
+        nodes in *older* run a release that can't be asked, so they count as agreeing."""
+        self._enter_term(facts)
+        self._pre_vote_number += 1
+        self._pre_votes = set()
+        index = log.last_index
+        request = RequestPreVote(self._pre_vote_number, index, log.term_at(index) or 0)
+        return self._count_pre_votes(older, facts) or [
+            SendMessage(node, request) for node in sorted(facts.voters - older)
+        ]
+
+    @property
+    def is_pre_voting(self) -> bool:
+        """Whether the election timeout has passed, and this node has neither heard from a leader
+        nor won the pre-vote since."""
+        return self._pre_votes is not None
+
+    def on_partial_frame(self, node: str, facts: RaftState) -> list[GuardAction]:
+        """Return what follows from the arrival of a part of a frame from *node* (G10)."""
+        self._enter_term(facts)
+        if facts.is_leader and node in self._heard_s and node in facts.peers:
+            self._heard_s[node] = facts.now_s
+            return [Deliver(node, ALIVE)]
+        if not facts.is_leader and node == self._leader:
+            self._hear_leader(node, facts.term, facts)
+            return [Deliver(node, Quiet(facts.term, facts.commit_index)), SendMessage(node, ALIVE)]
+        return []
 
     def on_durable(self, facts: RaftState, log: TermLog) -> list[GuardAction]:
         """Return the messages to deliver to the core now that more of the journal is durable."""
@@ -223,7 +289,7 @@ class Guard:
         """Forget the pending acks, the sent entries and the last contact time for *node*, which has
         just connected or disconnected."""
         self._acks.pop(node, None)
-        self._sent.pop(node, None)
+        self._streams.pop(node, None)
         self._heard_s.pop(node, None)
         self.lagging.discard(node)
 
@@ -239,7 +305,8 @@ class Guard:
             self._term = facts.term
             self._votes.clear()
             self._acks.clear()
-            self._sent.clear()
+            self._streams.clear()
+            self._pre_votes = None
             self.lagging.clear()
             self._leader = None
             self._leader_commit = self._verified = 0
@@ -254,6 +321,7 @@ class Guard:
             )  # fmt: skip
         self._leader = node
         self._leader_heard_s = facts.now_s
+        self._pre_votes = None
 
     def _commit_index(self, log: TermLog) -> int:
         return min(self._leader_commit, self._verified, log.durable_index)
@@ -268,8 +336,11 @@ class Guard:
             return []
         self._heard_s[node] = facts.now_s
         alive = Deliver(node, ALIVE)
+        stream = self._streams[node]
         if ack.reset:
-            self._sent.pop(node, None)
+            if facts.now_s - self._round_trip_s(node) < stream.restarted_s:
+                return [alive]  # G11: the missing entries are already on their way.
+            stream.sent_index, stream.gap_after = 0, None
             if ack.next_index <= max(log.first_index, log.placeholder_index):
                 # The follower's commit index is below the start of our log, but its log may still
                 # overlap ours, so probe before sending a snapshot.
@@ -277,18 +348,22 @@ class Guard:
                 self.lagging.add(node)
                 return [alive, NeedSnapshot(node)] if is_probed else [alive]
             self.lagging.discard(node)
+            stream.restarted_s = facts.now_s
             next_index = min(ack.next_index, log.last_index + 1)
             return [Deliver(node, Ack(next_index, reset=True, success=False))]
         index = ack.next_index - 1
         if not ack.success or index > log.last_index:
             return [alive]
         self.lagging.discard(node)
+        actions: list[GuardAction] = []
+        if index == stream.gap_after:
+            actions.append(Deliver(node, Ack(index + 1, reset=True, success=False)))
         if index <= log.durable_index:
-            return [Deliver(node, ack)]
+            return [Deliver(node, ack), *actions]
         acks = self._acks.setdefault(node, deque())
         if not acks or acks[-1] < index:
             acks.append(index)  # D2; bounded by the proposals in flight
-        return [alive]
+        return [alive, *actions]
 
     def _on_request_vote(self, node: str, vote: RequestVote, facts: RaftState) -> list[GuardAction]:
         # A candidate may be a voter even if this log does not say so yet (Raft section 6); nodes
@@ -296,11 +371,38 @@ class Guard:
         if not vote.is_transfer:
             if facts.is_leader and self.has_quorum_contact(facts, self._sticky_s):
                 return []  # G3
-            if not facts.is_leader and facts.now_s - self._leader_heard_s < self._sticky_s:
+            if not facts.is_leader and self._hears_leader(facts):
                 return []  # G3
         if vote.term < facts.term:
             return [SendMessage(node, ALIVE)]  # G8
         return [Deliver(node, vote)]
+
+    @property
+    def _sticky_s(self) -> float:
+        return 0.9 * self.election_min_s
+
+    def _hears_leader(self, facts: RaftState) -> bool:
+        return facts.now_s - self._leader_heard_s < self._sticky_s
+
+    def _on_request_pre_vote(
+        self, node: str, request: RequestPreVote, facts: RaftState, log: TermLog
+    ) -> list[GuardAction]:
+        # A leader that has lost its majority steps down by itself.
+        if facts.is_leader or self._hears_leader(facts):
+            return []  # G9
+        own_end = log.term_at(log.last_index) or 0, log.last_index
+        if (request.last_log_term, request.last_log_index) < own_end:
+            return []  # G9
+        return [SendMessage(node, PreVote(request.number))]
+
+    def _count_pre_votes(self, nodes: Set[str], facts: RaftState) -> list[GuardAction]:
+        if self._pre_votes is None:
+            return []
+        self._pre_votes |= nodes
+        if (len(self._pre_votes & facts.voters) + 1) * 2 <= len(facts.voters) + 1:
+            return []
+        self._pre_votes = None
+        return [Campaign()]
 
     def _on_append(
         self, node: str, append: AppendEntries, facts: RaftState, log: TermLog
@@ -343,15 +445,19 @@ class Guard:
         if is_below or node in self.lagging:
             self.lagging.add(node)
             return _probe(append.term, append.commit_index, log)
-        # The core rewinds its next index on every ack. Skip the entries already sent on this
+        # G11: the core rewinds its next index on every ack. Skip the entries already sent on this
         # connection, which will arrive first anyway.
-        sent_index = self._sent.get(node, 0)
-        skipped = min(max(0, sent_index - append.previous_index), len(append.entries))
+        stream = self._streams[node]
+        skipped = min(max(0, stream.sent_index - append.previous_index), len(append.entries))
         previous, previous_term = append.previous_index, append.previous_term
         if skipped:
             _, previous, previous_term = append.entries[skipped - 1]
         commit_index = min(append.commit_index, log.durable_index)  # D3
         rest = append.entries[skipped:]
+        gap = stream.gap_after
+        if gap is not None and previous > gap and (gap_term := log.term_at(gap)) is not None:
+            # G11: the follower would reject whatever comes after the gap.
+            return AppendEntries(append.term, commit_index, gap, gap_term, ())
         return AppendEntries(append.term, commit_index, previous, previous_term, rest)
 
 

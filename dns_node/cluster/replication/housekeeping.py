@@ -34,6 +34,7 @@ class Housekeeping:
             self._next_sync_s = now_s + SYNC_EVERY_S
             parts.applier.sync()
             parts.applier.collect_garbage()
+        parts.consensus.measure_distance()
         self._remember()
         self._compact_log()
         if parts.memory.look(parts.journal, now_s):

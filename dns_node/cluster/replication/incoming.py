@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from dns_node.cluster.operations.codec import CodecError
 from dns_node.cluster.operations.evaluate import describe_value_fault
+from dns_node.cluster.replication.deadline_clock import DeadlineClock
 from dns_node.cluster.replication.memory import have_diverged, parse_reminder
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
@@ -16,9 +17,15 @@ from dns_node.cluster.replication.raft_messages import (
     Quiet,
     RequestVote,
     TimeoutNow,
+    decompress_body,
     parse_envelope,
     parse_message,
 )
+from dns_node.cluster.replication.round_trips import RoundTrips
+
+RECEIVING = "receiving"
+"""The kind of a frame that tells a peer that its data is still arriving."""
+RECEIVING_EVERY_S = 0.25
 
 
 class Incoming:
@@ -26,7 +33,8 @@ class Incoming:
 
     *on_frame(node, kind, body)* receives the frames that are not meant for replication.
     *on_expel(node, why)* is called when *node* must be disconnected, and *on_fork(node)* when this
-    node's applied entries differ from those of its leader *node*.
+    node's applied entries differ from those of its leader *node*. *send(node, kind, body)* sends a
+    frame.
     """
 
     def __init__(
@@ -36,6 +44,9 @@ class Incoming:
         proposer: Proposer,
         faults: PeerFaults,
         seconds: Callable[[], float],
+        round_trips: RoundTrips,
+        deadlines: DeadlineClock,
+        send: Callable[[str, str, bytes], bool],
         on_frame: Callable[[str, str, bytes], None],
         on_expel: Callable[[str, str], None],
         on_fork: Callable[[str], None],
@@ -44,6 +55,8 @@ class Incoming:
         self._permissions = parts.permissions
         self._proposer, self._faults, self._seconds = proposer, faults, seconds
         self._on_frame, self._on_expel, self._on_fork = on_frame, on_expel, on_fork
+        self._round_trips, self._deadlines, self._send = round_trips, deadlines, send
+        self._next_notice_s: dict[str, float] = {}
 
     def take(self, node: str, octets: bytes) -> bool:
         """Handle a frame from the peer that is connected as *node*; return whether the core needs a
@@ -54,6 +67,23 @@ class Incoming:
             self._faults.report("bad_frames", f"node {node}", f"sent {error}")
             self._on_expel(node, "sent a malformed frame")
             return False
+
+    def take_part(self, node: str) -> None:
+        """Count a part of a frame from *node* as a sign of life, and tell *node* about it."""
+        now_s = self._seconds()
+        if now_s < self._next_notice_s.get(node, 0.0) or not self._permissions.is_bound(node):
+            return
+        self._next_notice_s[node] = now_s + RECEIVING_EVERY_S
+        self._parts.progress.hear_part(node)
+        self._parts.consensus.receive_part(node)
+        self._note_transfer(node)
+        self._send(node, RECEIVING, b"")
+
+    def _note_transfer(self, node: str) -> None:
+        """Extend the deadlines of changes if they depend on the link to *node*."""
+        leadership = self._parts.leadership
+        if node == leadership.other or (leadership.is_leading and self._permissions.is_voter(node)):
+            self._deadlines.note_progress()
 
     def _take(self, node: str, envelope: Envelope) -> bool:
         if self._permissions.is_bound(node):
@@ -76,7 +106,8 @@ class Incoming:
         """Record the applied index and clock that *node* reports in every frame."""
         parts, leadership = self._parts, self._parts.leadership
         parts.progress.hear(node, envelope.applied, envelope.durable_applied)
-        parts.progress.clocks.hear(node, envelope.clock_ms)
+        round_trip_s = self._round_trips.hear(node, envelope.sent_ms, envelope.echo_ms)
+        parts.progress.clocks.hear(node, envelope.clock_ms, round_trip_s)
         if envelope.table is not None and node == leadership.other:
             parts.progress.learn(node, envelope.table)
         mark = envelope.applied_term, envelope.applied
@@ -114,6 +145,8 @@ class Incoming:
 
     def _take_body(self, node: str, envelope: Envelope) -> None:
         parts, kind, body = self._parts, envelope.kind, envelope.body
+        if envelope.is_compressed:
+            body = decompress_body(body)
         match kind:
             case "roster":
                 self._permissions.take_roster(node, body, envelope.applied_term)
@@ -129,6 +162,8 @@ class Incoming:
                 self._proposer.on_forward(node, body)
             case "refusal":
                 self._proposer.on_refusal(node, body)
+            case _ if kind == RECEIVING:
+                self._note_transfer(node)
             case _ if kind == QUESTION:
                 parts.reports.take_question(node, body, parts.applier.applied_index)
             case _:

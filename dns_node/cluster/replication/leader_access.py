@@ -25,14 +25,16 @@ _RANDOM_BITS: Final = 40
 class LeaderAccess:
     """Gives the replica of *node* remote calls to the leader and linearizable reads.
 
-    *find_parts()* returns None while the replica is closed or has failed.  *is_forked()* is as in
-    `Replica`, *kick()* asks for a step, and *rng()* returns a random number below 1.
+    *deadline_seconds* is the `DeadlineClock`. *find_parts()* returns None while the replica is
+    closed or has failed. *is_forked()* is as in `Replica`, *kick()* asks for a step, and *rng()*
+    returns a random number below 1.
     """
 
     def __init__(
         self,
         node: str,
         reactor: Any,
+        deadline_seconds: Callable[[], float],
         proposer: Proposer,
         find_parts: Callable[[], Parts | None],
         is_forked: Callable[[], bool],
@@ -42,9 +44,10 @@ class LeaderAccess:
     ):
         self.node, self._proposer, self._rng = node, proposer, rng
         self._find_parts, self._is_forked, self._send = find_parts, is_forked, send
-        self.calls = LeaderCalls(self, reactor, self._draw())
+        self._seconds: Callable[[], float] = reactor.seconds
+        self.calls = LeaderCalls(self, reactor, deadline_seconds, self._draw())
         self.reads = ReadIndex(self, self.calls, reactor)
-        self.sequencer = Sequencer(reactor.seconds, kick, self.reads.confirm)
+        self.sequencer = Sequencer(reactor.seconds, deadline_seconds, kick, self.reads.confirm)
         self.receivers: dict[str, Callable[[str, bytes], None]] = {
             CALL: self.calls.on_call,
             REPLY: self.calls.on_reply,
@@ -127,7 +130,7 @@ class LeaderAccess:
         def is_applied() -> bool:
             return applier.applied_index >= index and applier.applied_term == term
 
-        if not await self.calls.wait_for_store(is_applied, DEADLINE_S):
+        if not await self.calls.wait_for_store(is_applied, DEADLINE_S, self._seconds):
             raise NotServedError("its store is not making progress")
 
     async def pass_through_log(self, timeout_s: float) -> None:

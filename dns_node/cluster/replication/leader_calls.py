@@ -111,12 +111,15 @@ _replies: Final = msgspec.msgpack.Decoder(_Reply)
 class LeaderCalls:
     """The client and server for remote procedure calls from a member to the leader.
 
-    *clock* is the reactor. *first_number* is the first call number. It must differ between runs of
-    the node, so that a reply to a call from before a restart is ignored.
+    *clock* is the reactor, and *deadline_seconds* the `DeadlineClock`. *first_number* is the first
+    call number. It must differ between runs of the node, so that a reply to a call from before a
+    restart is ignored.
     """
 
-    def __init__(self, cluster: Cluster, clock: Any, first_number: int):
-        self._cluster, self._clock = cluster, clock
+    def __init__(
+        self, cluster: Cluster, clock: Any, deadline_seconds: Callable[[], float], first_number: int
+    ):
+        self._cluster, self._clock, self._deadline_seconds = cluster, clock, deadline_seconds
         self._handlers: dict[str, Handler] = {}
         self._serving: dict[str, int] = {}
         self._numbers = count(first_number)
@@ -136,27 +139,34 @@ class LeaderCalls:
         *,
         wait_s: float = 0.0,
         has_effect: bool = False,
+        is_read: bool = False,
     ) -> bytes:
         """Call *method* on the leader and return its result. A call with *has_effect* must be
         idempotent.
 
         Raises NotServedError if no leader answers within *timeout_s*, or if the local store does
         not catch up within another *timeout_s*. A leader that stays reachable is allowed an
-        additional *wait_s*.
+        additional *wait_s*. These times stretch while data is arriving, unless the call *is_read*:
+        a read can be answered from a store that is behind.
         """
-        deadline_s = self._clock.seconds() + timeout_s
+        seconds = self._clock.seconds if is_read else self._deadline_seconds
+        deadline_s = seconds() + timeout_s
+
+        def is_late() -> bool:
+            return bool(seconds() >= deadline_s + wait_s)
+
         may_have_effect, refusal = False, ""
         try:
             while True:
-                reply = await self._send(method, arguments, deadline_s + wait_s, has_effect)
+                reply = await self._send(method, arguments, is_late, has_effect)
                 if reply is not None and reply.status == "served":
                     may_have_effect = has_effect
-                    await self._wait_applied(reply.applied_index, timeout_s)
+                    await self._wait_applied(reply.applied_index, timeout_s, seconds)
                     return reply.body
                 if reply is not None:
                     may_have_effect |= has_effect and reply.status == "unknown"
                     refusal = reply.body.decode(errors="replace")
-                is_overdue = self._clock.seconds() >= deadline_s
+                is_overdue = seconds() >= deadline_s
                 outage = self._cluster.find_outage(refusal, is_overdue=is_overdue)
                 if outage is not None and (is_overdue or not may_have_effect):
                     raise outage
@@ -173,7 +183,7 @@ class LeaderCalls:
             self._transmit(route[0], _Call(next(self._numbers), route[1], method, arguments))
 
     async def _send(
-        self, method: str, arguments: bytes, end_s: float, has_effect: bool
+        self, method: str, arguments: bytes, is_late: Callable[[], bool], has_effect: bool
     ) -> _Reply | None:
         """Make one attempt to call *method* on the leader, and return the reply; None if nothing
         was sent."""
@@ -188,7 +198,7 @@ class LeaderCalls:
         def is_over() -> bool:
             if not has_effect and cluster.find_outage("", is_overdue=False):
                 return True
-            return cluster.find_route() != route or self._clock.seconds() >= end_s
+            return cluster.find_route() != route or is_late()
 
         replied = self._wait(is_over, number, leader)
         if not self._transmit(leader, _Call(number, term, method, arguments)):
@@ -202,18 +212,26 @@ class LeaderCalls:
         ensureDeferred(self._serve(leader, call))
         return True
 
-    async def _wait_applied(self, index: int, timeout_s: float) -> None:
-        if not await self.wait_for_store(lambda: self._cluster.applied_index >= index, timeout_s):
+    async def _wait_applied(
+        self, index: int, timeout_s: float, seconds: Callable[[], float]
+    ) -> None:
+        def is_applied() -> bool:
+            return self._cluster.applied_index >= index
+
+        if not await self.wait_for_store(is_applied, timeout_s, seconds):
             lag = index - self._cluster.applied_index
             why = f"CATCHING UP: this node lacks {lag} entries of the log."
             raise NotServedError(why, "Try again, or ask another node.")
 
-    async def wait_for_store(self, is_reached: Callable[[], bool], timeout_s: float) -> bool:
-        """Return whether *is_reached()* becomes true in time, as the local store advances."""
+    async def wait_for_store(
+        self, is_reached: Callable[[], bool], timeout_s: float, seconds: Callable[[], float]
+    ) -> bool:
+        """Return whether *is_reached()* becomes true as the local store advances, within
+        *timeout_s* of the clock *seconds*."""
         if not is_reached():
-            number, end_s = next(self._numbers), self._clock.seconds() + timeout_s
+            number, end_s = next(self._numbers), seconds() + timeout_s
             self._behind.add(number)
-            await self._wait(lambda: is_reached() or self._clock.seconds() >= end_s, number)
+            await self._wait(lambda: is_reached() or seconds() >= end_s, number)
             self._behind.discard(number)
         return is_reached()
 

@@ -81,6 +81,11 @@ class ProgressTracker:
         """Record the applied indexes that *node* has just reported."""
         self._put(node, applied_index, durable_applied_index, self._seconds())
 
+    def hear_part(self, node: str) -> None:
+        """Record that a part of a frame from *node* has just arrived."""
+        if (known := self._others.get(node)) is not None:
+            self.hear(node, known.applied_index, known.durable_applied_index)
+
     def learn(self, leader: str, table: ProgressTable) -> None:
         """Update the members' progress and the index up to which the log may be compacted, from the
         *table* that *leader* has broadcast."""

@@ -18,8 +18,10 @@ from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.replication.raft_messages import (
     Ack,
     AppendEntries,
+    PreVote,
     Quiet,
     RaftMessage,
+    RequestPreVote,
     RequestVote,
     ResponseVote,
     TimeoutNow,
@@ -54,6 +56,16 @@ class IdentifiedPeer(Protocol):
     def supports_calls(self) -> bool:
         """Return whether the peer runs a release that supports calls to the leader (`leader_calls`)
         and leadership probes (`read_index`)."""
+        ...
+
+    @property
+    def supports_pre_vote(self) -> bool:
+        """Return whether the peer runs a release that answers `RequestPreVote`."""
+        ...
+
+    @property
+    def supports_compression(self) -> bool:
+        """Return whether the peer runs a release that reads compressed envelopes."""
         ...
 
     @property
@@ -130,6 +142,11 @@ class PeerPermissions:
         fingerprint, _ = self.table.get(node, ("", ""))
         return peer if peer is not None and peer.fingerprint == fingerprint else None
 
+    def without_pre_vote(self) -> frozenset[str]:
+        """Return the connected members whose release does not answer `RequestPreVote`."""
+        peers = (self.peers[node] for node in self.up if node in self.peers)
+        return frozenset(peer.node for peer in peers if not peer.supports_pre_vote)
+
     def is_voter(self, node: str) -> bool:
         """Return whether the peer that is connected as *node* is a voter according to this node."""
         is_one = node in self.raft_voters or self.table.get(node, ("", ""))[1] in VOTING
@@ -157,12 +174,14 @@ class PeerPermissions:
         match message:
             case Ack():
                 return message if self.is_bound(node) else None
-            case ResponseVote() | TimeoutNow():
+            case ResponseVote() | PreVote() | TimeoutNow():
                 return message if self.is_voter(node) else None
-            case RequestVote() if self._role(self._own) != "edge" and self.is_voter(node):
+            case RequestVote() | RequestPreVote() if self._role(
+                self._own
+            ) != "edge" and self.is_voter(node):
                 # Its log may contain a promotion that this node has not seen (Raft section 6).
                 return message
-            case RequestVote() | Quiet() | AppendEntries():
+            case RequestVote() | RequestPreVote() | Quiet() | AppendEntries():
                 return message if self.is_confirmed(node) else None
         return None
 

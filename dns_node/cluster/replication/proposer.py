@@ -2,9 +2,9 @@
 deadlines.
 
 The leader appends a command to the log. The outcome comes from this node's own store thread and is
-matched by operation id. When the leader changes, the command is forwarded to the new leader, which
-is safe because an operation id is applied only once. The outcome is Applied, Rejected or NotTaken
-(certainly not applied), or Unknown (the command was forwarded and the deadline passed).
+matched by operation id. When the leader or the connection changes, the command is forwarded again,
+which is safe because an operation id is applied only once. The outcome is Applied, Rejected or
+NotTaken (certainly not applied), or Unknown (the command was forwarded and the deadline passed).
 """
 
 from collections.abc import Callable
@@ -33,7 +33,7 @@ from dns_node.cluster.operations.evaluate import TOO_OLD
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.replication.fair_queue import ACTORS_PART, FairQueue
 from dns_node.cluster.replication.reachability import Reachability
-from dns_node.cluster.replication.staging import propose_staged
+from dns_node.cluster.replication.staging import SliceWindow, is_slice, propose_staged
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.store.layout import OLDEST_SCHEMA
 
@@ -43,6 +43,7 @@ CUT_OFF_TICKS = 5
 """Number of consecutive `Proposer.tick` calls without a reachable majority before a node refuses
 changes. The delay lets a node that was itself paused read its peers' frames first."""
 RETRY_S = 1.0
+"""A command that the leader has refused is forwarded again after this time at the latest."""
 PENDING_MAX = 4096
 PENDING_OCTETS_MAX = 64 << 20
 COMMAND_OCTETS_MAX = ENTRY_SIZE_OCTETS_MAX - 64
@@ -83,10 +84,13 @@ class Refusal(msgspec.Struct, frozen=True, array_like=True):
 class _Pending:
     command: Command
     octets: bytes
+    timeout_s: float
     deadline_s: float
     answers: "list[Deferred[ProposalOutcome]]"
     route: tuple[str, int] | None = None
     routed_s: float = 0.0
+    attempt: int = 0
+    """The number of the latest attempt."""
     attempts: set[int] = field(default_factory=set)
     refusal: str = ""
     queued: "_Queued | None" = None
@@ -128,7 +132,8 @@ class Proposer:
     """Tracks this node's pending commands and, on the leader, batches commands into log entries.
 
     *send(node, kind, body)* sends a frame to a member. *find_outcome(operation_id)* looks up an
-    outcome in this node's store. *reach()* returns which voters are reachable.
+    outcome in this node's store. *reach()* returns which voters are reachable. *seconds* is the
+    `DeadlineClock`. *window* limits the slices of large changes that are on their way.
     """
 
     def __init__(
@@ -140,10 +145,12 @@ class Proposer:
         reach: Callable[[], Reachability],
         kick: Callable[[], None],
         store: StoreQueries,
+        window: SliceWindow,
     ):
         self.node = node
         self._seconds, self._send, self._find_outcome = seconds, send, find_outcome
         self._reach, self._kick, self._store = reach, kick, store
+        self._window = window
         self._pending: dict[bytes, _Pending] = {}
         self._queue: FairQueue[_Queued] = FairQueue()
         self._pending_octets = 0
@@ -190,7 +197,7 @@ class Proposer:
             return succeed(NotTaken((f"{why} The change was not made; try again.",)))
         self._pending_octets += len(octets)
         now_s = self._seconds()
-        pending = _Pending(command, octets, now_s + deadline_s, [answer])
+        pending = _Pending(command, octets, deadline_s, now_s + deadline_s, [answer])
         self._pending[command.operation_id] = pending
         self._route(pending, now_s)
         self._check(pending, now_s)
@@ -256,7 +263,25 @@ class Proposer:
         for operation_id, outcome in outcomes:
             pending = self._pending.get(operation_id)
             if pending is not None:
+                if is_slice(pending.command):
+                    self._advance_slices(pending)
                 self._answer(pending, outcome)
+
+    def _advance_slices(self, applied: _Pending) -> None:
+        """Send the oldest slices that the window has room for after the slice *applied*. The
+        deadlines of all slices start again, because their turn has come closer."""
+        self._window.release(applied.command.operation_id)
+        now_s = self._seconds()
+        for pending in list(self._pending.values()):
+            if pending is not applied and is_slice(pending.command):
+                pending.deadline_s = now_s + pending.timeout_s
+                self._route(pending, now_s)
+
+    def on_disconnected(self, node: str) -> None:
+        """Have the commands that were sent on the lost connection to *node* forwarded again."""
+        for pending in self._pending.values():
+            if pending.route is not None and pending.route[0] == node:
+                pending.route = None
 
     def look_up(self) -> None:
         """Resolve the pending commands whose outcome is already in the store; call after installing
@@ -304,8 +329,8 @@ class Proposer:
         return bool(self._pending or self.waiting)
 
     def tick(self) -> None:
-        """Time out the commands that are past their deadline, and forward again those that have had
-        no reply for a second."""
+        """Time out the commands that are past their deadline, and forward those that the leader
+        does not have."""
         now_s = self._seconds()
         is_cut_off = self._reach().is_cut_off(self._leader)
         self._cut_off_ticks = self._cut_off_ticks + 1 if is_cut_off else 0
@@ -313,8 +338,8 @@ class Proposer:
             self._check(pending, now_s)
             if pending.command.operation_id not in self._pending:
                 continue  # Never forward a command that may already have been reported as refused.
-            # Commands that this node appended itself are in the log, unless the term changes.
-            if self._leader != self.node and now_s - pending.routed_s > RETRY_S:
+            is_refused = self._leader != self.node and pending.attempt not in pending.attempts
+            if is_refused and now_s - pending.routed_s > RETRY_S:
                 pending.route = None
             self._route(pending, now_s)
 
@@ -432,10 +457,9 @@ class Proposer:
     def _route(self, pending: _Pending, now_s: float) -> None:
         """Send *pending* to the current leader, unless there is none or it already has the
         command."""
-        if (route := self.route) is None:
-            pending.route = None
+        if (route := self.route) is None or pending.route == route:
             return
-        if pending.route == route:
+        if is_slice(pending.command) and not self._window.admit(pending.command.operation_id):
             return
         self._attempt += 1
         if self._leader == self.node:
@@ -452,7 +476,7 @@ class Proposer:
             if not self._send(route[0], "forward", forward):
                 return
             pending.attempts.add(self._attempt)
-        pending.route, pending.routed_s = route, now_s
+        pending.route, pending.routed_s, pending.attempt = route, now_s, self._attempt
 
     def _check(self, pending: _Pending, now_s: float) -> None:
         if now_s >= pending.deadline_s or (not pending.attempts and self.should_fail_fast()):
@@ -472,6 +496,7 @@ class Proposer:
     def _answer(self, pending: _Pending, answer: ProposalOutcome) -> None:
         del self._pending[pending.command.operation_id]
         self._pending_octets -= len(pending.octets)
+        self._window.release(pending.command.operation_id)
         if pending.queued is not None:
             pending.queued.is_withdrawn = True
         for waiting in pending.answers:

@@ -37,6 +37,7 @@ returns the layout of a dump.
 
 import _socket
 import logging
+import math
 import socket
 import time
 from collections.abc import Callable
@@ -75,12 +76,18 @@ IDLE_ELECTION_MIN_S = 1.25
 """Minimum election timeout while the cluster is idle. It tolerates a heartbeat that is 0.75 s
 late."""
 FALLBACK_S = 3.0
+SLACK_ROUND_TRIPS, SLACK_S_MAX = 4, 4.0
+"""The timeouts above grow by this many round trips, up to a limit, because TCP needs a few of them
+to repair a loss."""
 APPEND_OCTETS_MAX = 1 << 20
 TERMS_SINCE_S = 1_767_225_600
 """Terms count the seconds since the beginning of 2026 (Unix time)."""
 TERM_BY_TIME_MAX = 1 << 31
 """Upper limit for a term derived from the time, so that a clock far ahead can't produce a term that
 other nodes reject."""
+_AT_ONCE = 0.0
+"""The election deadline with which the core stands for election in its next tick. The core sets it
+itself for a leadership transfer."""
 IDLE_S = 0.02
 """Interval between ticks of the core while it has no work other than timers."""
 _LEADER = core_module._RAFT_STATE.LEADER
@@ -227,6 +234,7 @@ class RaftCore:
     ):
         self.node, self.is_voter = node, is_voter
         self._may_campaign = True
+        self._slack_s = 0.0
         self._journal, self._seconds, self._rng = journal, seconds, rng
         self._entered = _Entered(seconds, rng)
         self._up: dict[str, bool] = {}  # connected node -> may follow without a vote
@@ -272,7 +280,7 @@ class RaftCore:
             self._sync_voters()
         if is_voter and not self._others:
             # There is no other voter to wait for.
-            self._core._SyncObj__raftElectionDeadline = 0.0
+            self._core._SyncObj__raftElectionDeadline = _AT_ONCE
         if self._load_error is not None or journal.violation:
             raise RuntimeError(f"the raft core did not start: {_CoreLog.last} {journal.violation}")
         write_file(self._manifest, b"")
@@ -369,12 +377,38 @@ class RaftCore:
         self._ticked_s = now_s
         core = self._core
         with self._entered:
-            core.doTick()
+            self._tick_core()
             if core._SyncObj__raftState == _LEADER and core.told_index < self._journal.last_index:
                 core._SyncObj__sendAppendEntries()
             self._sync_voters()
         self.has_work = self._is_behind()
         self._report()
+
+    def _tick_core(self) -> None:
+        """Tick the core, but keep it from standing for election merely because of a timeout."""
+        core = self._core
+        deadline_s = core._SyncObj__raftElectionDeadline
+        if deadline_s == _AT_ONCE or not self._others:
+            core.doTick()
+            return
+        core._SyncObj__raftElectionDeadline = math.inf
+        try:
+            core.doTick()
+        finally:
+            core._SyncObj__raftElectionDeadline = deadline_s
+
+    def take_election_timeout(self) -> bool:
+        """Return whether this node could stand for election and its timeout has passed. If so,
+        restart the timer. The election begins only with `campaign`."""
+        if self.is_leader or not self._reported or not _AT_ONCE < self.election_s < self._seconds():
+            return False
+        self._restart_election_timer()
+        return True
+
+    def campaign(self) -> None:
+        """Stand for election in the next tick."""
+        self._core._SyncObj__raftElectionDeadline = _AT_ONCE
+        self.has_work = True
 
     @property
     def has_news(self) -> bool:
@@ -426,10 +460,13 @@ class RaftCore:
             self._may_campaign = may_campaign
             self._report()
 
-    def set_resting(self, is_resting: bool) -> None:
+    def set_timeouts(self, slack_s: float, *, is_resting: bool) -> None:
         """Select the election timeout for an idle cluster, where heartbeats come only every
-        `IDLE_HEARTBEAT_S`, or for an active one."""
-        self._core.conf.raftMinTimeout = IDLE_ELECTION_MIN_S if is_resting else ELECTION_MIN_S
+        `IDLE_HEARTBEAT_S`, or for an active one. All timeouts are *slack_s* longer."""
+        conf, self._slack_s = self._core.conf, slack_s
+        conf.raftMinTimeout = (IDLE_ELECTION_MIN_S if is_resting else ELECTION_MIN_S) + slack_s
+        conf.raftMaxTimeout = ELECTION_MAX_S + slack_s
+        conf.leaderFallbackTimeout = FALLBACK_S + slack_s
 
     def submit(self, payload: bytes) -> None:
         """Queue *payload* as a log entry, which the next tick appends if this node still leads."""
@@ -472,7 +509,7 @@ class RaftCore:
 
     def _restart_election_timer(self) -> None:
         timeout_s = ELECTION_MIN_S + self._rng() * (ELECTION_MAX_S - ELECTION_MIN_S)
-        self._core._SyncObj__raftElectionDeadline = self._seconds() + timeout_s
+        self._core._SyncObj__raftElectionDeadline = self._seconds() + timeout_s + self._slack_s
 
     def set_up(self, node: str, is_readonly: bool) -> None:
         """Note that *node* is connected; *is_readonly* means that it may follow as a non-voter."""

@@ -4,11 +4,15 @@ The core uses dicts.  Here each of its messages is a struct with strict decoding
 malformed reaches the core.  Fields are named as in the Raft paper.
 """
 
+import zlib
 from typing import Annotated, Any
 
 import msgspec
 
 from dns_node.cluster.operations.codec import NOT_MSGPACK, CodecError
+
+COMPRESSED_OCTETS_MIN = 4096
+EXPANDED_OCTETS_MAX = 1 << 20
 
 Number = Annotated[int, msgspec.Meta(ge=0, lt=1 << 62)]
 """A term or an index from a peer: the disk stores 64 bits, and the next number must fit as well."""
@@ -31,6 +35,21 @@ class ResponseVote(msgspec.Struct, frozen=True, array_like=True, tag="vote"):
     """A vote for the receiver in *term*.  (There is no message for a refused vote.)"""
 
     term: Number
+
+
+class RequestPreVote(msgspec.Struct, frozen=True, array_like=True, tag="prevote?"):
+    """A voter asks whether it would get a vote, before it raises its term. *number* identifies the
+    attempt. This message and its reply never reach the core."""
+
+    number: Number
+    last_log_index: Number
+    last_log_term: Number
+
+
+class PreVote(msgspec.Struct, frozen=True, array_like=True, tag="prevote"):
+    """The sender would vote for the receiver of this reply to the attempt *number*."""
+
+    number: Number
 
 
 class AppendEntries(msgspec.Struct, frozen=True, array_like=True, tag="append"):
@@ -76,7 +95,10 @@ class Snapshot(msgspec.Struct, frozen=True, array_like=True, tag="snapshot"):
     term: Number
 
 
-RaftMessage = RequestVote | ResponseVote | AppendEntries | Quiet | Ack | TimeoutNow | Snapshot
+_Sent = (
+    RequestVote | ResponseVote | RequestPreVote | PreVote | AppendEntries | Quiet | Ack | TimeoutNow
+)
+RaftMessage = _Sent | Snapshot
 
 ALIVE = Ack(0, reset=False, success=False)
 
@@ -84,7 +106,8 @@ ALIVE = Ack(0, reset=False, success=False)
 class Envelope(msgspec.Struct, frozen=True, array_like=True):
     """The wrapper of every replication message, which piggybacks the sender's term, applied indexes
     and clock (Unix time). *kind* is the type of *body*. Only the leader sends *table*, the progress
-    of all members. Older releases omit *applied_term*."""
+    of all members. *sent_ms* and *echo_ms* are the timestamps of `round_trips`. Older releases omit
+    the fields that have a default."""
 
     term: Number
     applied: Number
@@ -94,6 +117,9 @@ class Envelope(msgspec.Struct, frozen=True, array_like=True):
     body: bytes
     clock_ms: Number
     applied_term: Number = 0
+    sent_ms: Number = 0
+    echo_ms: Number = 0
+    is_compressed: bool = False
 
 
 class HealthReport(msgspec.Struct, frozen=True, array_like=True):
@@ -107,9 +133,7 @@ class HealthReport(msgspec.Struct, frozen=True, array_like=True):
 
 _encoder = msgspec.msgpack.Encoder()
 _conditions = msgspec.msgpack.Decoder(HealthReport)
-_messages = msgspec.msgpack.Decoder(
-    RequestVote | ResponseVote | AppendEntries | Quiet | Ack | TimeoutNow
-)
+_messages = msgspec.msgpack.Decoder(_Sent)
 _envelopes = msgspec.msgpack.Decoder(Envelope)
 
 
@@ -133,6 +157,25 @@ def parse_envelope(octets: bytes) -> Envelope:
         return _envelopes.decode(octets)
     except NOT_MSGPACK as error:
         raise CodecError(f"a malformed envelope: {error}") from error
+
+
+def decompress_body(octets: bytes) -> bytes:
+    """Return the body of a compressed envelope; raises CodecError when it is malformed, or would
+    expand to more than `EXPANDED_OCTETS_MAX`."""
+    decompressor = zlib.decompressobj()
+    try:
+        body = decompressor.decompress(octets, EXPANDED_OCTETS_MAX)
+    except zlib.error as error:
+        raise CodecError(f"malformed compressed data: {error}") from error
+    if not decompressor.eof:
+        raise CodecError(f"compressed data that is cut off or exceeds {EXPANDED_OCTETS_MAX} octets")
+    return body
+
+
+def compress_body(body: bytes) -> bytes | None:
+    """Return *body* compressed for an envelope, or None if it is too small or too large."""
+    is_suitable = COMPRESSED_OCTETS_MIN <= len(body) < EXPANDED_OCTETS_MAX
+    return zlib.compress(body, 1) if is_suitable else None
 
 
 def parse_health_report(octets: bytes) -> HealthReport | None:

@@ -24,6 +24,7 @@ from dns_node.cluster.replication.applier import (
     StateMachine,
 )
 from dns_node.cluster.replication.consensus import NOT_LEADING, QUORUM_CONTACT_S, Consensus
+from dns_node.cluster.replication.deadline_clock import DeadlineClock
 from dns_node.cluster.replication.executor import Executor, ThreadExecutor
 from dns_node.cluster.replication.housekeeping import Housekeeping, ReplicaSettings
 from dns_node.cluster.replication.incoming import Incoming
@@ -45,9 +46,12 @@ from dns_node.cluster.replication.raft_messages import (
     Envelope,
     RaftMessage,
     compose_raft_frame,
+    compress_body,
 )
 from dns_node.cluster.replication.reachability import Reachability
 from dns_node.cluster.replication.reports import Reports
+from dns_node.cluster.replication.round_trips import RoundTrips
+from dns_node.cluster.replication.staging import SliceWindow
 from dns_node.cluster.replication.status import ReplicaStatus, describe
 from dns_node.cluster.replication.steps import Steps
 from dns_node.cluster.replication.ticker import Ticker, until_next
@@ -68,8 +72,8 @@ class Replica:
     """Replicates the store in *data_directory*. *send(node, octets) -> bool* sends a frame over the
     peer links.
 
-    The links must call `peer_connected`, `peer_changed`, `peer_disconnected` and `frame_received`.
-    The replica calls these callbacks in the reactor:
+    The links must call `peer_connected`, `peer_changed`, `peer_disconnected`, `frame_arriving` and
+    `frame_received`. The replica calls these callbacks in the reactor:
 
     - *on_behind(leader)*: this node needs a snapshot from *leader*. It is repeated about every
       heartbeat until a snapshot is installed.
@@ -126,12 +130,21 @@ class Replica:
         self.permissions = PeerPermissions(node)
         self.progress = ProgressTracker(node, self._seconds, lambda: time.time_ns() // 1_000_000)
         self.faults = PeerFaults(reactor)
+        self._round_trips, self._deadlines = RoundTrips(self._seconds), DeadlineClock(self._seconds)
         self.proposer = Proposer(
-            node, self._seconds, self._forward, self._find_outcome, self._reach, self._kick, store
+            node,
+            self._deadlines.seconds,
+            self._forward,
+            self._find_outcome,
+            self._reach,
+            self._kick,
+            store,
+            SliceWindow(self._seconds, lambda: self.consensus.round_trip_s),
         )
         self.access = LeaderAccess(
             node,
             reactor,
+            self._deadlines.seconds,
             self.proposer,
             lambda: self._parts if self.is_open and not self.failure else None,
             lambda: self.is_forked,
@@ -227,6 +240,8 @@ class Replica:
             self._on_expel,
             self._forked,
             self.progress.now_ms,
+            self._round_trips,
+            self.permissions.without_pre_vote,
         )
         self.memory = VoterMemory(
             self.node, self.journal.marks, self.journal.getCurrentTerm(), self._seconds()
@@ -268,6 +283,9 @@ class Replica:
             self.proposer,
             self.faults,
             self._seconds,
+            self._round_trips,
+            self._deadlines,
+            self.send,
             self._take_other,
             self._on_expel,
             self._forked,
@@ -505,7 +523,9 @@ class Replica:
     def peer_disconnected(self, peer: IdentifiedPeer) -> None:
         """Note that *peer* has disconnected."""
         self.permissions.disconnect(peer.node)
+        self._round_trips.forget(peer.node)
         self._peer_changed(peer.node)
+        self.proposer.on_disconnected(peer.node)
         self.access.calls.on_disconnected(peer.node)
 
     def _peer_changed(self, node: str) -> None:
@@ -522,15 +542,23 @@ class Replica:
             return False
         core = self.consensus.core
         is_telling = kind == "status" and core is not None and core.is_leader
+        compressed = None
+        if kind != "raft":  # Large log entries are compressed already.
+            peer = self.permissions.peers.get(node)
+            compressed = compress_body(body) if peer and peer.supports_compression else None
+        sent_ms, echo_ms = self._round_trips.stamp(node)
         envelope = Envelope(
             core.term if core is not None else 0,
             self.applier.applied_index,
             self.applier.durable_index,
             self.progress.table() if is_telling else None,
             kind,
-            body,
+            compressed or body,
             max(0, self.progress.clocks.read_ms()),
             self.applier.applied_term,
+            sent_ms,
+            echo_ms,
+            compressed is not None,
         )
         return self._send_octets(node, compose_raft_frame(envelope))
 
@@ -548,6 +576,15 @@ class Replica:
         try:
             if self._incoming.take(peer.node, octets):
                 self._kick()
+        except Exception as error:
+            self._fault(error)
+
+    def frame_arriving(self, peer: IdentifiedPeer) -> None:
+        """Note that a part of a frame from a connected peer has arrived."""
+        if not self.is_open:
+            return
+        try:
+            self._incoming.take_part(peer.node)
         except Exception as error:
             self._fault(error)
 
@@ -592,7 +629,7 @@ class Replica:
                 follower.wake()
         core = self._core()
         if core is not None:
-            core.set_resting(is_resting)
+            self.consensus.set_timeouts(is_resting=is_resting)
         if is_resting and core is not None and (core.is_leader or now_s < core.election_s):
             self._try_step()
         else:

@@ -4,11 +4,16 @@ A batch begins when the store has applied the whole log. The store thread opens 
 evaluates a request, applies its command, and evaluates the next request against the result. Then it
 rolls the transaction back: the commands take effect only through the log, as on every other node.
 
+If the majority is far away, a batch may also begin while earlier batches are still on their way.
+Its transaction then applies their commands first.
+
 A decision is reported when the entry of its batch is applied. If the batch has no entry, it is
-reported when a majority has confirmed the leader. So a refusal or "nothing to change" is never
-based on an entry that may be lost, or on the stale store of a deposed leader.
+reported when the earlier batches are applied and a majority has confirmed the leader. So a refusal
+or "nothing to change" is never based on an entry that may be lost, or on the stale store of a
+deposed leader.
 """
 
+from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -37,6 +42,11 @@ REQUEST_OCTETS_MIN: Final = 2048
 BATCH_OCTETS_MAX: Final = 128 * REQUEST_OCTETS_MIN
 COMMAND_OCTETS_MAX: Final = ENTRY_SIZE_OCTETS_MAX // 2
 """Maximum size of one command. A batch also ends once its commands reach this size in total."""
+BATCHES_IN_FLIGHT: Final = 4
+"""Maximum number of batches under way, and so the number that begin in one round trip."""
+FAR_S: Final = 0.01
+"""If the round trip to a majority is shorter than this, only one batch is under way at a time.
+Waiting then costs less than applying commands twice."""
 
 _Other = TypeVar("_Other")
 
@@ -64,6 +74,8 @@ class _Batch:
     """A batch of requests. *payload* holds its log entry until the entry is appended."""
 
     requests: list[_Request]
+    began_s: float
+    commands: Sequence[Command] = ()
     is_decided: bool = False
     payload: bytes | None = None
     is_appended: bool = False
@@ -72,20 +84,22 @@ class _Batch:
 class Sequencer:
     """Queues change requests on the leader and evaluates them serially, in batches.
 
-    *seconds* is a monotonic clock, *kick()* schedules a step of the replica, and *confirm(route)*
-    is `ReadIndex.confirm`.
+    *seconds* is a monotonic clock, and *deadline_seconds* the `DeadlineClock`. *kick()* schedules a
+    step of the replica, and *confirm(route)* is `ReadIndex.confirm`.
     """
 
     def __init__(
         self,
         seconds: Callable[[], float],
+        deadline_seconds: Callable[[], float],
         kick: Callable[[], None],
         confirm: Callable[[Route | None], Awaitable[None]],
     ):
         self._seconds, self._kick, self._confirm = seconds, kick, confirm
+        self._deadline_seconds = deadline_seconds
         self._queue: FairQueue[_Request] = FairQueue()
         self._pending: dict[_Request, None] = {}
-        self._batch: _Batch | None = None
+        self._under_way: deque[_Batch] = deque()
         self._route: Route | None = None
         self.batches = 0
         """The number of batches that were decided."""
@@ -110,7 +124,7 @@ class Sequencer:
         if self._queue.is_full_for(node, actor):
             raise NotServedError("too many changes are waiting")
         load_octets = max(size_octets, REQUEST_OCTETS_MIN)
-        request = _Request(node, actor, load_octets, decide, self._seconds() + timeout_s)
+        request = _Request(node, actor, load_octets, decide, self._deadline_seconds() + timeout_s)
         self._pending[request] = None
         self._queue.put(request)
         self._kick()
@@ -124,7 +138,7 @@ class Sequencer:
     @property
     def has_work(self) -> bool:
         """Whether any change request is queued, or a batch of them is in progress."""
-        return bool(self._queue) or self._batch is not None
+        return bool(self._queue or self._under_way)
 
     @property
     def is_waiting(self) -> bool:
@@ -134,12 +148,18 @@ class Sequencer:
     @property
     def is_deciding(self) -> bool:
         """Whether the store thread is working on a batch; nothing may be appended meanwhile."""
-        return self._batch is not None and not self._batch.is_decided
+        return bool(self._under_way) and not self._under_way[-1].is_decided
 
-    def begin(self, applier: Applier) -> None:
-        """Start evaluating the next batch of requests, unless one is under way. The store must have
-        applied the whole log."""
-        if self._batch is not None:
+    @property
+    def entries_in_flight(self) -> int:
+        """The number of this sequencer's log entries that are appended but not applied yet."""
+        return sum(batch.is_appended for batch in self._under_way)
+
+    def begin(self, applier: Applier, round_trip_s: float) -> None:
+        """Start evaluating the next batch of requests, if it is due. The store must have applied
+        the whole log, except for the `entries_in_flight`. *round_trip_s* is the time in which this
+        node reaches a majority."""
+        if not self._queue or not self._is_due(round_trip_s):
             return
         requests: list[_Request] = []
         octets = 0
@@ -148,47 +168,56 @@ class Sequencer:
                 requests.append(request)
                 octets += request.load_octets
         if requests:
-            self._batch = batch = _Batch(requests)
+            earlier = [command for batch in self._under_way for command in batch.commands]
+            self._under_way.append(batch := _Batch(requests, self._seconds()))
             applier.run_and_roll_back(
-                partial(_decide, requests, applier.native), partial(self._decided, batch)
+                partial(_decide, requests, earlier, applier.native), partial(self._decided, batch)
             )
 
+    def _is_due(self, round_trip_s: float) -> bool:
+        if not self._under_way:
+            return True
+        last = self._under_way[-1]
+        if round_trip_s < FAR_S or not last.is_decided or last.payload is not None:
+            return False
+        has_waited = self._seconds() - last.began_s >= round_trip_s / BATCHES_IN_FLIGHT
+        return has_waited and len(self._under_way) < BATCHES_IN_FLIGHT
+
     def _decided(self, batch: _Batch, result: tuple[int, bytes | None]) -> None:
-        if batch is not self._batch:
+        if batch not in self._under_way:
             return
         count, batch.payload = result
         for request in batch.requests[count:]:
             self._queue.put(request)
         batch.requests, batch.is_decided = batch.requests[:count], True
+        batch.commands = [e.decision for e in batch.requests if isinstance(e.decision, Command)]
         self.batches += 1
-        if batch.payload is None:
-            self._batch = None
-            self._finish(batch.requests, has_entry=False)
+        self.on_outcomes([])
         self._kick()
 
     def take_entry(self) -> bytes | None:
         """Return the log entry for the batch that has been evaluated, or None if there is none. The
         caller must append it."""
-        batch = self._batch
-        if batch is None or batch.payload is None:
+        if not self._under_way or (batch := self._under_way[-1]).payload is None:
             return None
         payload, batch.payload, batch.is_appended = batch.payload, None, True
         return payload
 
     def on_outcomes(self, outcomes: Outcomes) -> None:
-        """Complete the current batch's requests if *outcomes* shows that its entry was applied."""
-        batch = self._batch
-        if batch is None or not batch.is_appended:
-            return
-        known = dict(outcomes)
-        ids = {
-            e: e.decision.operation_id for e in batch.requests if isinstance(e.decision, Command)
-        }
-        if known.keys() >= set(ids.values()):
-            self._batch = None
-            for request, operation_id in ids.items():
-                request.decision = known[operation_id]
-            self._finish(batch.requests, has_entry=True)
+        """Complete the oldest batches, as far as they have no entry or *outcomes* shows that their
+        entries were applied."""
+        known = dict(outcomes) if self._under_way else {}
+        while self._under_way:
+            batch = self._under_way[0]
+            if not batch.is_decided or batch.payload is not None:
+                return
+            if any(command.operation_id not in known for command in batch.commands):
+                return
+            self._under_way.popleft()
+            for request in batch.requests:
+                if isinstance(request.decision, Command):
+                    request.decision = known[request.decision.operation_id]
+            self._finish(batch.requests, has_entry=batch.is_appended)
 
     def _finish(self, requests: Sequence[_Request], *, has_entry: bool) -> None:
         for request in requests:
@@ -199,16 +228,16 @@ class Sequencer:
     def on_leader(self, route: Route | None) -> None:
         """Fail all pending requests, because the leader or term has changed. *route* is this node
         and its term if it is now the leader, otherwise None."""
-        batch, self._batch, self._route, self._queue = self._batch, None, route, FairQueue()
-        appended = batch.requests if batch is not None and batch.is_appended else []
+        appended = {e for batch in self._under_way if batch.is_appended for e in batch.requests}
+        self._under_way, self._route, self._queue = deque(), route, FairQueue()
         for request in list(self._pending):
             self._fail(request, "the leader has changed", may_have_effect=request in appended)
 
     def tick(self) -> None:
         """Fail the requests that are overdue."""
-        now_s, batch = self._seconds(), self._batch
+        now_s = self._deadline_seconds()
         for request in [each for each in self._pending if each.deadline_s <= now_s]:
-            is_taken = batch is not None and request in batch.requests
+            is_taken = any(request in batch.requests for batch in self._under_way)
             self._fail(request, "its log is not making progress", may_have_effect=is_taken)
 
     def _fail(self, request: _Request, why: str, *, may_have_effect: bool) -> None:
@@ -218,11 +247,13 @@ class Sequencer:
 
 
 def _decide(
-    requests: Sequence[_Request], native: Any, transaction: WriteTransaction
-) -> tuple[int, bytes | None]:
-    """Evaluate *requests* in order until their commands fill a log entry. Return the number
-    evaluated, and the entry (None if there are no commands)."""
+    requests: Sequence[_Request], earlier: Sequence[Command], native: Any,
+    transaction: WriteTransaction,
+) -> tuple[int, bytes | None]:  # fmt: skip
+    """Evaluate *requests* in order, after the *earlier* commands, until their commands fill a log
+    entry. Return the number evaluated, and the entry (None if there are no commands)."""
     meta = transaction.meta()
+    apply_commands(transaction, meta.applied_index + 1, earlier, [], native)
     commands: list[msgspec.Raw] = []
     count = size_octets = 0
     for count, request in enumerate(requests, 1):

@@ -60,8 +60,8 @@ class Steps:
         if core.has_news:
             core.broadcast_append()
         self._follow(self._find_leader(core, may_campaign), facts.term, facts.is_leader)
-        if may_append and self._is_all_applied(core):
-            self._sequencer.begin(parts.applier)
+        if may_append and self._may_decide(core):
+            self._sequencer.begin(parts.applier, consensus.round_trip_s)
         parts.reports.report_to_leader()
         # A membership change is in effect once it is appended (Raft section 6).
         voters = parts.permissions.raft_voters = journal.voters()
@@ -83,12 +83,13 @@ class Steps:
             core.submit(payload)
         self._batches = sequencer.batches
 
-    def _is_all_applied(self, core: RaftCore) -> bool:
-        """Return whether this node is the leader and has applied its whole log, including an entry
-        of its own term."""
+    def _may_decide(self, core: RaftCore) -> bool:
+        """Return whether this node is the leader, has applied an entry of its own term, and has
+        applied all of its log except for the entries of the sequencer."""
         applier, last_index = self._parts.applier, self._parts.journal.last_index
-        is_complete = (applier.applied_index, applier.applied_term) == (last_index, core.term)
-        return is_complete and core.is_leader and not core.has_work
+        is_known = last_index - applier.applied_index == self._sequencer.entries_in_flight
+        is_current = core.is_leader and applier.applied_term == core.term
+        return is_known and is_current and not core.has_work
 
     def _append_proposals(self, core: RaftCore) -> None:
         now_s = self._seconds()
@@ -103,10 +104,12 @@ class Steps:
     def _find_leader(self, core: RaftCore, may_campaign: bool) -> str | None:
         """Return the leader according to the Raft core, or None if there is none.
 
-        The core forgets a silent leader only by starting an election. So if this node may not stand
-        for election, a silent leader is reported as None here.
+        The core forgets a silent leader only by starting an election. So during a pre-vote, or if
+        this node may not stand for election, a silent leader is reported as None here.
         """
         leader = core.leader()
+        if self._parts.consensus.guard.is_pre_voting and not core.is_leader:
+            return None
         if may_campaign or leader is None or leader == core.node:
             return leader
         return leader if self._parts.progress.is_heard(leader, LEADER_SILENT_S) else None

@@ -54,6 +54,7 @@ class Link:
             on_disconnected=self._note("down"),
             on_hello=lambda peer: None,
             on_frame=lambda peer, octets: self.frames.append((peer.node, octets)),
+            on_partial_frame=lambda peer: None,
             on_request=lambda kind, channel: self.on_request(kind, channel),
             on_refused=lambda who, refusal: self.refusals.append((who, refusal.code)),
             admit=lambda peer, kind: self.admit(peer, kind),

@@ -30,6 +30,13 @@ class Raw(Protocol):
         self.received = b""
         self.is_lost = False
 
+    @property
+    def received_octets(self):
+        return len(self.received)
+
+    def note_partial_frame(self):
+        pass
+
     def dataReceived(self, data):
         """Note the octets."""
         self.received += data

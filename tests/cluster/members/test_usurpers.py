@@ -44,6 +44,11 @@ pytestmark = pytest.mark.long
 class Intruder(Protocol):
     """Sends *octets* at once, whatever the other side says, and records the answer."""
 
+    received_octets = 0
+
+    def note_partial_frame(self):
+        pass
+
     def __init__(self, octets):
         self.octets, self.received, self.is_lost = octets, b"", False
 

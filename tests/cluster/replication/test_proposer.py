@@ -26,7 +26,7 @@ from dns_node.cluster.operations.staging import RunStaged, StageSlice
 from dns_node.cluster.replication import fair_queue, proposer
 from dns_node.cluster.replication.proposer import COMMAND_OCTETS_MAX, Forward, Refusal
 from dns_node.cluster.replication.reachability import WAY_OUT, Reachability
-from dns_node.cluster.replication.staging import slice_command
+from dns_node.cluster.replication.staging import SliceWindow, slice_command
 from dns_node.wire.names import end_of_name
 from tests.cluster.replication.store_queries import PLAIN_STORE
 
@@ -46,6 +46,7 @@ class Desk:
             lambda: Reachability("0", self.missing, 3),
             lambda: None,
             dataclasses.replace(PLAIN_STORE, **queries),
+            SliceWindow(self.clock.seconds, lambda: 0.0),
         )
 
     def send(self, node, kind, body):

@@ -25,10 +25,13 @@ def test_who_reaches_only_a_learner_does_not_stand_for_election(tmp_path):
     core.set_up("learner", is_readonly=True)
     for _ in range(5):
         now_s += ELECTION_MAX_S
-        core.tick()
-    assert core.term == 0
+        assert not core.take_election_timeout()
     core.set_up("b", is_readonly=False)
     now_s += ELECTION_MAX_S
+    core.tick()
+    assert core.term == 0, "a timeout alone starts no election"
+    assert core.take_election_timeout()
+    core.campaign()
     core.tick()
     assert core.term == 1
     core.destroy()

@@ -50,6 +50,7 @@ class Node:
             on_disconnected=self.replica.peer_disconnected,
             on_hello=self.replica.peer_changed,
             on_frame=self.replica.frame_received,
+            on_partial_frame=lambda peer: None,
             on_request=lambda kind, channel: channel.close(),
             on_refused=ignore,
             admit=ignore,
