@@ -90,6 +90,11 @@ RARE_SEQUENCES = {
     "a zone that is rolled back across its deletion gets its grants back": """
         memo www.shop.example -; grant shop.example 192.0.2.54; drop shop.example;
         create shop.example admin; roll_back shop.example 3""",
+    "a name that is hidden only in the parent zone keeps the child's PTR records": """
+        hide www.lab.firm.example ANY office; reverse_on firm.example;
+        add_address www.lab.firm.example 300 192.0.2.2; create lab.firm.example admin;
+        add_address www.lab.firm.example 300 192.0.2.1; reverse_on lab.firm.example; rest;
+        add_address www.lab.firm.example 300 192.0.2.2""",
     "a scheduled rollover waits for a secondary server": """
         sign shop.example separate; wait_hours 2; lifetime shop.example 1d zsk; toggle_secondary;
         wait_hours 30; wait_hours 2; wait_hours 2; toggle_secondary; rest; wait_hours 2;

@@ -70,13 +70,19 @@ class Hosts:
         """Return the views that see the reverse zone, but from which the records with the *address*
         of *name* are hidden."""
         found, rrtype = set(), _TYPES[len(address)]
-        for apex in ancestors(name):
-            if apex in self.zones and len(self.zone_ids(apex)) > 1:
-                layers = self.layers(apex, name)
-                base = layers.pop(_BASE, {})
-                for view, own in layers.items() if rrtype in base else ():
-                    if {rrtype, CNAME}.isdisjoint(merge(base, own)):
-                        found.add(view)
+        zones = [apex for apex in ancestors(name) if apex in self.zones]
+        if all(len(self.zone_ids(apex)) <= 1 for apex in zones):
+            return set()
+        for apex in zones:
+            layers = self.layers(apex, name)
+            base = layers.pop(_BASE, {})
+            if rrtype not in base or address not in base[rrtype].rdatas:
+                continue
+            for view, own in layers.items():
+                if {rrtype, CNAME}.isdisjoint(merge(base, own)):
+                    found.add(view)
+            if all(self._visibility.is_visible(apex, v) for v in self._audience(reverse_apex)):
+                break  # This zone answers for the name, whatever the zones above it hide.
         return {view for view in found if self._visibility.is_visible(reverse_apex, view)}
 
     def search(self, wanted: Collection[bytes] | None = None) -> Iterator[tuple[bytes, WireName]]:
