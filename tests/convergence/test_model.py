@@ -36,6 +36,9 @@ TOUR = """
 """A sequence in which every kind of step is accepted."""
 
 RARE_SEQUENCES = {
+    "turning signing off under a slow clock does not prolong the wait of a rollover": """
+        sign shop.example combined; wait_hours 200; dnssec shop.example roll; back_up;
+        set_clock 0 -5h running; restore -; dnssec shop.example off; correct_clocks running""",
     "a view's addresses stay with a pool that can't move": """
         pool pool.lab.firm.example - admin; delegate lab.firm.example; drop lab.firm.example;
         pool pool.lab.firm.example office admin; undelete; delegate lab.firm.example""",

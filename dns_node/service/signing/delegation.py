@@ -17,6 +17,7 @@ and CDNSKEY records, but no signals until the parent is seen to have no DS recor
 from msgspec.structs import replace
 
 from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.signing.waits import restart_waits
 from dns_node.service.signing.zone_keys import (
     EARLY,
     ENDING,
@@ -41,6 +42,7 @@ def begin_early(keys: ZoneKeys, longest_ttl_s: int, now_ms: int) -> ZoneKeys:
 
 def begin_ending(keys: ZoneKeys, ds_ttl_s: int, now_ms: int) -> ZoneKeys:
     """Return *keys* in the state that asks the parent to delete the zone's DS records."""
+    keys = restart_waits(keys, now_ms, 0)  # The wait of a rollover shares `since_ms`.
     ds_ttl_s = max(ds_ttl_s, keys.ds_ttl_s)
     return replace(keys, delegation=ENDING, delegation_ms=0, ds_ttl_s=ds_ttl_s, since_ms=now_ms)
 
