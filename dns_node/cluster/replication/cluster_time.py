@@ -61,6 +61,11 @@ class _Heard:
     since_s: float
     heard_s: float
 
+    @property
+    def best_ms(self) -> float:
+        """The estimate from the frame that was quickest on its way."""
+        return max(self.ahead_ms, self.before_ms)
+
 
 class Clocks:
     """Estimates of the members' clocks. *own* is this node's id, *seconds* its monotonic clock, and
@@ -92,7 +97,8 @@ class Clocks:
             clock_ms += max(0, min(self.read_ms() - clock_ms, delay_ms_max))
         ahead_ms = clock_ms - now_s * 1000
         known = self._heard.get(node)
-        if known is None or now_s - known.since_s > 2 * WINDOW_S:
+        is_set_back = known is not None and known.best_ms - ahead_ms > JUMP_MS
+        if known is None or is_set_back or now_s - known.since_s > 2 * WINDOW_S:
             self._heard[node] = _Heard(ahead_ms, ahead_ms, now_s, now_s)
             return
         if now_s - known.since_s > WINDOW_S:
@@ -105,7 +111,7 @@ class Clocks:
         sent a frame in the last *silent_s*."""
         now_s = self._seconds()
         shown = {
-            node: int(max(heard.ahead_ms, heard.before_ms) + now_s * 1000)
+            node: int(heard.best_ms + now_s * 1000)
             for node, heard in self._heard.items()
             if node in roles and now_s - heard.heard_s <= silent_s
         }
@@ -117,7 +123,7 @@ class Clocks:
         shows a time that the cluster has already left behind."""
         now_s = self._seconds()
         found = [
-            int(max(heard.ahead_ms, heard.before_ms) + now_s * 1000)
+            int(heard.best_ms + now_s * 1000)
             for node, heard in self._heard.items()
             if now_s - heard.heard_s <= SILENT_S and roles.get(node) == "voter"
         ]

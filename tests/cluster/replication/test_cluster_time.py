@@ -85,9 +85,23 @@ def test_frames_that_were_long_on_their_way_do_not_make_a_clock_wrong():
         watcher.now_s += WINDOW_S / 11
 
 
+@pytest.mark.parametrize(("wrong_ms", "shown_ms"), [(0, 0), (-60_000, -56_000), (60_000, 54_000)])
+def test_only_what_the_round_trip_does_not_explain_counts_as_a_wrong_clock(wrong_ms, shown_ms):
+    watcher = Watcher()
+    watcher.clocks.hear("1", watcher.true_ms() + wrong_ms - 6000, round_trip_s=10.0)
+    assert watcher.clocks.show(VOTERS)["1"] - watcher.true_ms() == shown_ms
+
+
+def test_a_clock_that_is_set_far_back_is_seen_at_once():
+    watcher = Watcher()
+    watcher.hear("1")
+    watcher.hear("1", -30 * DAY_MS)
+    assert watcher.clocks.read(PAIR).is_disputed
+
+
 def test_a_clock_that_is_set_back_is_seen_soon():
     watcher = Watcher()
-    watcher.hear("1", DAY_MS)
+    watcher.hear("1", 60_000)
     for _ in range(30):
         watcher.now_s += WINDOW_S / 10
         watcher.hear("1")
