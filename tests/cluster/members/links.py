@@ -46,6 +46,7 @@ class Link:
         self.key = key or new_key()
         self.events: list[tuple[str, str]] = []
         self.frames: list[tuple[str, bytes]] = []
+        self.arriving: list[str] = []
         self.refusals: list[tuple[str, str]] = []
         self.admit = lambda peer, kind: None
         self.on_request = lambda kind, channel: channel.close()
@@ -54,7 +55,7 @@ class Link:
             on_disconnected=self._note("down"),
             on_hello=lambda peer: None,
             on_frame=lambda peer, octets: self.frames.append((peer.node, octets)),
-            on_partial_frame=lambda peer: None,
+            on_partial_frame=lambda peer: self.arriving.append(peer.node),
             on_request=lambda kind, channel: self.on_request(kind, channel),
             on_refused=lambda who, refusal: self.refusals.append((who, refusal.code)),
             admit=lambda peer, kind: self.admit(peer, kind),

@@ -359,6 +359,19 @@ class TestTransport(LinkCase):
         assert link.frames == []
 
     @coroutine
+    async def test_a_part_of_a_frame_is_reported_before_the_rest_arrives(self):
+        link = await self.link("0")
+        raw = await self.stranger(link)
+        raw.transport.write(compose_frame(HELLO, compose_hello(Hello(node="5"))))
+        await until(lambda: link.connected)
+        link.arriving.clear()
+        frame = compose_frame(DATA, bytes(1000))
+        raw.transport.write(frame[:500])
+        await until(lambda: link.arriving == ["5"])
+        raw.transport.write(frame[500:])
+        await until(lambda: link.frames == [("5", bytes(1000))])
+
+    @coroutine
     async def test_silent_strangers_push_each_other_out_and_peers_still_get_in(self):
         low = await self.link("0")
         strangers = [await self.stranger(low, is_plain=True) for _ in range(40)]

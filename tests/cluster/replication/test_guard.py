@@ -3,6 +3,7 @@ from msgspec.structs import replace
 
 from dns_node.cluster.replication.guard import (
     TERM_LEAP_MAX,
+    Campaign,
     Deliver,
     Distrust,
     Forked,
@@ -15,7 +16,9 @@ from dns_node.cluster.replication.raft_messages import (
     ALIVE,
     Ack,
     AppendEntries,
+    PreVote,
     Quiet,
+    RequestPreVote,
     RequestVote,
     ResponseVote,
     Snapshot,
@@ -235,3 +238,68 @@ def test_d3_and_d4_what_a_leader_sends_waits_for_its_term_and_tells_what_is_dura
     assert guard.send("1", append, LEADER, log) == [SendMessage("1", told, is_held=True)]
     probe = AppendEntries(5, 3, 1, 0, ())
     assert guard.send("1", Snapshot(5), LEADER, log) == [SendMessage("1", probe, is_held=True)]
+
+
+def test_g9_a_pre_vote_is_given_only_without_a_leader_and_to_a_complete_log(guard):
+    request, given = RequestPreVote(7, 5, 5), [SendMessage("1", PreVote(7))]
+    assert guard.receive("1", 5, request, LEADER, LOG) == []
+    assert guard.receive("1", 5, request, FOLLOWER, LOG) == given
+    assert guard.receive("1", 5, RequestPreVote(7, 4, 5), FOLLOWER, LOG) == []
+    assert guard.receive("1", 5, RequestPreVote(7, 9, 4), FOLLOWER, LOG) == []
+    guard.receive("2", 5, Quiet(5, 3), FOLLOWER, LOG)
+    assert guard.receive("1", 5, request, FOLLOWER, LOG) == []
+    assert guard.receive("1", 5, request, replace(FOLLOWER, now_s=101.0), LOG) == given
+
+
+def test_g9_an_election_needs_pre_votes_of_a_majority_for_the_latest_attempt(guard):
+    facts = replace(FOLLOWER, voters=frozenset("1234"))
+    old, new = (guard.begin_pre_vote(facts, LOG, set())[0].message.number for _ in range(2))
+    for node, number in (("1", new), ("1", new), ("9", new), ("2", old)):
+        assert guard.receive(node, 5, PreVote(number), facts, LOG) == []
+    assert guard.receive("2", 5, PreVote(new), facts, LOG) == [Campaign()]
+    assert guard.receive("3", 5, PreVote(new), facts, LOG) == []
+
+
+def test_g9_a_pre_vote_ends_when_the_leader_is_heard(guard):
+    number = guard.begin_pre_vote(FOLLOWER, LOG, set())[0].message.number
+    guard.receive("2", 5, Quiet(5, 3), FOLLOWER, LOG)
+    assert guard.receive("1", 5, PreVote(number), FOLLOWER, LOG) == []
+
+
+def test_g9_voters_of_an_older_release_are_not_asked_and_count_as_agreeing(guard):
+    assert guard.begin_pre_vote(FOLLOWER, LOG, {"1"}) == [Campaign()]
+    asked = guard.begin_pre_vote(replace(FOLLOWER, voters=frozenset("1234")), LOG, {"1"})
+    assert [each.node for each in asked] == ["2", "3", "4"]
+
+
+def test_g10_a_part_of_a_frame_keeps_leader_and_follower_in_contact(guard):
+    guard.receive("2", 5, Quiet(5, 3), FOLLOWER, LOG)
+    later = replace(FOLLOWER, now_s=110.0)
+    assert guard.on_partial_frame("1", later) == []
+    assert guard.on_partial_frame("2", later) == [
+        Deliver("2", Quiet(5, 3)),
+        SendMessage("2", ALIVE),
+    ]
+    leader = Guard(1.0)
+    leader.receive("1", 5, ALIVE, LEADER, LOG)
+    leader.on_partial_frame("1", later := replace(LEADER, now_s=110.0))
+    assert leader.has_quorum_contact(later, 1.0)
+
+
+def test_g11_rejections_of_earlier_messages_do_not_restart_the_stream_again():
+    guard, rejection = Guard(1.0, lambda node: 0.25), Ack(4, reset=True, success=False)
+    for now_s, delivered in ((100.0, rejection), (100.1, ALIVE), (100.3, rejection)):
+        facts = replace(LEADER, now_s=now_s)
+        assert guard.receive("1", 5, rejection, facts, LOG) == [Deliver("1", delivered)]
+
+
+def test_g11_nothing_follows_entries_that_the_connection_refused_until_they_are_sent(guard):
+    fourth = AppendEntries(5, 3, 3, 1, (entry(4, 5),))
+    fifth = AppendEntries(5, 3, 4, 5, (entry(5, 5),))
+    guard.send("1", fourth, LEADER, LOG)
+    guard.sent("1", fourth, is_accepted=False)
+    assert guard.send("1", fifth, LEADER, LOG) == [SendMessage("1", replace(fourth, entries=()))]
+    actions = guard.receive("1", 5, Ack(4, reset=False, success=True), LEADER, LOG)
+    assert Deliver("1", Ack(4, reset=True, success=False)) in actions
+    guard.sent("1", fourth)
+    assert guard.send("1", fifth, LEADER, LOG) == [SendMessage("1", fifth)]

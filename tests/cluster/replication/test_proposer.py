@@ -402,3 +402,43 @@ def test_a_change_that_is_too_old_may_have_been_made_by_an_earlier_try(desk):
     desk.store[command(1).operation_id] = TOO_OLD
     answers += desk.propose(1)
     assert answers == [Forgotten(command(1).operation_id, TOO_OLD.reasons[0])] * 2
+
+
+def test_a_command_is_forwarded_once_on_each_connection(desk):
+    desk.proposer.on_leader("1", 1)
+    desk.propose(7)
+    desk.pass_time(2)
+    desk.proposer.on_leader(None, 1)
+    desk.proposer.on_leader("1", 1)
+    desk.proposer.on_disconnected("2")
+    desk.pass_time(1)
+    assert len(desk.frames) == 1
+    desk.proposer.on_disconnected("1")
+    desk.pass_time(1)
+    assert len(desk.frames) == 2
+
+
+def _forwarded(desk):
+    forwards = (msgspec.msgpack.decode(body, type=Forward) for _, _, body in desk.frames)
+    return [parse_command(each.command) for each in forwards]
+
+
+@pytest.mark.parametrize(("slice_s", "most_in_flight"), [(0.0, 4), (4.0, 1)])
+def test_slices_go_out_in_order_and_as_fast_as_they_are_applied(desk, slice_s, most_in_flight):
+    desk.proposer.on_leader("1", 1)
+    answers, in_flight = desk.propose(1, 2_000_000), []
+    while not answers:
+        sent = _forwarded(desk)
+        applied = sent[len(in_flight)]
+        in_flight.append(len(sent) - len(in_flight))
+        desk.pass_time(slice_s)
+        desk.proposer.on_outcomes([(applied.operation_id, Applied(1, True))])
+    assert answers == [Applied(1, True)] and max(in_flight) == most_in_flight
+    assert [each.operations[0].number for each in sent[:-1]] == list(range(11))
+
+
+def test_a_small_command_does_not_wait_for_the_slices_that_are_held_back(desk):
+    desk.proposer.on_leader("1", 1)
+    desk.propose(1, 2_000_000)
+    desk.propose(2)
+    assert _forwarded(desk)[1:] == [command(2)]
