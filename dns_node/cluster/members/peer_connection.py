@@ -102,6 +102,8 @@ class PeerConnection(TwistedProtocol):
         self.is_closed = self._is_lost = False
         self.is_paused = False
         self.is_reading_paused = False
+        self.received_octets = 0
+        """The number of octets that have arrived, including those of an incomplete frame."""
         self.drained: Event[[]] = Event()
         self._reader = FrameReader()
         self._queue: deque[bytes] = deque()
@@ -144,6 +146,7 @@ class PeerConnection(TwistedProtocol):
     def dataReceived(self, data: bytes) -> None:
         """Pass on each complete frame; malformed octets end the connection."""
         self._silent_ticks = 0
+        self.received_octets += len(data)
         if self.is_closed:
             return
         self._reader.feed(data)
