@@ -31,6 +31,8 @@ from dns_node.store.rows import Member, TokenRow
 EDGES_MAX = 1000
 """Maximum number of edges in a cluster, including disconnected ones. Without a limit, any holder of
 a reusable join token could add edges indefinitely."""
+DELIVERY_S = 15.0
+"""Timeout for a joining node to read the reply, which can hold a large member table."""
 
 REMOVED = (
     "node {node} was removed from the cluster; to bring it back, move its data directory away and "
@@ -88,7 +90,7 @@ class JoinService:
         """Answer a node that wants to join with a token."""
         answer = await self._evaluate_join(channel.peer)
         await channel.send(compose_join_reply(answer))
-        channel.close()
+        await channel.close_after_peer(DELIVERY_S)
 
     def _find_token(self, peer: Peer) -> bytes:
         """Return the public key of the join token that *peer* has proved it holds, or b''."""

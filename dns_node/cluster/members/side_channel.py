@@ -2,24 +2,68 @@
 
 A side connection is a short-lived connection separate from the Raft link, used for snapshots,
 joins, keys and statistics.
+
+Timeouts follow progress: a timeout starts again if data has arrived or left while it ran.
 """
 
 from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from twisted.internet.defer import Deferred
 
 from dns_node.cluster.members.hello import Peer
 from dns_node.cluster.members.peer_connection import PeerConnection
+from dns_node.cluster.members.tcp_info import acknowledged_octets
 
 RECEIVE_OCTETS_MAX = 4 * 1024 * 1024
 UNREAD_S_MAX = 60.0
 """Timeout for sending a frame to a peer that has stopped reading."""
+PROGRESS_OCTETS_PER_S_MIN = 1024
+"""The lowest rate that counts as progress. Pings stay far below it, so a peer that is connected but
+never answers still times out."""
 
 
 class ChannelClosedError(Exception):
     """The side connection has ended, or the peer was silent for too long; ``str`` gives the
     reason."""
+
+
+class _Deadline:
+    """Calls *on_expiry(why)* after the first period of *timeout_s* in which *connection* has made
+    no progress in either direction."""
+
+    def __init__(
+        self,
+        connection: PeerConnection,
+        timeout_s: float,
+        on_expiry: Callable[[str], None],
+        why: str,
+    ) -> None:
+        self._connection = connection
+        self._timeout_s = timeout_s
+        self._on_expiry = on_expiry
+        self._why = why
+        self._start()
+
+    def cancel(self) -> None:
+        """Stop the timer, if it is still running."""
+        if self._timer.active():
+            self._timer.cancel()
+
+    def _start(self) -> None:
+        reactor: Any = self._connection.owner.reactor
+        self._timer = reactor.callLater(self._timeout_s, self._check, self._moved_octets())
+
+    def _check(self, before_octets: int) -> None:
+        if self._moved_octets() - before_octets > PROGRESS_OCTETS_PER_S_MIN * self._timeout_s:
+            self._start()
+        else:
+            self._on_expiry(self._why)
+
+    def _moved_octets(self) -> int:
+        return self._connection.received_octets + acknowledged_octets(self._connection.transport)
 
 
 class SideChannel:
@@ -37,21 +81,20 @@ class SideChannel:
         connection.drained.add_listener(self._on_drained)
 
     async def receive(self, timeout_s: float = 30.0) -> bytes:
-        """Return the next frame. Raises ChannelClosedError when the connection has ended or no
-        frame arrives within *timeout_s*."""
+        """Return the next frame. Raises ChannelClosedError when the connection has ended or has
+        made no progress for *timeout_s*. Earlier frames that are still leaving count as progress,
+        because the peer can't answer before it has them."""
         if not self._received:
             self._check_open()
             assert self._reading is None, "two readers of one channel"
             self._reading = Deferred()
-            reactor: Any = self._connection.owner.reactor
             why = f"the peer was silent for {timeout_s:g} s"
-            timer = reactor.callLater(timeout_s, self._on_timeout, why)
+            deadline = _Deadline(self._connection, timeout_s, self._on_timeout, why)
             try:
                 await self._reading
             finally:
                 self._reading = None
-                if timer.active():
-                    timer.cancel()
+                deadline.cancel()
         if not self._received:
             self._check_open()
         octets = self._received.popleft()
@@ -68,18 +111,23 @@ class SideChannel:
             raise ChannelClosedError("the connection is closing")
         while self._connection.is_paused and not self._why_closed:
             self._writing = Deferred()
-            reactor: Any = self._connection.owner.reactor
             why = f"the peer has read nothing for {UNREAD_S_MAX:g} s"
-            timer = reactor.callLater(UNREAD_S_MAX, self._on_timeout, why)
+            deadline = _Deadline(self._connection, UNREAD_S_MAX, self._on_timeout, why)
             try:
                 await self._writing
             finally:
-                if timer.active():
-                    timer.cancel()
+                deadline.cancel()
         self._check_open()
 
+    async def close_after_peer(self, timeout_s: float) -> None:
+        """Wait until the peer has closed the connection or *timeout_s* has passed without progress,
+        then close. Unlike `close`, this lets the last frame cross a slow link."""
+        with suppress(ChannelClosedError):
+            await self.receive(timeout_s)
+        self.close()
+
     def close(self) -> None:
-        """Close after everything was sent; closing twice is harmless."""
+        """Close, and discard what has not left after a second; closing twice is harmless."""
         self._connection.close()
 
     def abort(self) -> None:
