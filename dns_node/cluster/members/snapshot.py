@@ -22,6 +22,7 @@ from twisted.logger import Logger
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.members.snapshot_messages import (
     CHUNK_OCTETS,
+    ZLIB,
     Fetch,
     Installed,
     NoSnapshot,
@@ -30,8 +31,10 @@ from dns_node.cluster.members.snapshot_messages import (
     check_manifest,
     compose_snapshot_message,
     make_chunk,
+    pack_chunk,
     parse_snapshot_message,
 )
+from dns_node.cluster.members.snapshot_progress import SnapshotProgress, describe_size
 from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.store.private_files import make_directory, sync_directory, write_file
 
@@ -86,7 +89,8 @@ class SnapshotSender:
     *may_have(channel)* returns whether the peer is currently a member, since only members may
     receive the store. *pin()* prevents log compaction past the current applied index, and returns a
     function that releases the pin. Copies are written to *directory*, which the constructor
-    empties. *rate_octets_s()* limits all transfers together (0: no limit).
+    empties. *rate_octets_s()* limits the octets that all transfers together send, after
+    compression (0: no limit).
     """
 
     def __init__(
@@ -132,14 +136,26 @@ class SnapshotSender:
             channel.close()
             return
         is_same = copy.manifest.snapshot_id == fetch.snapshot_id
+        offset = fetch.offset if is_same else 0
+        began_s = self._reactor.seconds()
+        log.info(
+            "sending a snapshot to node {node}: entry {index}, {size}",
+            node=channel.peer.node, index=copy.manifest.index,
+            size=describe_size(copy.manifest.size_octets),
+        )  # fmt: skip
         copy.users += 1
         try:
-            await self._send(channel, copy, fetch.offset if is_same else 0)
+            wire_octets = await self._send(channel, copy, offset, ZLIB in fetch.compressions)
             await channel.receive(INSTALL_TIMEOUT_S)
         finally:
             copy.users -= 1
             self._expire_later(copy)
         channel.close()
+        log.info(
+            "node {node} has installed the snapshot: {size} transferred in {duration_s:.0f} s",
+            node=channel.peer.node, size=describe_size(wire_octets),
+            duration_s=self._reactor.seconds() - began_s,
+        )  # fmt: skip
 
     def stop(self) -> None:
         """Delete the temporary snapshot files, which ends their transfers."""
@@ -147,23 +163,28 @@ class SnapshotSender:
         for copy in list(self._copies.values()):
             self._remove(copy)
 
-    async def _send(self, channel: SideChannel, copy: _Copy, offset: int) -> None:
+    async def _send(self, channel: SideChannel, copy: _Copy, offset: int, may_pack: bool) -> int:
+        """Send the manifest and the chunks from *offset* on; return the chunks' size as sent."""
         manifest = copy.manifest
+        path = copy.directory / FILE_NAME
+        wire_octets = 0
         await channel.send(compose_snapshot_message(manifest))
         # Continue at the start of a chunk, whatever offset the receiver named.
         offset -= offset % CHUNK_OCTETS
         while offset < manifest.size_octets:
             try:
-                octets = await self._in_thread(_read_chunk, copy.directory / FILE_NAME, offset)
+                octets = await self._in_thread(_read_chunk, path, offset, may_pack)
             except OSError as error:
                 # The receiver asks again, at the latest after this node has restarted.
                 raise ChannelClosedError(f"the copy can't be read: {error}") from error
             await channel.send(octets)
+            wire_octets += len(octets)
             now_s = self._reactor.seconds()
             wait_s = self._sending_rate.wait_s(len(octets), self._rate_octets_s(), now_s)
-            if wait_s:
-                await deferLater(self._reactor, wait_s)
             offset += CHUNK_OCTETS
+            if wait_s and offset < manifest.size_octets:
+                await deferLater(self._reactor, wait_s)
+        return wire_octets
 
     async def _find(self, snapshot_id: str, channel: SideChannel) -> _Copy:
         await self._making.acquire()
@@ -268,14 +289,15 @@ class SnapshotReceiver:
         self._applied_index = applied_index
         self._cluster_uuid = cluster_uuid
         self._install = install
-        self._is_busy = False
         self._tried_at_s = float("-inf")
+        self.progress: SnapshotProgress | None = None
+        """The progress of the running transfer; None if there is none."""
 
     def want(self, node: str) -> None:
         """Start fetching a snapshot from *node*, unless a transfer is running or has ended within
         the last second. Failures are only logged, because the leader repeats its notice for as long
         as this node is behind."""
-        if self._is_busy or self._reactor.seconds() - self._tried_at_s < TRY_AGAIN_S:
+        if self.progress is not None or self._reactor.seconds() - self._tried_at_s < TRY_AGAIN_S:
             return
         taking = Deferred.fromCoroutine(self.take(node))
         taking.addErrback(lambda failure: log.failure("snapshot transfer failed", failure))
@@ -283,12 +305,12 @@ class SnapshotReceiver:
     async def take(self, node: str) -> bool:
         """Fetch a snapshot from *node*, check it and install it.  Return whether that succeeded;
         otherwise the reason was logged, and the next attempt continues where this one stopped."""
-        assert not self._is_busy, "one snapshot at a time"
-        self._is_busy = True
+        assert self.progress is None, "one snapshot at a time"
+        progress = self.progress = SnapshotProgress(self._reactor, node)
         try:
             channel = await self._open_channel(node)
             try:
-                manifest = await self._pull(channel)
+                manifest = await self._pull(channel, progress)
                 await self._install(self._partial, manifest)
                 await self._in_thread(shutil.rmtree, self._directory, True)
                 await channel.send(compose_snapshot_message(Installed()))
@@ -300,7 +322,8 @@ class SnapshotReceiver:
             log.warn("snapshot transfer from node {node} failed: {why}", node=node, why=error)
             return False
         finally:
-            self._is_busy = False
+            progress.stop()
+            self.progress = None
             self._tried_at_s = self._reactor.seconds()
         log.info(
             "installed a snapshot of node {node}: entry {index}, {size} octets",
@@ -312,11 +335,11 @@ class SnapshotReceiver:
     def _partial(self) -> Path:
         return self._directory / "partial"
 
-    async def _pull(self, channel: SideChannel) -> SnapshotManifest:
+    async def _pull(self, channel: SideChannel, progress: SnapshotProgress) -> SnapshotManifest:
         known, size_octets = await self._in_thread(_read_partial, self._directory)
         offset = size_octets - size_octets % CHUNK_OCTETS if known is not None else 0
         snapshot_id = known.snapshot_id if known else ""
-        await channel.send(compose_snapshot_message(Fetch(snapshot_id, offset)))
+        await channel.send(compose_snapshot_message(Fetch(snapshot_id, offset, (ZLIB,))))
         answer = parse_snapshot_message(await channel.receive(COPY_TIMEOUT_S))
         free_octets = await self._in_thread(_free_octets, self._directory)
         manifest = check_manifest(
@@ -330,11 +353,15 @@ class SnapshotReceiver:
                 "resuming the snapshot transfer at octet {offset} of {size}",
                 offset=offset, size=manifest.size_octets,
             )  # fmt: skip
+        path = self._partial / FILE_NAME
+        progress.size_octets = manifest.size_octets
+        progress.done_octets = offset
         while offset < manifest.size_octets:
-            chunk = check_chunk(parse_snapshot_message(await channel.receive()), offset, manifest)
-            await self._in_thread(_write_chunk, self._partial / FILE_NAME, offset, chunk.octets)
-            offset += len(chunk.octets)
-        if not await self._in_thread(_finish_partial, self._partial / FILE_NAME, manifest):
+            frame = await channel.receive()
+            offset += await self._in_thread(_store_chunk, path, offset, frame, manifest)
+            progress.done_octets = offset
+            progress.wire_octets += len(frame)
+        if not await self._in_thread(_finish_partial, path, manifest):
             # Every chunk was right but the whole is not, so no part can be trusted.
             await self._in_thread(shutil.rmtree, self._directory, True)
             raise WireError("snapshot checksum mismatch")
@@ -345,10 +372,11 @@ class SnapshotReceiver:
         return deferToThreadPool(self._reactor, pool, function, *arguments)
 
 
-def _read_chunk(path: Path, offset: int) -> bytes:
+def _read_chunk(path: Path, offset: int, may_pack: bool) -> bytes:
     with open(path, "rb") as file:
         file.seek(offset)
-        return compose_snapshot_message(make_chunk(offset, file.read(CHUNK_OCTETS)))
+        chunk = make_chunk(offset, file.read(CHUNK_OCTETS))
+    return compose_snapshot_message(pack_chunk(chunk) if may_pack else chunk)
 
 
 def _file_sha256(path: Path) -> bytes:
@@ -375,6 +403,13 @@ def _begin_partial(directory: Path, manifest: SnapshotManifest) -> None:
     make_directory(directory / "partial")
     write_file(directory / "partial" / FILE_NAME, b"")
     write_file(directory / "manifest", compose_snapshot_message(manifest))
+
+
+def _store_chunk(path: Path, offset: int, frame: bytes, manifest: SnapshotManifest) -> int:
+    """Unpack, check and write the chunk in *frame*; return its unpacked size. Raises WireError."""
+    chunk = check_chunk(parse_snapshot_message(frame), offset, manifest)
+    _write_chunk(path, offset, chunk.octets)
+    return len(chunk.octets)
 
 
 def _write_chunk(path: Path, offset: int, octets: bytes) -> None:

@@ -2,9 +2,13 @@
 
 The receiver sends Fetch.  The sender answers with SnapshotManifest and then the Chunks in order, or
 with NoSnapshot.  After the installation, the receiver sends Installed.
+
+If Fetch offers ``zlib``, any chunk may be a ZlibChunk.  Release 1.1.0 neither makes this offer nor
+reads it, so it sends and gets uncompressed chunks.
 """
 
 import hashlib
+import zlib
 from typing import Annotated
 
 import msgspec
@@ -12,6 +16,10 @@ import msgspec
 from dns_node.diagnostics.errors import WireError
 
 CHUNK_OCTETS = 1 << 20
+ZLIB = "zlib"
+ZLIB_LEVEL = 6
+"""Shrinks a typical store to a twelfth. The fastest preset of lzma saves another quarter, but takes
+twice the processor time, which slows down a join on a fast network."""
 
 _Count = Annotated[int, msgspec.Meta(ge=0)]
 _Digest = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
@@ -20,10 +28,12 @@ _Id = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{0,32}\Z")]
 
 class Fetch(msgspec.Struct, frozen=True, array_like=True, tag="fetch"):
     """Ask for the snapshot *snapshot_id* from *offset* on.  If the id is '' or its snapshot is
-    gone, the sender starts a new one at 0."""
+    gone, the sender starts a new one at 0.  *compressions* names the formats that the receiver can
+    unpack; the sender ignores unknown names."""
 
     snapshot_id: _Id
     offset: _Count
+    compressions: tuple[str, ...] = ()
 
 
 class SnapshotManifest(msgspec.Struct, frozen=True, array_like=True, tag="manifest"):
@@ -47,6 +57,15 @@ class Chunk(msgspec.Struct, frozen=True, array_like=True, tag="chunk"):
     octets: bytes
 
 
+class ZlibChunk(msgspec.Struct, frozen=True, array_like=True, tag="zlib"):
+    """A `Chunk` whose octets are one zlib stream (RFC 1950).  *offset* and *sha256* refer to the
+    unpacked octets."""
+
+    offset: _Count
+    sha256: _Digest
+    packed: bytes
+
+
 class NoSnapshot(msgspec.Struct, frozen=True, array_like=True, tag="none"):
     """No snapshot is available; *why* is the reason."""
 
@@ -57,7 +76,7 @@ class Installed(msgspec.Struct, frozen=True, array_like=True, tag="installed"):
     """The receiver's acknowledgement that it has installed the snapshot."""
 
 
-SnapshotMessage = Fetch | SnapshotManifest | Chunk | NoSnapshot | Installed
+SnapshotMessage = Fetch | SnapshotManifest | Chunk | ZlibChunk | NoSnapshot | Installed
 
 _encoder = msgspec.msgpack.Encoder()
 _decoder = msgspec.msgpack.Decoder(SnapshotMessage)
@@ -81,11 +100,37 @@ def make_chunk(offset: int, octets: bytes) -> Chunk:
     return Chunk(offset, hashlib.sha256(octets).digest(), octets)
 
 
+def pack_chunk(chunk: Chunk) -> Chunk | ZlibChunk:
+    """Return *chunk* compressed, or unchanged if compression does not make it smaller."""
+    packed = zlib.compress(chunk.octets, ZLIB_LEVEL)
+    if len(packed) >= len(chunk.octets):
+        return chunk
+    return ZlibChunk(chunk.offset, chunk.sha256, packed)
+
+
+def _unpack_chunk(chunk: ZlibChunk, size_octets: int) -> Chunk:
+    """Return *chunk* unpacked. Raises WireError if it is malformed or expands beyond *size_octets*;
+    the excess is never unpacked."""
+    stream = zlib.decompressobj()
+    try:
+        octets = stream.decompress(chunk.packed, size_octets + 1)
+    except zlib.error as error:
+        raise WireError(f"a damaged chunk at octet {chunk.offset}: {error}") from error
+    if len(octets) > size_octets:
+        raise WireError(f"the chunk at octet {chunk.offset} expands beyond {size_octets} octets")
+    if not stream.eof or stream.unused_data:
+        raise WireError(f"a damaged chunk at octet {chunk.offset}")
+    return Chunk(chunk.offset, chunk.sha256, octets)
+
+
 def check_chunk(chunk: SnapshotMessage, offset: int, manifest: SnapshotManifest) -> Chunk:
-    """Return *chunk* if it is complete and the next one at *offset*; raises WireError otherwise."""
+    """Return *chunk*, unpacked, if it is complete and the next one at *offset*; raises WireError
+    otherwise."""
+    expected = min(CHUNK_OCTETS, manifest.size_octets - offset)
+    if isinstance(chunk, ZlibChunk):
+        chunk = _unpack_chunk(chunk, expected)
     if not isinstance(chunk, Chunk):
         raise WireError("unexpected message instead of the next chunk")
-    expected = min(CHUNK_OCTETS, manifest.size_octets - offset)
     if chunk.offset != offset or len(chunk.octets) != expected:
         raise WireError(f"a chunk out of order at octet {chunk.offset}")
     if hashlib.sha256(chunk.octets).digest() != chunk.sha256:

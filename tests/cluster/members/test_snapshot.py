@@ -4,8 +4,11 @@ import contextlib
 import random
 import shutil
 import tempfile
+import tracemalloc
+import zlib
 from pathlib import Path
 
+import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -17,15 +20,18 @@ from dns_node.cluster.members.side_connections import CHANNELS_OF_PEER_MAX
 from dns_node.cluster.members.snapshot import COPIES_MAX, SnapshotReceiver, SnapshotSender
 from dns_node.cluster.members.snapshot_messages import (
     CHUNK_OCTETS,
+    ZLIB,
     Chunk,
     Fetch,
     Installed,
     NoSnapshot,
     SnapshotManifest,
+    ZlibChunk,
     check_chunk,
     check_manifest,
     compose_snapshot_message,
     make_chunk,
+    pack_chunk,
     parse_snapshot_message,
 )
 from dns_node.diagnostics.errors import StoreError, WireError
@@ -41,6 +47,8 @@ messages = st.one_of(
         SnapshotManifest, st.just("ab"), counts, counts, st.text(), st.just(("0",)), counts, digests
     ),
     st.builds(Chunk, counts, digests, st.binary(max_size=50)),
+    st.builds(Fetch, st.just(""), counts, st.just((ZLIB, "unknown"))),
+    st.builds(ZlibChunk, counts, digests, st.binary(max_size=50)),
     st.builds(NoSnapshot, st.text()),
     st.just(Installed()),
 )
@@ -91,10 +99,65 @@ def test_chunks_have_to_be_whole_and_in_order():
             check_chunk(wrong, 2 * CHUNK_OCTETS, MANIFEST)
 
 
+@given(st.binary(min_size=1, max_size=50), st.integers(1, 100))
+def test_a_packed_chunk_is_never_larger_and_unpacks_to_the_original(pattern, repeats):
+    chunk = make_chunk(0, pattern * repeats)
+    packed = pack_chunk(chunk)
+    manifest = msgspec.structs.replace(MANIFEST, size_octets=len(chunk.octets))
+    assert check_chunk(packed, 0, manifest) == chunk
+    assert len(compose_snapshot_message(packed)) <= len(compose_snapshot_message(chunk))
+
+
+@pytest.mark.parametrize(
+    "packed",
+    [
+        b"",
+        b"garbage",
+        zlib.compress(b"1234"),
+        zlib.compress(b"54321"),
+        zlib.compress(b"123456"),
+        zlib.compress(b"12345")[:-1],
+        zlib.compress(b"12345") + b"more",
+    ],
+)
+def test_a_compressed_chunk_has_to_unpack_to_exactly_its_octets(packed):
+    last = make_chunk(2 * CHUNK_OCTETS, b"12345")
+    with pytest.raises(WireError):
+        check_chunk(ZlibChunk(last.offset, last.sha256, packed), last.offset, MANIFEST)
+
+
+def test_a_chunk_that_expands_beyond_its_size_is_refused_without_unpacking_it():
+    oversized = pack_chunk(make_chunk(0, bytes(32 * CHUNK_OCTETS)))
+    tracemalloc.start()
+    try:
+        with pytest.raises(WireError):
+            check_chunk(oversized, 0, MANIFEST)
+        assert tracemalloc.get_traced_memory()[1] < 8 * CHUNK_OCTETS
+    finally:
+        tracemalloc.stop()
+
+
+class FetchOfRelease110(msgspec.Struct, array_like=True, tag="fetch"):
+    """The request as release 1.1.0 defines it."""
+
+    snapshot_id: str
+    offset: int
+
+
+def test_an_older_sender_understands_a_request_that_offers_compression():
+    request = compose_snapshot_message(Fetch("ab", 5, (ZLIB,)))
+    assert msgspec.msgpack.decode(request, type=FetchOfRelease110) == FetchOfRelease110("ab", 5)
+
+
+def compressible(chunks):
+    """Return as many chunks as *chunks*, each with different contents."""
+    return b"".join(bytes([number]) * CHUNK_OCTETS for number in range(chunks))
+
+
 class TestTransfer(LinkCase):
     """Node 0 sends, node 1 receives."""
 
-    async def pair(self, octets, applied_index=0, copy=None):
+    async def pair(self, octets, applied_index=0, copy=None, rate_octets_s=0):
         """Prepare a sender of *octets* at entry 7 and a receiver."""
         self.place = Path(tempfile.mkdtemp(prefix="dns-node-snapshot-"))
         self.addCleanup(shutil.rmtree, self.place, True)
@@ -114,6 +177,7 @@ class TestTransfer(LinkCase):
 
         async def install(directory, manifest):
             self.installed.append(((directory / "data.mdb").read_bytes(), manifest))
+            self.progress = self.receiver.progress
 
         self.may_have = True
         self.sender = SnapshotSender(
@@ -123,6 +187,7 @@ class TestTransfer(LinkCase):
             lambda index: {"0", "1"},
             lambda channel: self.may_have,
             pin,
+            lambda: rate_octets_s,
         )
         self.addCleanup(self.sender.stop)
         low.on_request = lambda kind, channel: self.sender.serve(channel)
@@ -149,6 +214,56 @@ class TestTransfer(LinkCase):
         assert received == octets
         assert (manifest.index, manifest.term, manifest.voters) == (7, 3, ("0", "1"))
         assert not (self.place / "in").exists()
+
+    @coroutine
+    async def test_snapshot_is_compressed_on_the_wire(self):
+        octets = compressible(3) + b"tail"
+        await self.pair(octets)
+        assert await self.receiver.take("0")
+        assert self.installed[0][0] == octets
+        assert self.progress.done_octets == self.progress.size_octets == len(octets)
+        assert 0 < self.progress.wire_octets < len(octets) // 100
+        assert self.receiver.progress is None
+
+    @coroutine
+    async def test_receiver_that_offers_no_known_compression_gets_plain_chunks(self):
+        await self.pair(bytes(1000))
+        for request in (FetchOfRelease110("", 0), Fetch("", 0, ("unknown",))):
+            channel = await self.open_channel("0")
+            await channel.send(msgspec.msgpack.encode(request))
+            await channel.receive()
+            assert parse_snapshot_message(await channel.receive()) == make_chunk(0, bytes(1000))
+
+    @coroutine
+    async def test_rate_limit_counts_the_compressed_octets(self):
+        # If the unpacked size counted, the receiver would time out before the second chunk.
+        await self.pair(compressible(2), rate_octets_s=10_000)
+        assert await self.receiver.take("0")
+
+    @coroutine
+    async def test_compressed_transfer_resumes_after_the_last_whole_chunk(self):
+        octets = compressible(4)
+        await self.pair(octets)
+        manifest = SnapshotManifest(
+            "ab", 7, 3, "c", ("0", "1"), len(octets), make_chunk(0, octets).sha256
+        )
+        offsets = []
+
+        async def serve_two_chunks(kind, channel):
+            offset = parse_snapshot_message(await channel.receive()).offset
+            offsets.append(offset)
+            await channel.send(compose_snapshot_message(manifest))
+            for at in (offset, offset + CHUNK_OCTETS):
+                chunk = make_chunk(at, octets[at : at + CHUNK_OCTETS])
+                await channel.send(compose_snapshot_message(pack_chunk(chunk)))
+            await channel.send(b"garbage")
+
+        self.low.on_request = serve_two_chunks
+        assert not await self.receiver.take("0")
+        assert await self.receiver.take("0")
+        assert offsets == [0, 2 * CHUNK_OCTETS]
+        assert self.installed[0][0] == octets
+        assert self.progress.done_octets == len(octets)
 
     @coroutine
     async def test_log_is_pinned_while_a_copy_exists(self):
@@ -271,7 +386,7 @@ class TestTransfer(LinkCase):
         await self.pair(b"x")
         self.receiver.want("0")
         self.receiver.want("0")
-        await until(lambda: self.installed and not self.receiver._is_busy)
+        await until(lambda: self.installed and self.receiver.progress is None)
         self.receiver.want("0")
         assert len(self.installed) == 1
 
