@@ -9,6 +9,7 @@ from twisted.internet.defer import Deferred
 from twisted.logger import Logger
 
 from dns_node.cluster.event import Event
+from dns_node.cluster.members.catch_up import CatchUp
 from dns_node.cluster.members.hello import Peer, PeerRefusal
 from dns_node.cluster.members.join_reply import Welcome, compose_join_reply, parse_join_reply
 from dns_node.cluster.members.join_service import JoinService
@@ -47,8 +48,6 @@ STEP_S = 0.25
 AWAKE_S = 3.0
 """After the log or a connection changes, steps run every `STEP_S` for this duration."""
 RESTING_S = 10.0
-LAG_ENTRIES_MAX = 64
-CAUGHT_UP_S = 1.0
 WELCOME_EVERY_S = 1.0
 FOUNDER_S = 2.0
 """Time after which a voter registers a founder that the leader has not registered. The leader may
@@ -77,7 +76,8 @@ class MembershipDriver:
     before a restart. *on_cluster(uuid, members)* is called when the cluster is first known, and
     must record it durably before it returns. *on_founded()* is called once all founders have
     joined. *may_cluster_exist()* returns whether the cluster may exist although no peer says so;
-    this node then founds none.
+    this node then founds none. *last_index()* returns the index of the last entry in this node's
+    log.
     """
 
     def __init__(
@@ -97,6 +97,7 @@ class MembershipDriver:
         on_cluster: Callable[[str, tuple[Member, ...]], None],
         on_founded: Callable[[], None],
         may_cluster_exist: Callable[[], bool],
+        last_index: Callable[[], int],
     ) -> None:
         self.cluster_uuid = cluster_uuid
         self.is_removed = False
@@ -126,7 +127,8 @@ class MembershipDriver:
         self._rejected_at_s = self._founder_since_s = float("-inf")
         self._refused_s: dict[str, float] = {}
         self.port_problem = self._fault = ""
-        self._close_since_s: dict[str, float] = {}
+        self._catch_up = CatchUp()
+        self._last_index = last_index
         self._welcome_at_s: dict[str, float] = {}
         self._is_busy = False
         self._failed: MembershipStep | None = None
@@ -186,7 +188,7 @@ class MembershipDriver:
             if self._log.is_leading():
                 self._lead()
             else:
-                self._close_since_s.clear()
+                self._catch_up.clear()
                 self._bind_founder()
             self._fault = ""
         except Exception as error:
@@ -264,7 +266,7 @@ class MembershipDriver:
 
     def _idle_delay_s(self, now_s: float) -> float:
         is_trying = self._is_busy or self._failed or self._fault or self.port_problem
-        return 0.0 if is_trying or self._close_since_s else until_next(now_s, RESTING_S)
+        return 0.0 if is_trying or self._catch_up.is_any_close else until_next(now_s, RESTING_S)
 
     def _table(self) -> Mapping[str, Member]:
         return self._log.members() or self._welcomed
@@ -376,16 +378,12 @@ class MembershipDriver:
         Deferred.fromCoroutine(self._make(change)).addBoth(self._made, change)
 
     def _find_caught_up(self) -> frozenset[str]:
-        now_s = self._reactor.seconds()
-        for node, member in self._log.members().items():
-            lag = self._log.lag(node) if member.role == "learner" else None
-            if lag is None or lag > LAG_ENTRIES_MAX:
-                self._close_since_s.pop(node, None)
-            else:
-                self._close_since_s.setdefault(node, now_s)
-        return frozenset(
-            node for node, since_s in self._close_since_s.items() if now_s - since_s >= CAUGHT_UP_S
-        )
+        lags = {
+            node: lag
+            for node, member in self._log.members().items()
+            if member.role == "learner" and (lag := self._log.lag(node)) is not None
+        }
+        return self._catch_up.observe(lags, self._last_index(), self._reactor.seconds())
 
     async def _make(self, change: MembershipStep) -> Any:
         match change:
