@@ -132,6 +132,7 @@ class LocalMember:
             on_cluster=self._record_cluster,
             on_founded=self._forget_founding,
             may_cluster_exist=lambda: has_local_cluster() or bool(self.founding_obstacle()),
+            last_index=lambda: self.replica.journal.last_index,
         )
         self.replica.followers.append(self.members.ticker)
         self._sender, self._receiver = self._transfers(snapshot_rate_octets_s)
@@ -237,6 +238,11 @@ class LocalMember:
         if self._found_or_join is None or self.log.is_formed():
             return ""
         return self._found_or_join.obstacle(self.missing_voters())
+
+    def snapshot_progress(self) -> str:
+        """Return a phrase that describes the snapshot transfer to this node; '' if none runs."""
+        progress = self._receiver.progress
+        return "" if progress is None else progress.describe()
 
     def missing_voters(self) -> dict[str, str]:
         """Return the voters that are not connected, and their raft addresses."""
