@@ -37,6 +37,7 @@ from dns_node.service.jobs import Jobs
 from dns_node.service.status import (
     MemberStatus,
     NodeStatus,
+    describe_copying,
     describe_lag,
     describe_store,
     find_members,
@@ -205,7 +206,7 @@ class NodeApi:
             __version__,
             replica,
             int(time.monotonic() - self._began_s),
-            tuple(self.alarms.texts() or self._transient_warnings(replica)),
+            tuple(self._warnings(replica)),
             store,
             store_problem,
             kept_out=self._member.kept_out(),
@@ -241,6 +242,14 @@ class NodeApi:
     def counters(self) -> dict[str, int]:
         """Return the counters of all workers together (`dns_node.diagnostics.metrics`)."""
         return self._workers.totals()
+
+    def _warnings(self, replica: ReplicaStatus) -> list[str]:
+        """Return the alarms or else the transient warnings, and the progress of a snapshot."""
+        warnings = self.alarms.texts() or self._transient_warnings(replica)
+        progress = self._member.snapshot_progress()
+        if progress and describe_copying(progress) not in warnings:
+            warnings.append(describe_copying(progress))
+        return warnings
 
     def _transient_warnings(self, replica: ReplicaStatus) -> list[str]:
         """Return status messages for transient conditions that are not alarms, such as catching

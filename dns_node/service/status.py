@@ -178,6 +178,13 @@ def describe_lag(lag: int) -> str:
     )
 
 
+def describe_copying(progress: str) -> str:
+    """Return the status message for a node that copies the store; *progress* describes its snapshot
+    transfer, and is '' if none is running."""
+    text = "Copying the records of the cluster"
+    return f"{text}: {progress}." if progress else f"{text}."
+
+
 def find_outdated(members: Iterable[MemberStatus]) -> list[str]:
     """Return the members whose workers may serve records that were replaced minutes ago: they are
     silent or far behind."""

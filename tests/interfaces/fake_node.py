@@ -181,11 +181,16 @@ class FakeMember:
         self.keys, self.leading = SimpleNamespace(keys={}), SimpleNamespace(move=self._move)
         self.serve_statistics = self.serve_questions = lambda *_: SimpleNamespace(ask=self._ask)
         self.kept_out = dict
+        self.progress = ""
 
     @property
     def machine(self) -> StoreMachine:
         """The store that the node has now."""
         return self._node.machine
+
+    def snapshot_progress(self):
+        """Return *progress*, which a test may set."""
+        return self.progress
 
     def is_mute(self, node: str) -> bool:
         """Return False: all members answer DNS."""

@@ -70,7 +70,7 @@ from dns_node.service.features import Features
 from dns_node.service.lifecycle import Hooks, NodeEvent
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import BackgroundTasks, Scheduler
-from dns_node.service.status import NodeStatus, ReportedFields, describe_lag
+from dns_node.service.status import NodeStatus, ReportedFields, describe_copying, describe_lag
 from dns_node.service.workers import Workers
 from dns_node.system import gc_pauses
 from dns_node.system.launch import EXIT_CONFIGURATION, read_start
@@ -245,10 +245,17 @@ class NodeProcess:
         if text and not self._startup.has_begun and not self._is_stopping:
             self._print(text, is_always=True)
             sd_notify.notify(f"READY=1\nSTATUS={text}")
+            reactor.callLater(WAITING_S, self._refresh_waiting_status)
             if not self._member.is_majority_connected():
                 if not self._api.is_answering():
                     self._print(next_steps.NO_ANSWERS_YET)
                 self._print_start_hint()
+
+    def _refresh_waiting_status(self) -> None:
+        """Keep the text of ``systemctl status`` current for as long as this node waits."""
+        if not self._startup.has_begun and not self._is_stopping:
+            sd_notify.notify(f"STATUS={self._waiting_status()}")
+            reactor.callLater(WAITING_S, self._refresh_waiting_status)
 
     def _print_start_hint(self) -> None:
         hint = next_steps.start_hint(self._launch, self._member.missing_voters())
@@ -265,11 +272,10 @@ class NodeProcess:
         if obstacle := member.founding_obstacle():
             return obstacle
         status = member.replica.status()
+        progress = member.snapshot_progress()
         if status.leader is not None:
-            is_late = status.revision and status.lag
-            return (
-                str(describe_lag(status.lag)) if is_late else "Copying the records of the cluster."
-            )
+            is_late = status.revision and status.lag and not progress
+            return str(describe_lag(status.lag)) if is_late else describe_copying(progress)
         missing = {} if member.is_majority_connected() else member.missing_voters()
         return waiting_text(str(node.raft_loc), missing, member.founding_file, node.data_dir)
 
