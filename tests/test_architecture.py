@@ -43,7 +43,8 @@ SHELLS = {
     "peer_faults proposer raft read_index recovery_journal replica sequencer staging write_ahead",
     "cluster/members": "any_address found_or_join founding_secret identity join join_options "
     "leader_exchange link_sockets local_member member_changes membership_driver new_cluster_keys "
-    "node_key peer_connection peer_dialers peer_links side_channel side_connections snapshot",
+    "node_key peer_connection peer_dialers peer_links side_channel side_connections snapshot "
+    "snapshot_progress tcp_info",
 }
 """Modules that face clocks, sockets, threads and disks, by folder."""
 
