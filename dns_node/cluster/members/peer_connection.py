@@ -107,6 +107,7 @@ class PeerConnection(TwistedProtocol):
         self.is_paused = False
         self.is_reading_paused = False
         self.received_octets = 0
+        """The number of octets that have arrived, including those of an incomplete frame."""
         self.drained: Event[[]] = Event()
         self._reader = FrameReader()
         self._queue: deque[bytes] = deque()
