@@ -380,6 +380,11 @@ class LmdbSnapshot:
         value = self._get(operation_id, self._tables.operations)
         return None if value is None else rows.parse_operation(value)
 
+    def find_operation_id(self, prefix: bytes) -> bytes | None:
+        """Return the first operation id with *prefix* that has a stored outcome, or None."""
+        found, _ = next(self.rows_of("operations", prefix), (b"", b""))
+        return found if found.startswith(prefix) else None
+
     def operations_recorded(self) -> int:
         """Return the total number of command outcomes ever stored, including expired ones."""
         cursor = self._cursor(self._tables.recorded)

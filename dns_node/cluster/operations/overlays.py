@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator
-from typing import Final, Self
+from typing import Final, Self, TypeVar
 
 from msgspec.structs import replace
 
@@ -31,6 +31,8 @@ OVERLAYS_SINCE: Final = 3
 
 _NOT_IN_VIEWS: Final = OF_SIGNER | {SOA, ALIAS}
 _BAD_VIEW: Final = "the name of the view is malformed"
+
+_Operation = TypeVar("_Operation", bound=LogOperation)
 
 
 class _OverlayOperation(LogOperation, frozen=True):
@@ -309,6 +311,15 @@ def uses_default_ttl(operation: LogOperation) -> bool:
     """Return whether *operation* adds records without a TTL, and so depends on a setting."""
     edit = operation.edit if isinstance(operation, InView) else operation
     return isinstance(edit, Add | Replace) and edit.ttl_s is None
+
+
+def with_default_ttl(operation: _Operation, ttl_s: int) -> _Operation:
+    """Return *operation* with *ttl_s* as its default TTL, if it uses one."""
+    if not uses_default_ttl(operation):
+        return operation
+    if isinstance(operation, InView):
+        return replace(operation, edit=replace(operation.edit, default_ttl_s=ttl_s))
+    return replace(operation, default_ttl_s=ttl_s)
 
 
 def find_filled_views(operations: Iterable[LogOperation]) -> Iterator[str]:

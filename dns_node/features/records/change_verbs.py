@@ -149,11 +149,9 @@ async def change_records(call: Call[object, Change]) -> Answer:
     ),
     writes=ADDING,
 )
-def add_record(
-    record: NewRecord, *, view: View = "", zone: Zone | None = None, default_ttl_s: int
-) -> Invocation:
+def add_record(record: NewRecord, *, view: View = "", zone: Zone | None = None) -> Invocation:
     new, rdata, warnings = read_whole_record(record, "ADD")
-    edit = Add.of(new.written_owner, new.rrtype, new.ttl_s, (rdata,), default_ttl_s)
+    edit = Add.of(new.written_owner, new.rrtype, new.ttl_s, (rdata,))
     return _change_record("ADD", edit.in_zone(zone), view, new, warnings)
 
 
@@ -177,11 +175,9 @@ def remove_records(record: OldRecord, *, view: View = "", zone: Zone | None = No
     example="REPLACE: www.example.com A 192.0.2.2",
     writes=ADDING,
 )
-def replace_record(
-    record: NewRecord, *, view: View = "", zone: Zone | None = None, default_ttl_s: int
-) -> Invocation:
+def replace_record(record: NewRecord, *, view: View = "", zone: Zone | None = None) -> Invocation:
     new, rdata, warnings = read_whole_record(record, "REPLACE")
-    edit = Replace.of(new.written_owner, new.rrtype, new.ttl_s, (rdata,), default_ttl_s)
+    edit = Replace.of(new.written_owner, new.rrtype, new.ttl_s, (rdata,))
     return _change_record("REPLACE", edit.in_zone(zone), view, new, warnings)
 
 

@@ -18,7 +18,7 @@ from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.cname_hints import with_cname_hints
 from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.errors import ActionError, from_answer
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import changed, make, options_of
 from dns_node.service.changes.request import Edits
@@ -29,13 +29,13 @@ from dns_node.wire.rrset import WireName
 ChangeOptions = messages.ChangeOptions
 
 
-@action("POST /v1/changes", Changed, right=Access.BY_CHANGE, body=messages.Change, may_lag=True)
+@action(
+    "POST /v1/changes", Changed, right=Access.BY_CHANGE, body=messages.Change, is_optimistic=True
+)
 async def change(call: Call[object, messages.Change]) -> Changed:
     """Apply several edits, in any number of zones, as one atomic change."""
     body = call.body
-    if body.preconditions or any(map(_lacks_ttl, body.changes)):
-        await _catch_up(call)
-    reader = EditReader(call.api.settings.default_ttl_s)
+    reader = EditReader(call.default_ttl_s())
     operations = await reader.operations(body.changes)
     if not reader.disabled:
         edits = Edits(operations, _read_conditions(call, reader))
@@ -43,12 +43,12 @@ async def change(call: Call[object, messages.Change]) -> Changed:
     store = call.api.store
 
     async def plan() -> Edits:
-        _check_planned(
-            call, store.shared_snapshot(), (operations[index] for index in reader.disabled)
-        )
+        replacements = (operations[index] for index in reader.disabled)
+        _check_planned(call, call.watch(store.shared_snapshot()), replacements)
         conditions = _read_conditions(call, reader)
         edits = await store.plan(
-            call.actor.name, lambda snapshot: plan_disabling(snapshot, operations, reader.disabled)
+            call.actor.name,
+            lambda snapshot: plan_disabling(call.watch(snapshot), operations, reader.disabled),
         )
         return Edits(edits.operations, tuple(dict.fromkeys((*conditions, *edits.preconditions))))
 
@@ -91,24 +91,13 @@ def _read_conditions(
 
     try:
         with call.api.store.snapshot() as snapshot:
-            return reader.conditions(snapshot, call.api.settings, wanted, check)
+            return reader.conditions(call.watch(snapshot), call.api.settings, wanted, check)
     except ActionError as error:
         if error.code is not Code.CONFLICT or all(are_readable):
             raise
         detail = "The precondition does not hold."
         unmet = (structs.replace(each, detail=detail) for each in error.problems)
         raise ActionError(Code.CONFLICT, *unmet) from None
-
-
-def _lacks_ttl(edit: messages.Edit) -> bool:
-    return isinstance(edit, messages.Add | messages.Replace) and edit.ttl is None
-
-
-async def _catch_up(call: Call) -> None:
-    """Wait until this node's store and settings have caught up with the leader. Raises ActionError
-    if that fails."""
-    if refusal := await call.api.store.refuse_if_behind():
-        raise from_answer(refusal)
 
 
 def _check_known(call: Call, apex: WireName | None, owner: WireName, rrtype: int) -> None:
@@ -126,21 +115,19 @@ def _check_known(call: Call, apex: WireName | None, owner: WireName, rrtype: int
     query=messages.ViewOptions,
     body=messages.Records,
     may_create=True,
-    may_lag=True,
+    is_optimistic=True,
 )
 async def put_records(call: Call[messages.ViewOptions, messages.Records]) -> Changed:
     """Replace all records of one type at a name with the records in the request."""
     records = call.body
     name, rrtype = call.path["name"], call.path["type"]
     edit = messages.Replace(name, rrtype, records.records, records.ttl, view=call.query.view)
-    if call.is_new_only or _lacks_ttl(edit):
-        await _catch_up(call)
-    reader = EditReader(call.api.settings.default_ttl_s)
+    reader = EditReader(call.default_ttl_s())
     operations = (reader.operation(edit),)
     if not call.is_new_only:
         return _with_notes(await make(call, Edits(operations), call.query), reader)
     where = call.name("name"), call.rrtype(), call.query.view
-    absent = absence_of(call.api.store.shared_snapshot(), *where)
+    absent = absence_of(call.watch(call.api.store.shared_snapshot()), *where)
     with only_new(call, f"The record set {name} {rrtype}", *absent) as conditions:
         return _with_notes(await make(call, Edits(operations, conditions), call.query), reader)
 
@@ -150,7 +137,7 @@ async def put_records(call: Call[messages.ViewOptions, messages.Records]) -> Cha
     Changed,
     right=Access.BY_CHANGE,
     query=messages.ViewOptions,
-    may_lag=True,
+    is_optimistic=True,
 )
 async def delete_records(call: Call[messages.ViewOptions]) -> Changed:
     """Remove all records of one type at a name; with `view`, only that view's own records."""

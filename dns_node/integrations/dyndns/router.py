@@ -19,6 +19,7 @@ from dns_node.features.accounts.logins import Logins
 from dns_node.integrations.dyndns.parameters import Address, DynDnsError, Parameters
 from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router
 from dns_node.service.actions.endpoint import Call, Endpoint
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.retries import change_with_retries
 from dns_node.service.changes.answer import Refused, Unknown
 from dns_node.service.changes.request import Edits, Options
@@ -39,7 +40,9 @@ class DynDnsRouter:
     """Answers dyndns2 requests on the node of *api*. Only a token authenticates a client."""
 
     def __init__(self, api: NodeApi, logins: Logins):
-        endpoint = Endpoint("POST", "/nic/update", update_hosts, None, Parameters)
+        endpoint = Endpoint(
+            "POST", "/nic/update", update_hosts, None, Parameters, is_optimistic=True
+        )
         self._api, self._router = api, Router(api, logins, (endpoint,), INTERFACE)
 
     async def answer(self, request: HttpRequest) -> HttpReply:
@@ -80,13 +83,13 @@ async def update_hosts(call: Call[Parameters]) -> HttpReply:
         call.query.check_options()
         addresses = call.query.addresses(_client_address(call))
     except DynDnsError as error:
-        return _reply(200, _log_failure(call, error))
+        return _reply(200, await _log_failure(call, error))
     for host in hosts:
         try:
             # Without a leader, each further name would wait for the same timeout.
             lines.append(TRY_LATER if TRY_LATER in lines else await _update(call, host, addresses))
         except DynDnsError as error:
-            lines.append(_log_failure(call, error))
+            lines.append(await _log_failure(call, error))
     return _reply(200, *lines)
 
 
@@ -101,7 +104,7 @@ async def _update(call: Call, host: str, addresses: Sequence[Address]) -> str:
     """Give *host* the *addresses*, and return its line of the reply. Raises DynDnsError."""
     owner, store = _parse_host(host), call.api.store
     with store.snapshot() as snapshot:
-        zone = snapshot.enclosing_zone(owner)
+        zone = call.watch(snapshot).enclosing_zone(owner)
     if zone is None:
         raise DynDnsError("nohost", f"There is no zone for {host}.")
     operations = tuple(
@@ -126,8 +129,12 @@ def _parse_host(host: str) -> WireName:
     raise DynDnsError("notfqdn", f"{host[:80]} is not a fully qualified host name.")
 
 
-def _log_failure(call: Call, error: DynDnsError) -> str:
-    """Log *error*, and return its reply code."""
+async def _log_failure(call: Call, error: DynDnsError) -> str:
+    """Log *error*, and return its reply code. Raises ActionError or StoreError if no leader has
+    answered during the request."""
+    if error.code == TRY_LATER and call.actor.open_reads:
+        raise ActionError.of(Code.UNAVAILABLE, str(error))
+    await call.api.store.verify_reads(call.actor)
     call.api.refusals.note(INTERFACE, call.actor.name, call.actor.address, str(error))
     return error.code
 

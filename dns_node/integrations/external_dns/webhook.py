@@ -135,16 +135,17 @@ async def change_records(call: Call[object, ChangesJson]) -> HttpReply:
         for each in filter(None, wanted):
             await slices.rest()
             owner = each[0].owner
-            if snapshot.enclosing_zone(owner) is None:
+            if call.watch(snapshot).enclosing_zone(owner) is None:
                 outside.append(owner)
             else:
                 names.append(each)
+    for batch in _batches(names):
+        faults += await _make(call, batch)
     if outside:
+        await call.api.store.verify_reads(call.actor)  # In case there was nothing to submit.
         # For example the TXT ownership record for a zone apex, if its prefix has no dot.
         text = ", ".join(plain(owner) for owner in outside[:LOGGED_MAX])
         _log.warning("skipping names outside all zones: %s", printable(text[:LOGGED_MAX]))
-    for batch in _batches(names):
-        faults += await _make(call, batch)
     if faults:
         raise ActionError(Code.INTERNAL, *map(ProblemItem, faults), title="Some names were refused")
     return HttpReply(204, b"", "")
@@ -233,7 +234,9 @@ ENDPOINTS: Final = (
     Endpoint("GET", _PATH, negotiate, None, is_search=True),
     Endpoint("GET", f"{_PATH}/", negotiate, None, is_search=True),
     Endpoint("GET", f"{_PATH}/records", list_records, None, is_search=True),
-    Endpoint("POST", f"{_PATH}/records", change_records, None, body=ChangesJson),
+    Endpoint(
+        "POST", f"{_PATH}/records", change_records, None, body=ChangesJson, is_optimistic=True
+    ),
     Endpoint(
         "POST",
         f"{_PATH}/adjustendpoints",

@@ -169,13 +169,13 @@ async def make_planned(
     plan: Callable[[LmdbReader], Edits | Awaitable[Edits]],
     *others: Resource,
 ) -> Done:
-    """Lock *resource* and *others*, compute the edits by calling *plan* on a snapshot, and commit
-    them like `make`. Raises ActionError on failure."""
+    """Compute the edits by calling *plan* on a snapshot, and commit them like `make`. *resource*
+    and *others* are locked if needed. Raises ActionError on failure."""
     store = call.api.store
 
     async def planning() -> Edits | Done:
         with store.snapshot() as snapshot:
-            found = plan(snapshot)
+            found = plan(call.watch(snapshot))
             edits = found if isinstance(found, Edits) else await found
             return edits if edits.operations else Done(snapshot.revision(), has_changed=False)
 

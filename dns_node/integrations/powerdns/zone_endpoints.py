@@ -2,6 +2,7 @@
 
 import dataclasses
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from functools import partial
 from itertools import islice
 from tempfile import SpooledTemporaryFile
@@ -19,6 +20,7 @@ from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.record_notes import write
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Secondary, is_secondary, owner_of
 from dns_node.dns.zone.record_line import rrset_lines
@@ -79,6 +81,7 @@ from dns_node.interfaces.http.router import JSON, HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.changes.answer import Done
 from dns_node.service.changes.compose import serial_floor, zone_template
 from dns_node.service.changes.name_servers import choose_name_servers, is_local
 from dns_node.service.changes.request import Actor, Edits, Options
@@ -223,7 +226,7 @@ async def export_zone(call: Call) -> HttpReply:
 async def change_records(call: Call) -> HttpReply:
     """Change records of a zone atomically."""
     with call.api.store.snapshot() as snapshot:
-        apex, header, view_name = find_variant(call, snapshot)
+        apex, header, view_name = find_variant(call, call.watch(snapshot))
     rrsets = call.body.get("rrsets") if isinstance(call.body, dict) else None
     if not isinstance(rrsets, list):
         raise ActionError.of(Code.INVALID, "No rrsets given in update request")
@@ -249,9 +252,23 @@ async def change_records(call: Call) -> HttpReply:
     if not edits:
         return replies.NO_CONTENT
     done = await make_planned(call, Resource.zone(apex), plan)
-    serials = header.serial, dict(done.zones).get(apex, header.serial)
+    serials = _serials_around(call, done, apex) or (header.serial, header.serial)
     names = "X-PDNS-Old-Serial", "X-PDNS-New-Serial"
     return HttpReply(204, b"", "", tuple(zip(names, map(str, serials), strict=True)))
+
+
+def _serials_around(call: Call, done: Done, apex: WireName) -> tuple[int, int] | None:
+    """Return the serials of the zone at *apex* before and after the change *done*, or None if the
+    store no longer has them. The serial that the request has read may be outdated."""
+    with suppress(StoreError):  # The change is already applied.
+        snapshot = call.api.store.shared_snapshot()
+        row = snapshot.history(done.revision) if done.has_changed else None
+        for zone in row.zones if row else ():
+            if zone.apex == apex:
+                return zone.serial_before, zone.serial_after
+        if header := snapshot.zone(apex):
+            return header.serial, header.serial
+    return None
 
 
 async def create_zone(files: ManagedFiles, call: Call[ZoneQuery]) -> HttpReply:
@@ -466,7 +483,7 @@ def endpoints(files: ManagedFiles, features: Features) -> tuple[Endpoint, ...]:
         Endpoint("POST", replies.ZONES, partial(create_zone, files), None, ZoneQuery, Any),
         Endpoint("GET", _ZONE, show_zone, None, ZoneQuery, is_search=True),
         Endpoint("GET", f"{_ZONE}/export", export_zone, None, ZoneQuery, is_search=True),
-        Endpoint("PATCH", _ZONE, change_records, None, ZoneQuery, Any),
+        Endpoint("PATCH", _ZONE, change_records, None, ZoneQuery, Any, is_optimistic=True),
         Endpoint("PUT", _ZONE, change_zone, None, ZoneQuery, Any),
         Endpoint("DELETE", _ZONE, delete_zone, None, ZoneQuery),
     )

@@ -12,7 +12,7 @@ from typing import Any
 from msgspec import structs
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.overlays import InView, uses_default_ttl
+from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import LARGE_TEXT_MAX
@@ -46,7 +46,7 @@ from dns_node.service.actions.replies import (
     refused,
     reply_to,
 )
-from dns_node.service.actions.results import Change, options_of, submit
+from dns_node.service.actions.results import Change, options_of, submit_typed
 from dns_node.service.actions.verb import Invocation
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.request import Edits, Undo
@@ -223,14 +223,6 @@ class Session:
                 f"The transaction that began in line {self.talk.failed_line} has failed, so the "
                 "changes after it are not run outside of a transaction."
             )
-        body = request.invocation.body
-        if isinstance(body, Change) and uses_default_ttl(body.edit):
-            default_ttl_s = self.talk.api.settings.default_ttl_s
-            refusal = await self.talk.api.store.refuse_if_behind()
-            if refusal is not None and request.options.operation is None:
-                raise StoreError(" ".join(refusal.reasons))
-            if self.talk.api.settings.default_ttl_s != default_ttl_s:
-                request = self._parse(line, arguments) or request
         last_change = self.talk.undo_stack.last
         reply = await self._run(request)
         if self.talk.is_silent:
@@ -324,7 +316,7 @@ class Session:
         if len(" ".join((line, *arguments)).encode(errors="replace")) > octets_max:
             most = f"at most {octets_max} octets are allowed."
             raise bad_line(f"line {self.talk.lines} is too long; {most}")
-        return self.table.parse(line, self.talk.api.settings.default_ttl_s, arguments)
+        return self.table.parse(line, arguments)
 
     async def _run(self, request: Request) -> VerbReply:
         verb, interface = request.verb, self.talk.interface or self.talk.actor.interface
@@ -484,7 +476,7 @@ async def _return_body(call: Call) -> object:
 
 
 async def _submit(call: Call[object, Edits]) -> Answer:
-    return await submit(call, call.body)
+    return await submit_typed(call, call.body.operations)
 
 
 async def _render(result: Any, request: Request, call: Call) -> VerbReply:

@@ -15,6 +15,7 @@ BEGIN: Final = Verb(
     "or at COMMIT, and apply to the whole transaction.",
     rank=60,
     topic=Topic.HISTORY,
+    may_lag=True,
     interfaces=INTERACTIVE,
 )
 COMMIT: Final = Verb(

@@ -20,7 +20,7 @@ from dns_node.interfaces.console.other_habits import explain_habit, explain_noun
 from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.arguments import TYPE_NAMES
-from dns_node.service.actions.grammar import DEFAULT_TTL, Form
+from dns_node.service.actions.grammar import Form
 from dns_node.service.actions.options import DRY_RUN, bad_line, options_from
 from dns_node.service.actions.tokens import Word, quote, raw_text, shell_words, split_line
 from dns_node.service.actions.verb import Invocation, Verb
@@ -140,28 +140,25 @@ class VerbTable:
         words = _split(line)
         return self.find(words[0].raw) if words else None
 
-    def parse(
-        self, line: str, default_ttl_s: int = 3600, arguments: Sequence[str] = ()
-    ) -> Request | None:
+    def parse(self, line: str, arguments: Sequence[str] = ()) -> Request | None:
         """Parse one line; return None for a blank line or a ``#`` comment.
 
-        *default_ttl_s* applies to a new RRset that is added without a TTL. Raises InputError, with
-        a single problem, if the line is invalid. *arguments* are shell arguments that follow
-        *line*.
+        Raises InputError, with a single problem, if the line is invalid. *arguments* are shell
+        arguments that follow *line*.
         """
         words = _split(line, arguments)
         if not words:
             return None
         try:
-            return self._parse_words(words, default_ttl_s)
+            return self._parse_words(words)
         except InputError as raised:
             error = raised
         if arguments and (verb := self._lookup(words[0].raw)):
             with suppress(InputError):
                 older = [*_split(line), *reread_arguments(verb.name, arguments)]
-                return self._parse_words(older, default_ttl_s)
+                return self._parse_words(older)
         try:
-            request = self._parse_synonyms(words, default_ttl_s)
+            request = self._parse_synonyms(words)
         except InputError as raised:
             request = None
             error = raised
@@ -203,24 +200,24 @@ class VerbTable:
                 return request.reading
         return self._valid_guesses(words)
 
-    def _parse_words(self, words: Sequence[Word], default_ttl_s: int = 3600) -> Request:
+    def _parse_words(self, words: Sequence[Word]) -> Request:
         verb = self._lookup(words[0].raw)
         if verb is None:
             raise self._unknown_verb(words)
         if not verb.has_data and (why := describe_invalid_utf8(raw_text(words))):
             raise bad_line(f"{why}.", "Only TXT data may hold such octets.")
         try:
-            return self._match(verb, words[1:], default_ttl_s)
+            return self._match(verb, words[1:])
         except InputError as error:
             raise explain_habit(verb.name, words[1:]) or error from None
 
-    def _parse_synonyms(self, words: Sequence[Word], default_ttl_s: int = 3600) -> Request | None:
+    def _parse_synonyms(self, words: Sequence[Word]) -> Request | None:
         """Return the first valid reading of *words*, or None if they have no synonyms. If no
         reading is valid, raises the InputError of the first one."""
         errors = []
         for reading in synonyms.readings(words, self._keywords):
             try:
-                request = self._parse_words(reading.words, default_ttl_s)
+                request = self._parse_words(reading.words)
             except InputError as error:
                 errors.append(error)
                 continue
@@ -244,7 +241,7 @@ class VerbTable:
             return self._parse_synonyms(words) is not None
         return False
 
-    def _match(self, verb: Verb, words: Sequence[Word], default_ttl_s: int) -> Request:
+    def _match(self, verb: Verb, words: Sequence[Word]) -> Request:
         tried = attempts(self.forms[verb.name], words)
         best, only = tried[0], words[0].raw.lower() if len(words) == 1 else ""
         if best.options.wants_help or only == "?" or (only == "help" and best.values is None):
@@ -253,8 +250,7 @@ class VerbTable:
         if best.values is None or best.option_errors():
             raise usage_error(tried)
         form, change = best.form, best.options.change
-        context = {DEFAULT_TTL: default_ttl_s} if form.needs_default_ttl else {}
-        invocation = form.handler(**best.values, **context)
+        invocation = form.handler(**best.values)
         return Request(form, invocation, options_from(change), tuple(change))
 
     def bind(self, function: Callable[..., Any], features: Features) -> Callable[..., Any]:

@@ -51,10 +51,8 @@ def find_operation(snapshot: LmdbReader, account: str, key: str, digest: bytes) 
     by_key = sha256(f"{account}\0{key}".encode(errors="replace")).digest()[:_KEY_OCTETS]
     start = _NEVER_OLD + by_key
     operation = (start + digest)[:OPERATION_ID_OCTETS]
-    for known, _ in snapshot.rows_of("operations", start):
-        if known.startswith(start) and known != operation:
-            raise ActionError.of(Code.INVALID, "This Idempotency-Key was used for another request.")
-        break
+    if snapshot.find_operation_id(start) not in (None, operation):
+        raise ActionError.of(Code.INVALID, "This Idempotency-Key was used for another request.")
     return operation
 
 

@@ -2,6 +2,7 @@
 
 import base64
 import binascii
+import dataclasses
 import functools
 import os
 from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
@@ -46,6 +47,7 @@ from dns_node.service.actions.retries import retrying
 from dns_node.service.alarms import REMOVAL
 from dns_node.service.changes.answer import Refused, answer_to
 from dns_node.service.changes.operation_ids import resolve_id
+from dns_node.service.changes.read_set import ReadSet, run_optimistically
 from dns_node.service.changes.request import Actor
 from dns_node.service.features import Features
 from dns_node.service.node import NodeApi
@@ -54,6 +56,8 @@ from dns_node.store.reader import LmdbReader
 JSON = "application/json"
 REFUSED = (Code.UNAUTHENTICATED, Code.FORBIDDEN, Code.RATE_LIMITED)
 """The status codes for failed authentication or missing permissions."""
+OPTIMISTIC_OCTETS_MAX = 64 * 1024
+"""A request with a larger body catches up first, because running it twice would take too long."""
 _encoder = msgspec.json.Encoder()
 
 
@@ -109,8 +113,19 @@ class Router:
         try:
             path, _, query = request.target.partition("?")
             endpoint, parts = _find(self._endpoints, request.method, path)
-            behind = await self._catch_up(endpoint, request)
-            reply = _reply_with(await self._run(request, endpoint, parts, query, behind))
+
+            async def catch_up() -> None:
+                nonlocal behind
+                behind = await self._catch_up(endpoint, request)
+
+            async def run(read_set: ReadSet | None) -> Any:
+                return await self._run(request, endpoint, parts, query, behind, read_set)
+
+            if endpoint.is_optimistic and len(request.body) <= OPTIMISTIC_OCTETS_MAX:
+                reply = _reply_with(await run_optimistically(run, catch_up))
+            else:
+                await catch_up()
+                reply = _reply_with(await run(None))
         except Exception as error:
             reply = self._refuse(request, error)
         return replace(reply, headers=(*reply.headers, (STALE_HEADER, "true"))) if behind else reply
@@ -166,7 +181,7 @@ class Router:
 
     async def _run(
         self, request: HttpRequest, endpoint: Endpoint, parts: dict[str, str], query: str,
-        behind: Refused | bool,
+        behind: Refused | bool, read_set: ReadSet | None,
     ) -> Any:  # fmt: skip
         operation, session = None, ""
         if endpoint.is_open:
@@ -177,7 +192,12 @@ class Router:
                 check_host(request.headers.get("host", ""))
             refuse_other_sites(request.method, request.headers)
         else:
-            actor, session = self._authenticate(self._api.store.shared_snapshot(), request)
+            snapshot = self._api.store.shared_snapshot()
+            if read_set is None:
+                actor, session = self._authenticate(snapshot, request)
+            else:
+                actor, session = self._authenticate(read_set.watch(snapshot), request)
+                actor = dataclasses.replace(actor, read_set=read_set)
             key = request.headers.get("idempotency-key")
             if key and request.method != "GET":
                 operation, again = await self._find_earlier(endpoint, actor, key, request)
@@ -219,7 +239,8 @@ class Router:
             endpoint, request.method, request.target, request.body, request.file
         )
         with self._api.store.snapshot() as snapshot:
-            operation = idempotency.find_operation(snapshot, actor.name, key, digest)
+            watched = snapshot if actor.read_set is None else actor.read_set.watch(snapshot)
+            operation = idempotency.find_operation(watched, actor.name, key, digest)
             outcome = resolve_id(snapshot, operation)
         if isinstance(outcome, bytes):
             return operation, None

@@ -52,6 +52,7 @@ class RouteOptions(TypedDict, total=False):
     is_long: bool
     may_create: bool
     may_lag: bool
+    is_optimistic: bool
 
 
 @dataclass(frozen=True, slots=True)

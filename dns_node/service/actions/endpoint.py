@@ -8,6 +8,7 @@ from typing import Any, Generic
 import msgspec
 from typing_extensions import TypeVar
 
+from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
 from dns_node.service.access.read_filter import ReadFilter
@@ -17,6 +18,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.request import Actor, Options
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
+from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import WireName
@@ -96,6 +98,16 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
         """Whether the request has `If-None-Match: *` (see `creation.only_new`)."""
         return self.headers.get("if-none-match", "").strip() == "*"
 
+    def watch(self, snapshot: LmdbReader) -> LmdbReader:
+        """Return *snapshot*, recording its reads if the request started without catching up."""
+        read_set = self.actor.read_set
+        return snapshot if read_set is None else read_set.watch(snapshot)
+
+    def default_ttl_s(self) -> int:
+        """Return the TTL for new records that have none, as a recorded read (`watch`)."""
+        stored = self.watch(self.api.store.shared_snapshot()).setting("default_ttl_s")
+        return int(effective_value(self.api.settings, "default_ttl_s", stored))
+
     def origin(self) -> str:
         """Return a label that identifies the client: its address or, for a client on this machine,
         its OS user id. Local users can choose any source address, so an address would not identify
@@ -156,6 +168,9 @@ class Endpoint:
     - *may_create*: the endpoint supports `If-None-Match: *` for create-only requests.
     - *may_lag*: the request does not wait for the store to catch up, because it only describes this
       node or leaves all decisions that depend on the store to the write path.
+    - *is_optimistic*: the request first runs without catching up, and again if it has read outdated
+      data (`read_set.run_optimistically`). Until its first change is decided, it must read the
+      store only through `Call.watch`, and have no side effects.
     """
 
     method: str
@@ -172,6 +187,7 @@ class Endpoint:
     is_long: bool = False
     may_create: bool = False
     may_lag: bool = False
+    is_optimistic: bool = False
     parts: tuple[str, ...] = field(init=False)
     """The path, split at its slashes."""
     _rest: tuple[tuple[int, str], ...] = field(init=False)

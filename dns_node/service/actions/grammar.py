@@ -16,8 +16,7 @@ In a pattern:
 
 Keyword-only parameters are options, which may stand anywhere: ``view=NAME`` or ``--view NAME``.
 A ``bool`` is a flag, a ``Sequence`` may be repeated, and an option without a default is required.
-Underscores become hyphens, and a final one is dropped. ``default_ttl_s`` is not an option; it
-receives the node's default TTL.
+Underscores become hyphens, and a final one is dropped.
 """
 
 import inspect
@@ -26,7 +25,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from types import NoneType
-from typing import Annotated, Any, Final, Literal, TypeVar, get_args, get_origin
+from typing import Annotated, Any, Literal, TypeVar, get_args, get_origin
 
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.tokens import Word
@@ -35,7 +34,6 @@ from dns_node.service.features import declare
 from dns_node.service.node import NodeApi
 from dns_node.store.rows import StoreSnapshot
 
-DEFAULT_TTL: Final = "default_ttl_s"
 Handler = TypeVar("Handler", bound=Callable[..., Invocation])
 
 
@@ -178,13 +176,8 @@ class Form:
         return {
             name: _option(parameter)
             for name, parameter in self.parameters.items()
-            if parameter.kind is parameter.KEYWORD_ONLY and parameter.name != DEFAULT_TTL
+            if parameter.kind is parameter.KEYWORD_ONLY
         }
-
-    @cached_property
-    def needs_default_ttl(self) -> bool:
-        """Whether the handler has the parameter ``default_ttl_s``."""
-        return _word_of(DEFAULT_TTL) in self.parameters
 
     @property
     def usage(self) -> str:

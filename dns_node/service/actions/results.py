@@ -1,14 +1,15 @@
 """Converts action results to JSON documents, and submits changes on behalf of actions."""
 
 import abc
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import lru_cache
 from typing import Any
 
 import msgspec
-from msgspec import UNSET
+from msgspec import UNSET, structs
 
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.overlays import uses_default_ttl, with_default_ttl
 from dns_node.service.actions import messages
 from dns_node.service.actions.cname_hints import with_cname_hints
 from dns_node.service.actions.endpoint import Call
@@ -17,6 +18,7 @@ from dns_node.service.actions.messages import Changed, ChangeOptions, ZoneSerial
 from dns_node.service.actions.replies import describe_replaced, remarks_on
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.extent import Extent
+from dns_node.service.changes.read_set import ReadSet, run_optimistically
 from dns_node.service.changes.request import Edits, Options, Request
 from dns_node.wire.names import name_text
 
@@ -59,7 +61,21 @@ async def submit(call: Call, request: Request) -> Answer:
 
 async def submit_change(call: Call[object, Change]) -> Answer:
     """Submit the single edit in the body of *call* to the write path, and return the result."""
-    return await submit(call, Edits((call.body.edit,)))
+    return await submit_typed(call, (call.body.edit,))
+
+
+async def submit_typed(call: Call, operations: tuple[Operation, ...]) -> Answer:
+    """Like `submit`, for *operations* from console lines: records without a TTL get the default
+    that is in force when the change is decided."""
+    if not any(map(uses_default_ttl, operations)):
+        return await submit(call, Edits(operations))
+
+    async def run(read_set: ReadSet) -> Answer:
+        watched = structs.replace(call, actor=replace(call.actor, read_set=read_set))
+        ttl_s = watched.default_ttl_s()
+        return await submit(watched, Edits(tuple(with_default_ttl(o, ttl_s) for o in operations)))
+
+    return await run_optimistically(run, call.api.store.catch_up)
 
 
 async def make(call: Call, request: Request, wanted: ChangeOptions) -> Changed:

@@ -11,6 +11,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import OverrideHint, Refused, problem_of
 from dns_node.service.changes.mass_removal import Loss
+from dns_node.service.changes.read_set import Read
 from dns_node.service.changes.request import Actor, Edits, Options, Update
 from dns_node.service.changes.resources import Resource
 
@@ -33,6 +34,14 @@ class _Edits(msgspec.Struct, frozen=True, array_like=True, tag="edits"):
     has_serial: bool
 
 
+class _Optimistic(msgspec.Struct, frozen=True, array_like=True, tag="optimistic"):
+    """*edits* that are valid only if all *reads* are current. An older leader would ignore a new
+    field, but it hands a request with an unknown tag back."""
+
+    edits: _Edits
+    reads: tuple[Read, ...]
+
+
 class _Actor(msgspec.Struct, frozen=True, array_like=True):
     interface: str
     name: str
@@ -49,7 +58,7 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
 
     operation_id: bytes
     sender: _Actor
-    body: _Edits | Update
+    body: _Edits | _Optimistic | Update
     options: Options
 
     @classmethod
@@ -70,7 +79,14 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
             request.operations, request.preconditions, request.reason, request.loss,
             request.has_serial,
         )  # fmt: skip
+        if read_set := actor.open_reads:
+            return cls(operation_id, sender, _Optimistic(body, tuple(read_set.reads)), options)
         return cls(operation_id, sender, body, options)
+
+    @property
+    def reads(self) -> tuple[Read, ...]:
+        """What the sender has read from its store to make this request."""
+        return self.body.reads if isinstance(self.body, _Optimistic) else ()
 
     def to_actor(self) -> Actor:
         """Return the actor who made the request."""
@@ -85,6 +101,8 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
         """Return the submitted request."""
         if isinstance(body := self.body, Update):
             return body
+        if isinstance(body, _Optimistic):
+            body = body.edits
         return Edits(
             body.operations, body.preconditions, body.reason, body.loss, has_serial=body.has_serial
         )
@@ -153,7 +171,13 @@ def _from_text(problem: Problem, code: Code) -> Problem:
 
 class Delegated(msgspec.Struct, frozen=True, array_like=True, tag="delegated"):
     """The leader's reply that the calling node must validate and propose the change itself, because
-    the change is slow to prepare or depends on that node's local state."""
+    the change is slow to prepare, depends on that node's local state, or is based on outdated
+    reads.
+
+    *is_in_order*: the leader has said so after all earlier changes, so the node has now caught up.
+    """
+
+    is_in_order: bool = False
 
 
 Decision = Applied | Denied | Unknown | Delegated

@@ -31,6 +31,7 @@ from dns_node.service.changes.leader_messages import Decision, Delegated, Denied
 from dns_node.service.changes.lock_table import LockTable
 from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
 from dns_node.service.changes.preparation import ChangeContext, is_quick, is_small, prepare
+from dns_node.service.changes.read_set import are_current
 from dns_node.service.changes.request import Update
 from dns_node.service.changes.resources import Resource, find_resources
 from dns_node.service.changes.update_message import resolve_update
@@ -105,7 +106,7 @@ class LeaderService:
                 if not await self._locks.acquire(key, actor, found.resources, is_shared=True):
                     return Denied.of(messages.LOCKED)
         except TooLargeError:
-            return Delegated()
+            return Delegated(is_in_order=True)
         except InputError as error:
             return Denied.of(Refused(Code.CONFLICT, error.problems))
         except BadSignatureError as error:
@@ -124,6 +125,8 @@ class LeaderService:
             found = resolve_id(snapshot, submission.operation_id)
         if not isinstance(found, bytes):
             return found
+        if not are_current(snapshot, submission.reads):
+            return Delegated()
         edits = resolve_update(snapshot, request) if isinstance(request, Update) else request
         if isinstance(edits, Done | Refused):
             return edits
@@ -173,6 +176,8 @@ class LeaderService:
 
 
 def _to_decision(found: Outcome | Answer | Delegated, operation_id: bytes) -> Decision:
+    if isinstance(found, Delegated):
+        return Delegated(is_in_order=True)
     if isinstance(found, Rejected):
         found = answer_to(answer_of(found, operation_id))
     if isinstance(found, Done):

@@ -121,7 +121,8 @@ class LockedChanges:
         concurrent change interferes as a result, this change is prepared again.
 
         Raises BadSignatureError if a new signature does not verify, and StoreError if the store,
-        the leader or the lock is unavailable. Exceptions from the plan propagate.
+        the leader or the lock is unavailable. Raises OutdatedError if the actor's reads are
+        outdated. Exceptions from the plan propagate.
         """
         change, end_s = _Change(actor, source, options, operation_id), None
         while True:
@@ -149,7 +150,11 @@ class LockedChanges:
         await self._lock(change, locks, held)
         operation_id = self._resolve_id(change)
         if not isinstance(operation_id, bytes):
+            if read_set := change.actor.open_reads:
+                read_set.close()
             return answer_to(answer_of(operation_id, change.operation_id))
+        if read_set := change.actor.open_reads:
+            read_set.verify(store.shared_snapshot())
         revision = store.shared_snapshot().revision()
         request: Request | Answer = await source() if callable(source) else source
         if isinstance(request, Update):

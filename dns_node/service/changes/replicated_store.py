@@ -69,6 +69,7 @@ from dns_node.service.changes.locked_changes import LockedChanges, Plan
 from dns_node.service.changes.operation_ids import resolve_id
 from dns_node.service.changes.pending_upgrade import name_members, needed_schema_of
 from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext, is_small
+from dns_node.service.changes.read_set import OutdatedError
 from dns_node.service.changes.readable_answer import filter_answer
 from dns_node.service.changes.replaced import find_replaced
 from dns_node.service.changes.request import (
@@ -79,6 +80,7 @@ from dns_node.service.changes.request import (
     Options,
     Request,
     Undo,
+    Update,
 )
 from dns_node.service.changes.resources import Resource
 from dns_node.service.changes.unanswered import find_hiding, is_harmless, is_quick
@@ -260,6 +262,14 @@ class ReplicatedStore:
             return _not_made(error)
         return None
 
+    async def verify_reads(self, actor: Actor) -> None:
+        """Catch up, if *actor* has open reads, so that its request may act on them without the
+        leader. Raises OutdatedError if they are outdated, and StoreError without a leader."""
+        if read_set := actor.open_reads:
+            read_set.has_asked_leader = True
+            await self.catch_up()
+            read_set.verify(self.shared_snapshot())
+
     async def _require_cluster(self) -> None:
         if failure := self._replica.failure:  # The store can still be read, but it may be behind.
             raise StoreError(self._replica.status().obstacle or f"REPLICATION STOPPED: {failure}")
@@ -279,6 +289,8 @@ class ReplicatedStore:
         Returns once the change is applied on this node, or later if ``options.wait`` says so. A
         mass deletion is refused unless it is forced. An invalid request results in a refusal, never
         an exception. *note_progress* receives the progress of signing large zones.
+
+        Raises OutdatedError if *actor* has open reads that are outdated; see `run_optimistically`.
         """
         deciding = self._decide(actor, request, options)
         answer = await self._complete(actor, deciding, options, note_progress)
@@ -296,8 +308,12 @@ class ReplicatedStore:
     ) -> Answer:
         """Like `change`, for edits that depend on the store's contents. *plan* runs after this node
         has caught up, with *resources* locked. Exceptions from *plan* propagate, except StoreError,
-        which becomes a temporary refusal."""
-        deciding = self._decide_plan(actor, resources, plan, options)
+        which becomes a temporary refusal.
+
+        If *actor* has open reads, *plan* first runs at once and without a lock. It must then read
+        the store only through `ReadSet.watch`.
+        """
+        deciding = self._decide(actor, plan, options, resources)
         return self.readable(actor, await self._complete(actor, deciding, options, note_progress))
 
     def readable(self, actor: Actor, answer: Answer) -> Answer:
@@ -315,25 +331,48 @@ class ReplicatedStore:
             return self.shared_snapshot()
         return None
 
-    async def _decide_plan(
-        self, actor: Actor, resources: Collection[Resource], plan: Plan, options: Options
+    async def _decide(
+        self,
+        actor: Actor,
+        source: Request | Plan,
+        options: Options,
+        resources: Collection[Resource] = (),
     ) -> Answer | Edits:
+        read_set, operation_id = actor.read_set, options.operation
+        if read_set is not None:
+            read_set.has_asked_leader = True
+            operation_id, read_set.unused_id = operation_id or read_set.unused_id, None
         await self._require_cluster()
-        operation_id = options.operation or self.new_id()
-        return await self._locked.change(actor, plan, options, operation_id, resources)
-
-    async def _decide(self, actor: Actor, request: Request, options: Options) -> Answer | Edits:
-        await self._require_cluster()
-        operation_id, lost = options.operation or self.new_id(), None
+        operation_id = operation_id or self.new_id()
         try:
-            if (answer := await self._submit(actor, request, options, operation_id)) is not None:
+            return await self._submit_or_lock(actor, source, options, operation_id, resources)
+        except OutdatedError:
+            if read_set is not None:
+                read_set.unused_id = operation_id
+            raise
+
+    async def _submit_or_lock(
+        self,
+        actor: Actor,
+        source: Request | Plan,
+        options: Options,
+        operation_id: bytes,
+        resources: Collection[Resource],
+    ) -> Answer | Edits:
+        lost = None
+        try:
+            if callable(source):
+                answer = await self._submit_plan(actor, source, options, operation_id)
+            else:
+                answer = await self._submit_request(actor, source, options, operation_id)
+            if answer is not None:
                 return answer
         except OlderLeaderError as error:
             lost = error if error.may_have_effect else None
         except NotServedError as error:
             return self._give_up(error, operation_id)
         try:
-            found = await self._locked.change(actor, request, options, operation_id)
+            found = await self._locked.change(actor, source, options, operation_id, resources)
         except NotServedError as error:
             return self._give_up(lost or error, operation_id)
         is_undecided = isinstance(found, Refused) and found.is_temporary
@@ -349,27 +388,81 @@ class ReplicatedStore:
             return _not_made(error)
         return Unknown(operation_id, f"{error.why} {OUTCOME_UNKNOWN_HINT}")
 
-    async def _submit(
+    def _may_submit(self, request: Edits | Update, options: Options) -> bool:
+        """Return whether the leader should decide *request*. While this node's disk is nearly full,
+        only its own proposer knows which commands it still accepts."""
+        if self._replica.proposer.reserve:
+            return False
+        return isinstance(request, Update) or is_small(request, options)
+
+    async def _submit_request(
         self, actor: Actor, request: Request, options: Options, operation_id: bytes
     ) -> Answer | None:
         """Send *request* to the leader and return its answer, or return None if this node has to
-        prepare the change itself. This node also does so while its disk is nearly full, because
-        only its own proposer knows which commands it still accepts."""
-        if isinstance(request, Undo | BringBack) or self._replica.proposer.reserve:
+        prepare the change itself. Raises OutdatedError if the actor's reads are outdated."""
+        if isinstance(request, Undo | BringBack) or not self._may_submit(request, options):
             return None
-        if isinstance(request, Edits) and not is_small(request, options):
+        answer = await self._submit(actor, request, options, operation_id)
+        if isinstance(answer, Delegated) and (read_set := actor.open_reads):
+            read_set.verify(self.shared_snapshot())
+            if not answer.is_in_order:
+                # A leader of an older release can't verify reads, but decides the bare request.
+                answer = await self._submit(actor, request, options, operation_id)
+        return None if isinstance(answer, Delegated) else answer
+
+    async def _submit_plan(
+        self, actor: Actor, plan: Plan, options: Options, operation_id: bytes
+    ) -> Answer | None:
+        """Run *plan* without a lock, send its edits to the leader and return the answer. Return
+        None if the plan has to run under a lock."""
+        read_set = actor.open_reads
+        if read_set is None or options.is_dry_run:
             return None
-        match await self._leader.submit(Submission.of(operation_id, actor, request, options)):
-            case Denied() as denied:
-                return denied.to_refused()
-            case Unknown() as unknown:
-                return unknown
-            case Delegated():
+        with read_set.nested():
+            try:
+                edits = await plan()
+            except Exception:
+                return None  # If the current store causes the error too, the next run raises it.
+            if not isinstance(edits, Edits) or not self._may_submit(edits, options):
                 return None
+            answer = await self._submit(actor, edits, options, operation_id)
+        if isinstance(answer, Done):
+            return answer.with_notes(*edits.notes)
+        return None if isinstance(answer, Delegated) else answer
+
+    async def _submit(
+        self, actor: Actor, request: Edits | Update, options: Options, operation_id: bytes
+    ) -> Answer | Delegated:
+        """Send *request* to the leader with the actor's open reads, and return the decision. If
+        the leader hands a request with open reads back, this node has caught up."""
+        answer: Answer
+        match await self._leader.submit(Submission.of(operation_id, actor, request, options)):
+            case Delegated(is_in_order=False) as unread if actor.open_reads:
+                if (earlier := await self._find_outcome(operation_id)) is None:
+                    return unread
+                answer = earlier
+            case Denied() as denied:
+                answer = denied.to_refused()
+            case Unknown() | Delegated() as undecided:
+                return undecided
             case done:
                 operations = request.operations if isinstance(request, Edits) else ()
                 asked = Command(operation_id, 0, actor.interface, actor.name, operations)
-                return answer_to(done, self.find_consequences(asked, done, options))
+                answer = answer_to(done, self.find_consequences(asked, done, options))
+        is_temporary = isinstance(answer, Refused) and answer.is_temporary
+        if not is_temporary and (read_set := actor.open_reads):
+            read_set.close()
+        return answer
+
+    async def _find_outcome(self, operation_id: bytes) -> Answer | None:
+        """Catch up, and return the outcome of *operation_id* if it has one. An earlier leader may
+        have received the request too, so a failure to catch up leaves the outcome unknown."""
+        try:
+            await self.catch_up()
+        except NotServedError as error:
+            raise NotServedError(error.why, error.hint, may_have_effect=True) from None
+        found = resolve_id(self.shared_snapshot(), operation_id)
+        return None if isinstance(found, bytes) else answer_to(answer_of(found, operation_id))
 
     async def _complete(
         self,

@@ -13,6 +13,7 @@ from dns_node.diagnostics.messages import Message
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.rules import Need, Rule, known_rules, rules_for_principal
 from dns_node.service.changes.mass_removal import Loss
+from dns_node.service.changes.read_set import ReadSet
 from dns_node.service.signing.zone_keys import ZoneKeys
 from dns_node.store.rows import AccountRow
 from dns_node.wire.rrset import Node, WireName
@@ -40,6 +41,9 @@ class Actor:
     it at the time of the change apply. A denial restricts only the rules of its own account.
 
     *reader* is the actor who gets the reply, if a step of its change runs with more rights.
+
+    *read_set* holds what the request has read so far, if it started without catching up. The write
+    path verifies these reads before it decides a change of this actor.
     """
 
     interface: str
@@ -50,9 +54,15 @@ class Actor:
     proof: str = ""
     grantors: tuple[str, ...] = ()
     reader: "Actor | None" = None
+    read_set: ReadSet | None = field(default=None, compare=False)
 
     def __str__(self) -> str:
         return f"{self.name} ({self.interface})"
+
+    @property
+    def open_reads(self) -> ReadSet | None:
+        """The actor's `read_set`, if its reads have yet to be verified."""
+        return self.read_set if self.read_set is not None and self.read_set.is_open else None
 
     def may(self, need: Need, now_ms: int) -> bool:
         """Return whether the actor has the permission *need* at *now_ms*."""

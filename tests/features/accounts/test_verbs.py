@@ -123,5 +123,5 @@ def test_a_final_dot_makes_any_word_a_name(console, node, name):
 
 def test_each_shell_argument_with_spaces_is_a_rule(console):
     rules = ["allow transfer from 2001:db8::/32", "allow read"]
-    body = console.table.parse("ACCOUNT", 0, ["add", "ns2", "tsig", *rules]).invocation.body
+    body = console.table.parse("ACCOUNT", ["add", "ns2", "tsig", *rules]).invocation.body
     assert (body.rules, body.tsig) == (rules, "")
