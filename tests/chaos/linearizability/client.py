@@ -107,6 +107,12 @@ def texts_of(clause: Clause) -> list[str]:
     return [text_of(clause.key, value) for value in sorted(clause.values)]
 
 
+def names_ttl(edit: Clause) -> bool:
+    """Return whether the request for *edit* gives `TTL_S`. Other requests rely on the cluster's
+    default, which is the same, so that the leader has to verify what the node has read."""
+    return sum(edit.values) % 2 == 0
+
+
 def setting_json(clause: Clause) -> Any:
     return int(texts_of(clause)[0]) if clause.values else find_setting(clause.key.name).default
 

@@ -13,6 +13,7 @@ from tests.chaos.linearizability.client import (
     Client,
     NotSentError,
     is_closed,
+    names_ttl,
     setting_values,
     texts_of,
     values_of,
@@ -125,7 +126,7 @@ def _console_lines(edit: Clause) -> Iterator[str]:
     elif not texts:
         yield f"REMOVE: {key.name} A{_view_option(key)}"
     else:
-        ttl = "" if edit.verb is Verb.REMOVE else f" {TTL_S}"
+        ttl = f" {TTL_S}" if edit.verb is not Verb.REMOVE and names_ttl(edit) else ""
         for n, text in enumerate(texts):
             verb = Verb.ADD if n and edit.verb is Verb.REPLACE else edit.verb
             yield f"{verb.upper()}: {key.name}{ttl} A {text}{_view_option(key)}"

@@ -15,6 +15,7 @@ from tests.chaos.linearizability.client import (
     Client,
     NotSentError,
     is_closed,
+    names_ttl,
     setting_json,
     setting_values,
     texts_of,
@@ -155,7 +156,7 @@ class HttpClient(HttpsClient):
         is_replacement = len(change.edits) == 1 and edit.verb is Verb.REPLACE
         is_creation = bool(edit.values) and change.conditions == (Clause(Verb.IS, key, ABSENT),)
         if is_replacement and key.zone and (is_creation or not change.conditions):
-            path, body = _rrset_path(key), {"records": texts_of(edit), "ttl": TTL_S}
+            path, body = _rrset_path(key), {"records": texts_of(edit), **_ttl_json(edit)}
             if key.kind is Kind.POOL:
                 path = f"/v1/pools/{key.name}"
                 body = {"members": [{"address": each} for each in texts_of(edit)]}
@@ -184,8 +185,14 @@ def _edit_json(edit: Clause) -> dict[str, Any]:
         return {"do": "set-setting", "name": edit.key.name, "value": setting_json(edit)}
     if not edit.values:
         return {"do": "remove", **_rrset_json(edit.key)}
-    ttl = {} if edit.verb is Verb.REMOVE else {"ttl": TTL_S}
-    return {"do": edit.verb, **_rrset_json(edit.key), "records": texts_of(edit), **ttl}
+    found = {"do": edit.verb, **_rrset_json(edit.key), "records": texts_of(edit), **_ttl_json(edit)}
+    if edit.verb is Verb.REPLACE and len(edit.values) > 1:
+        found["disabled"] = []  # As the web page sends it; the node plans such a change.
+    return found
+
+
+def _ttl_json(edit: Clause) -> dict[str, int]:
+    return {"ttl": TTL_S} if edit.verb is not Verb.REMOVE and names_ttl(edit) else {}
 
 
 def _condition_json(condition: Clause) -> dict[str, Any]:

@@ -19,7 +19,7 @@ from tests.chaos.cleanup import FOLDER_PREFIX, Cleanup, sweep
 from tests.chaos.faults import FOR_LINEARIZABILITY
 from tests.chaos.faults import Kind as FaultKind
 from tests.chaos.linearizability.checker import build_checker, check
-from tests.chaos.linearizability.client import Target, values_of
+from tests.chaos.linearizability.client import TTL_S, Target, values_of
 from tests.chaos.linearizability.history import (
     Interface,
     Key,
@@ -139,6 +139,7 @@ class Run:
         self._command(
             f'SETTINGS views [{{"name": "{VIEW}", "networks": ["{network}"], "keys": ["{VIEW}"]}}]'
         )
+        self._command(f"SETTINGS default_ttl_s {TTL_S}")
         for zone in ZONES:
             # With a record of its own in the view, the zone has a variant in the PowerDNS API.
             self._command(f"ADD: fixed.{zone} 60 A 192.0.2.200")
