@@ -3,14 +3,20 @@
 import asyncio
 
 import pytest
+from twisted.internet.defer import Deferred
 
+from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.service.changes.leader_messages import CHANGE, LOCK
+from dns_node.service.changes.request import Edits
+from dns_node.service.changes.resources import Resource
+from dns_node.wire.names import parse_name
 from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once
-from tests.interfaces.fake_node import FakeNode, ask, session_at
+from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
 from tests.interfaces.follower import Follower
 from tests.interfaces.http.conftest import Client
 from tests.interfaces.programs import ZONES, Program, rrset
+from tests.service.test_leader_service import start
 
 ZONE, WWW, NEW = "example.com.", "www.example.com.", "new.example.com."
 OLD_IP, IP = "192.0.2.1", "192.0.2.9"
@@ -217,6 +223,19 @@ def test_a_change_whose_reply_is_lost_is_unknown_and_is_not_made_again(cluster):
     before, cluster.follower.losses = len(cluster.leader.replica.commands), 1
     assert cluster.send(*ADDITIONS["page"]).status == 504
     assert len(cluster.leader.replica.commands) == before + 1
+
+
+def test_a_change_that_is_outdated_by_the_holder_of_a_lock_runs_again(cluster):
+    planned, zone = Deferred(), Resource.zone(parse_name(ZONE))
+
+    async def plan():
+        return await planned
+
+    start(cluster.leader.store.change_as_planned(ME, [zone], plan))
+    replies = start(session_at(cluster.follower).handle(f"ADD: {NEW} A {IP}"))
+    assert not replies
+    planned.callback(Edits((PutSetting("default_ttl_s", "777"),)))
+    assert (replies[0].exit_status, cluster.served(NEW)) == (0, {IP: 777})
 
 
 def test_an_older_leader_decides_a_small_change_without_a_lock(cluster):

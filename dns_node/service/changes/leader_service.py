@@ -105,6 +105,9 @@ class LeaderService:
                     return _to_decision(found, submission.operation_id)
                 if not await self._locks.acquire(key, actor, found.resources, is_shared=True):
                     return Denied.of(messages.LOCKED)
+                if not are_current(self._snapshot(), submission.reads):
+                    # The request was in order once. Another round would delay the next lock holder.
+                    return Delegated(is_in_order=True)
         except TooLargeError:
             return Delegated(is_in_order=True)
         except InputError as error:
