@@ -357,7 +357,7 @@ def test_an_account_that_lacks_one_right_sees_nothing(cluster: Cluster, route: s
 def test_actions_without_a_route_check_their_right_too(cluster: Cluster, name: str) -> None:
     line, rules = LINES[name]
     session = session_at(cluster.node)
-    request = session.table.parse(line.format_map(cluster.path), 3600)
+    request = session.table.parse(line.format_map(cluster.path))
     if request.invocation.action.__name__ != name:
         request = replace(request, invocation=request.invocation.for_json)
     assert request.invocation.action.__name__ == name
