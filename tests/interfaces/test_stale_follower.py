@@ -11,6 +11,7 @@ from dns_node.service.changes.leader_messages import CHANGE, LOCK
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.wire.names import parse_name
+from tests.cluster.operations.keyrings import first_keyring
 from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once
 from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
 from tests.interfaces.follower import Follower
@@ -111,6 +112,34 @@ def test_a_request_takes_one_call_although_other_names_of_the_zone_have_changed(
     assert (cluster.follower.rounds, list(cluster.served(NEW))) == ([CHANGE], [IP])
 
 
+@pytest.mark.parametrize("kind", ["page", "powerdns", "variant", "comment", "page in view"])
+def test_a_change_in_a_signed_zone_with_a_view_takes_one_call(cluster, kind):
+    cluster.leader.store.keys = lambda: first_keyring()[1]
+    cluster.at_leader(
+        'SETTINGS views [{"name": "office", "networks": ["10.0.0.0/8"]}]',
+        f"ADD: {WWW} 60 A {IP} view=office",
+        f"DNSSEC {ZONE} on",
+    )
+    cluster.settle()
+    comment = {
+        "name": WWW,
+        "type": "A",
+        "changetype": "REPLACE",
+        "comments": [{"content": "a", "account": ""}],
+    }
+    in_view = {
+        "changes": [ADD | {"do": "replace", "view": "office", "disabled": []}],
+        "preconditions": [WWW_IS_OLD | {"records": [IP], "view": "office", "hidden": False}],
+    }
+    requests = ADDITIONS | {
+        "variant": ("PATCH", f"{ZONES}/{ZONE}.office", {"rrsets": [rrset(NEW, "A", IP)]}),
+        "comment": ("PATCH", f"{ZONES}/{ZONE}.office", {"rrsets": [comment]}),
+        "page in view": ("POST", "/v1/changes", in_view),
+    }
+    assert cluster.send(*requests[kind]).status in (200, 204)
+    assert cluster.follower.rounds == [CHANGE]
+
+
 @pytest.mark.parametrize("lines", [*LINES, [f"REMOVE: {WWW} A"]])
 def test_a_console_change_takes_one_call(cluster, lines):
     cluster.type(lines)
@@ -138,7 +167,7 @@ def test_a_revoked_token_is_refused(any_cluster, kind):
     assert not any_cluster.served(NEW)
 
 
-def test_a_session_that_was_ended_at_another_node_is_refused(cluster):
+def test_a_session_takes_one_call_until_it_is_ended_at_another_node(cluster):
     cluster.leader.logins.in_thread = at_once
     browser = Browser(Client(cluster.leader, "allow all"))
     anna = {"rules": ["allow all"], "token": False, "password": PASSWORD}
@@ -146,7 +175,9 @@ def test_a_session_that_was_ended_at_another_node_is_refused(cluster):
     assert browser.log_in() == 200
     elsewhere = Browser(Client(cluster.follower, "allow read", name="other"))
     elsewhere.cookie, elsewhere.key = browser.cookie, browser.key
+    cluster.settle()
     assert elsewhere.ask("DELETE", f"/v1/rrsets/{NEW}/A")[0] == 200
+    assert cluster.follower.rounds == [CHANGE]
     assert browser.ask("DELETE", "/v1/session")[0] == 200
     assert elsewhere.ask("DELETE", f"/v1/rrsets/{WWW}/A")[0] == 401
 

@@ -41,6 +41,7 @@ def _whole(result: object) -> object:
 
 _COMPARED: Final[dict[str, Callable[[Any], object]]] = {
     "account": _whole,
+    "cluster_uuid": _whole,
     "enclosing_zone": lambda found: found and (found[0], _without_contents(found[1])),
     "find_operation_id": _whole,
     "meta": lambda meta: meta.schema,
