@@ -28,6 +28,9 @@ class BenchCluster:
     """*nodes* with one worker each, their data below *directory*; *settings* are further keys of
     the configuration."""
 
+    python = sys.executable
+    """The interpreter that runs the nodes."""
+
     def __init__(
         self,
         directory: Path,
@@ -42,7 +45,7 @@ class BenchCluster:
         self.query_ports = dict(zip(nodes, ports[len(nodes) : 2 * len(nodes)], strict=True))
         self.http_ports = dict(zip(nodes, ports[2 * len(nodes) :], strict=True))
         self._config.write_text(json.dumps({"nodes": {
-            node: {"raft_loc": f"127.0.0.1:{ports[i]}",
+            node: {"raft_loc": f"{self.raft_address(node)}:{ports[i]}",
                    "query_loc": f"127.0.0.1:{self.query_ports[node]}",
                    "http_loc": f"127.0.0.1:{self.http_ports[node]}"}
             for i, node in enumerate(nodes)
@@ -50,13 +53,17 @@ class BenchCluster:
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.away = ""
 
+    def raft_address(self, node: str) -> str:
+        """Return the IP address at which the other nodes reach *node*."""
+        return "127.0.0.1"
+
     def data_dir(self, node: str) -> str:
         """Where *node* keeps its data."""
         return str(self.directory / "data" / f"node-{node}")
 
     def start(self, node: str) -> None:
         """Start *node*; its output goes to a file beside its data."""
-        words = [sys.executable, "-P", "-m", "dns_node", "-n", node, "-c", str(self._config)]
+        words = [self.python, "-P", "-m", "dns_node", "-n", node, "-c", str(self._config)]
         if node in self._zone_files:
             words += ["-z", self._zone_files[node]]
         self._run(node, words)
@@ -67,8 +74,8 @@ class BenchCluster:
         self.query_ports[node] = query_port
         seed_loc = json.loads(self._config.read_text())["nodes"][seed]["raft_loc"]
         words = [
-            sys.executable, "-P", "-m", "dns_node", "-n", node, "--workers", "1",
-            "--join", seed_loc, "--raft-loc", f"127.0.0.1:{raft_port}",
+            self.python, "-P", "-m", "dns_node", "-n", node, "--workers", "1",
+            "--join", seed_loc, "--raft-loc", f"{self.raft_address(node)}:{raft_port}",
             "--query-loc", f"127.0.0.1:{query_port}", "--data-dir", self.data_dir(node),
         ]  # fmt: skip
         self._run(node, words, token)
@@ -227,18 +234,33 @@ def has(text: str, start: str, word: str) -> None:
 class Api:
     """One connection that is kept open."""
 
-    def __init__(self, port: int, token: str):
-        self._connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
-        self._headers = {"Authorization": f"Bearer {token}"}
+    def __init__(self, port: int, token: str = "", timeout_s: float = 60.0):
+        self._connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout_s)
+        self._headers = {"Authorization": f"Bearer {token}"} if token else {}
 
     def ask(self, method: str, target: str, body: Any = None) -> Any:
-        """Return the JSON of the reply; AssertionError unless it succeeds."""
+        """Return the JSON of the reply, if it has a body; AssertionError unless it succeeds."""
         octets = None if body is None else json.dumps(body)
         self._connection.request(method, target, octets, self._headers)
         reply = self._connection.getresponse()
         text = reply.read()
-        assert reply.status == 200, text
-        return json.loads(text)
+        assert reply.status in (200, 204), text
+        return json.loads(text) if text else None
+
+    def close(self) -> None:
+        """Close the connection."""
+        self._connection.close()
+
+
+def etcd_command(directory: Path, number: int, client_url: str, peer_urls: list[str]) -> list[str]:
+    """Return the command line of the member *number* of an etcd cluster with *peer_urls*."""
+    peers = ",".join(f"{n}={url}" for n, url in enumerate(peer_urls))
+    return [
+        "etcd", "--name", str(number), "--data-dir", str(directory / f"etcd-{number}"),
+        "--listen-client-urls", client_url, "--advertise-client-urls", client_url,
+        "--listen-peer-urls", peer_urls[number], "--initial-advertise-peer-urls", peer_urls[number],
+        "--initial-cluster", peers,
+    ]  # fmt: skip
 
 
 def start_etcd(directory: Path, count: int, stack: contextlib.ExitStack) -> dict[int, int]:
@@ -246,17 +268,10 @@ def start_etcd(directory: Path, count: int, stack: contextlib.ExitStack) -> dict
     for clients."""
     ports = free_ports(2 * count)
     urls = [f"http://127.0.0.1:{port}" for port in ports]
-    peers = ",".join(f"{n}={urls[count + n]}" for n in range(count))
     pids = {}
     for n in range(count):
-        client, peer = urls[n], urls[count + n]
-        process = subprocess.Popen(
-            ["etcd", "--name", str(n), "--data-dir", directory / f"etcd-{n}",
-             "--listen-client-urls", client, "--advertise-client-urls", client,
-             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-             "--initial-cluster", peers],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-        )  # fmt: skip
+        words = etcd_command(directory, n, urls[n], urls[count:])
+        process = subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         stack.callback(process.wait)
         stack.callback(process.kill)
         pids[ports[n]] = process.pid
