@@ -12,6 +12,7 @@ BENCHMARKS = {
     "changes": "changes per second, beside etcd",
     "cluster": "changes, import, restart and failover on three nodes",
     "encrypted": "DNS over TLS, HTTPS and QUIC, beside Unbound, BIND, dnsdist and Knot DNS",
+    "far": "a cluster across continents, with delay and loss, beside etcd",
     "hit-rate": "the hit rate of the resolver's cache, beside Unbound and an ideal cache",
     "idle": "processor time of idle nodes, beside etcd",
     "join": "how a new or lagging node gets a large store under load",

@@ -1,0 +1,1 @@
+"""The parts of `scripts/bench far`: a network with distance, its clusters, and the scenarios."""
