@@ -157,3 +157,14 @@ def test_a_small_run_with_distance_a_flood_and_a_kill_gets_no_wrong_answer(selec
         assert all(number(cell) > 0 for cell in rows_of(done.stdout, figure)[-1])
     assert all(number(cell) < 40 for cell in rows_of(done.stdout, "failed")[-1])
     assert rows_of(done.stdout, "killed")[-1][:2] == ["1", "0"]
+
+
+@pytest.mark.slow
+@pytest.mark.needs("root", "netns", "ip")
+def test_a_small_far_run_signs_loads_and_joins_through_the_relay():
+    options = "bulk join --round-trips-ms 2 4 6 --loss 0 --sign 20 --load 20 --join 20"
+    words = [sys.executable, "-m", "scripts.benchmarks", "far", *options.split()]
+    done = subprocess.run(words, cwd=HOME, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    for figure in ("signing", "loading", "joining"):
+        assert rows_of(done.stdout, figure)[0][0].startswith("done in"), done.stderr

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from scripts.benchmarks.far.clients import Outcomes, writing
 from scripts.benchmarks.far.clusters import FAILURES, FAR_FOLLOWER, LEADER, SETUP_S, Nodes
 from scripts.benchmarks.far.testbed import Row, Testbed
-from scripts.benchmarks.real_cluster import answers, until, wait_revision
+from scripts.benchmarks.real_cluster import answers, until
 
 ZONE = "big.example"
 JOINER = "3"
@@ -31,7 +31,7 @@ def bulk(options: argparse.Namespace) -> Iterator[Row]:
     with Testbed(options, "sign") as testbed:
         testbed.start()
         testbed.nodes.run(LEADER, f"LOAD {testbed.write_zone(ZONE, options.sign)}", SETUP_S)
-        _wait_for_followers(testbed.nodes)
+        _wait_for_all(testbed.nodes, LEADER, SETUP_S)
         label = f"signing {options.sign:,} names at the leader"
         yield from _measure(testbed, label, LEADER, f"DNSSEC {ZONE} on", SIGN_S_MAX)
     with Testbed(options, "load") as testbed:
@@ -50,18 +50,31 @@ def _measure(testbed: Testbed, label: str, node: str, line: str, timeout_s: floa
         writing(nodes, LEADER, 1, PAUSE_S) as at_leader,
         writing(nodes, FAR_FOLLOWER, 1, PAUSE_S) as at_follower,
     ):
-        meter = _Meter(testbed)
-        result = "done"
-        try:
-            nodes.run(node, line, timeout_s)
-        except FAILURES as error:
-            result = "refused" if meter.elapsed_s < timeout_s else "not done"
-            print(f"{label}: {error}", file=sys.stderr)
-        cost = meter.describe()
-    yield [label, f"{result}, {cost}"]
+        before_octets = testbed.network.sent_octets()
+        result = _run_bulk_change(nodes, node, line, timeout_s)
+        size = _describe_traffic(testbed, before_octets)
+    yield [label, f"{result}, {size}"]
     yield ["- small changes at the leader", _describe(at_leader)]
     yield ["- small changes at the far follower", _describe(at_follower)]
     yield _disturbances(nodes, term)
+
+
+def _run_bulk_change(nodes: Nodes, node: str, line: str, timeout_s: float) -> str:
+    """Return the outcome of *line*, and how long its data took to reach the slowest node."""
+    began_s = time.perf_counter()
+    try:
+        nodes.run(node, line, timeout_s)
+    except FAILURES as error:
+        print(f"{line}: {error}", file=sys.stderr)
+        elapsed_s = time.perf_counter() - began_s
+        return f"{'refused' if elapsed_s < timeout_s else 'not done'} after {elapsed_s:.1f} s"
+    elapsed_s = time.perf_counter() - began_s
+    result = f"done in {elapsed_s:.1f} s"
+    try:
+        _wait_for_all(nodes, node, timeout_s - elapsed_s)
+    except FAILURES:
+        return f"{result} (not on all nodes after {timeout_s:.0f} s)"
+    return f"{result} (all nodes {time.perf_counter() - began_s:.1f} s)"
 
 
 def join(options: argparse.Namespace) -> Iterator[Row]:
@@ -70,45 +83,40 @@ def join(options: argparse.Namespace) -> Iterator[Row]:
         nodes = testbed.nodes
         testbed.start(is_far=False)
         nodes.run(LEADER, f"LOAD {testbed.write_zone(ZONE, options.join)}", SETUP_S)
-        _wait_for_followers(nodes)
+        _wait_for_all(nodes, LEADER, SETUP_S)
         testbed.use_far_links()
         nodes.restore_leader()
         token = nodes.run(LEADER, "JOIN-TOKEN").split()[0]
         term = nodes.term()
-        meter = _Meter(testbed)
-        result = "done"
+        began_s = time.perf_counter()
+        before_octets = testbed.network.sent_octets()
+        result = "done in"
         with testbed.network.at(JOINER):
             nodes.start_joiner(JOINER, LEADER, token)
             try:
                 until(lambda: answers(nodes.query_ports[JOINER]), options.timeout_s or JOIN_S_MAX)
             except FAILURES:
-                result = "not done"
-        yield [f"joining with {options.join:,} records", f"{result}, {meter.describe()}"]
+                result = "not done after"
+        cost = f"{time.perf_counter() - began_s:.1f} s, {_describe_traffic(testbed, before_octets)}"
+        yield [f"joining with {options.join:,} records", f"{result} {cost}"]
         lines = nodes.log_lines(JOINER)
         count = sum(bool(_PROGRESS.match(line)) for line in lines)
         yield ["- progress lines in the new node's log", f"{count} of {len(lines)} lines"]
         yield _disturbances(nodes, term)
 
 
-class _Meter:
-    """Counts the seconds and the octets on all links since its creation."""
-
-    def __init__(self, testbed: Testbed):
-        self._network = testbed.network
-        self._began_octets = self._network.sent_octets()
-        self._began_s = time.perf_counter()
-
-    @property
-    def elapsed_s(self) -> float:
-        return time.perf_counter() - self._began_s
-
-    def describe(self) -> str:
-        size_mib = (self._network.sent_octets() - self._began_octets) / 2**20
-        return f"{self.elapsed_s:.1f} s, {size_mib:.2f} MiB"
+def _describe_traffic(testbed: Testbed, before_octets: int) -> str:
+    return f"{(testbed.network.sent_octets() - before_octets) / 2**20:.2f} MiB"
 
 
-def _wait_for_followers(nodes: Nodes) -> None:
-    wait_revision(nodes, int(nodes.status(LEADER)["revision"]))
+def _wait_for_all(nodes: Nodes, node: str, timeout_s: float) -> None:
+    """Return when all nodes have applied what *node* has; TimeoutError after *timeout_s*."""
+    deadline_s = time.monotonic() + timeout_s
+    revision = int(nodes.status(node)["revision"])
+    while any(int(nodes.status(each)["revision"]) < revision for each in nodes.processes):
+        if time.monotonic() > deadline_s:
+            raise TimeoutError(f"not all nodes have revision {revision}")
+        time.sleep(PAUSE_S)
 
 
 def _describe(outcomes: Outcomes) -> str:
@@ -125,4 +133,4 @@ def _describe(outcomes: Outcomes) -> str:
 def _disturbances(nodes: Nodes, first_term: int) -> Row:
     lines = [line for node in nodes.processes for line in nodes.log_lines(node)]
     alarms = sum(bool(_CLOCK_ALARM.search(line)) for line in lines)
-    return ["- elections (new terms), clock alarms", f"{nodes.term() - first_term}, {alarms}"]
+    return ["- new Raft terms, clock alarms", f"{nodes.term() - first_term}, {alarms}"]

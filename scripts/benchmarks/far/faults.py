@@ -17,10 +17,10 @@ FAILOVER_S_MAX = 20.0
 
 
 def cuts(options: argparse.Namespace) -> Iterator[Row]:
-    """Yield the number of new Raft terms that the cuts cause. Both clusters share each cut."""
+    """Yield how many cuts cause an election. Both clusters share each cut."""
     with Testbed(options, "cuts") as testbed:
         testbed.start(has_etcd=True)
-        elections = dict.fromkeys(testbed.clusters, 0)
+        new_terms: dict[Cluster, list[int]] = {cluster: [] for cluster in testbed.clusters}
         for _ in range(CUT_COUNT):
             testbed.restore_leaders()
             terms = {cluster: cluster.term() for cluster in testbed.clusters}
@@ -29,9 +29,9 @@ def cuts(options: argparse.Namespace) -> Iterator[Row]:
             testbed.use_far_links()
             time.sleep(RECOVERY_S)
             for cluster, term in terms.items():
-                elections[cluster] += cluster.term() - term
-        label = f"elections (new terms) after {CUT_COUNT} cuts of {CUT_S:.0f} s"
-        yield [label, *map(str, elections.values())]
+                new_terms[cluster].append(cluster.term() - term)
+        cells = [f"{sum(map(bool, each))} ({sum(each)} new terms)" for each in new_terms.values()]
+        yield [f"elections after {CUT_COUNT} cuts of {CUT_S:.0f} s", *cells]
 
 
 def failover(options: argparse.Namespace) -> Iterator[Row]:

@@ -40,8 +40,8 @@ def _rate(cluster: Cluster, node: str, count: int, seconds: float) -> tuple[floa
         time.sleep(seconds)
         per_s = (len(outcomes.acknowledged_s) - before) / (time.perf_counter() - began_s)
     failures = len(outcomes.failed_s)
-    elections = cluster.term() - term
-    return per_s, f" ({failures} failed, {elections} elections)" if failures or elections else ""
+    new_terms = cluster.term() - term
+    return per_s, f" ({failures} failed, {new_terms} new terms)" if failures or new_terms else ""
 
 
 def rounds(options: argparse.Namespace) -> Iterator[Row]:
@@ -55,16 +55,19 @@ def rounds(options: argparse.Namespace) -> Iterator[Row]:
                 testbed.use_equal_links(0.0)
                 nodes.restore_leader()
                 with client(node) as change:
-                    near_ms = _median_ms(change)
+                    near_ms = _median_ms(change, 0.05)
                     testbed.use_equal_links(ROUND_TRIP_MS)
-                    count = (_median_ms(change) - near_ms) / ROUND_TRIP_MS
+                    far_ms = _median_ms(change, 2.5 * ROUND_TRIP_MS / 1000)
+                count = (far_ms - near_ms) / ROUND_TRIP_MS
                 yield [f"round trips of {verb} at {place}", f"{count:.1f}"]
 
 
-def _median_ms(change: Change) -> float:
+def _median_ms(change: Change, pause_s: float) -> float:
     change()  # The first change may load code, or open the connection.
     times_s = []
     for _ in range(SAMPLE_COUNT):
+        # Work that follows the reply to one change must not count for the next change.
+        time.sleep(pause_s)
         began_s = time.perf_counter()
         change()
         times_s.append(time.perf_counter() - began_s)
