@@ -209,6 +209,12 @@ class ProgressTracker:
         known = self._others.get(node or "")
         return 0 if known is None else known.applied_index
 
+    def voters_applied(self) -> list[int]:
+        """Return the applied indexes of the live voters."""
+        now_s = self._seconds()
+        live = (member for member in self.all() if now_s - member.heard_s <= LIVE_S)
+        return [member.applied_index for member in live if member.role == "voter"]
+
     def is_heard(self, node: str, within_s: float) -> bool:
         """Return whether the member *node* has sent a frame within the last *within_s* seconds."""
         known = self._others.get(node)

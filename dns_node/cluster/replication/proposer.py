@@ -33,7 +33,8 @@ from dns_node.cluster.operations.evaluate import TOO_OLD
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.replication.fair_queue import ACTORS_PART, FairQueue
 from dns_node.cluster.replication.reachability import Reachability
-from dns_node.cluster.replication.staging import SliceWindow, is_slice, propose_staged
+from dns_node.cluster.replication.slice_window import SliceWindow
+from dns_node.cluster.replication.staging import is_slice, propose_staged
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.store.layout import OLDEST_SCHEMA
 
@@ -335,6 +336,8 @@ class Proposer:
         is_cut_off = self._reach().is_cut_off(self._leader)
         self._cut_off_ticks = self._cut_off_ticks + 1 if is_cut_off else 0
         for pending in list(self._pending.values()):
+            if not pending.attempt and is_slice(pending.command) and self._window.waits_for_voter():
+                pending.deadline_s = now_s + pending.timeout_s
             self._check(pending, now_s)
             if pending.command.operation_id not in self._pending:
                 continue  # Never forward a command that may already have been reported as refused.

@@ -51,7 +51,7 @@ from dns_node.cluster.replication.raft_messages import (
 from dns_node.cluster.replication.reachability import Reachability
 from dns_node.cluster.replication.reports import Reports
 from dns_node.cluster.replication.round_trips import RoundTrips
-from dns_node.cluster.replication.staging import SliceWindow
+from dns_node.cluster.replication.slice_window import SliceWindow
 from dns_node.cluster.replication.status import ReplicaStatus, describe
 from dns_node.cluster.replication.steps import Steps
 from dns_node.cluster.replication.ticker import Ticker, until_next
@@ -139,7 +139,12 @@ class Replica:
             self._reach,
             self._kick,
             store,
-            SliceWindow(self._seconds, lambda: self.consensus.round_trip_s),
+            SliceWindow(
+                self._seconds,
+                lambda: self.consensus.round_trip_s,
+                lambda: self.progress.own_applied,
+                self.progress.voters_applied,
+            ),
         )
         self.access = LeaderAccess(
             node,

@@ -1,5 +1,5 @@
 """Commands larger than a log entry: the encoded command is stored in slices, and a final command
-runs it. The slices of all large changes are sent only as fast as the links carry them."""
+runs it."""
 
 import hashlib
 from collections.abc import Callable
@@ -18,44 +18,11 @@ from dns_node.cluster.operations.command import (
 from dns_node.cluster.operations.staging import SLICE_OCTETS, RunStaged, StageRows, StageSlice
 
 SLICES_IN_FLIGHT = 4
-QUEUE_S_MAX = 0.25
-"""Slices may keep other frames waiting for about this long, unless a single one takes longer."""
 
 
 def is_slice(command: Command) -> bool:
     """Return whether *command* uploads a part of a large command or zone."""
     return bool(command.operations) and isinstance(command.operations[0], StageSlice | StageRows)
-
-
-class SliceWindow:
-    """Limits the number of this node's slices that are on their way. A change waits behind all
-    entries before it, so slices must not pile up in the queues of a slow link.
-
-    The window begins with one slice, and grows while slices are applied promptly. *seconds* is a
-    monotonic clock, and *round_trip_s()* returns the round trip to the leader or a majority.
-    """
-
-    def __init__(self, seconds: Callable[[], float], round_trip_s: Callable[[], float]):
-        self._seconds, self._round_trip_s = seconds, round_trip_s
-        self._size = 1
-        self._admitted_s: dict[bytes, float] = {}
-
-    def admit(self, operation_id: bytes) -> bool:
-        """Return whether the slice *operation_id* may be sent, and count it if so."""
-        if operation_id not in self._admitted_s and len(self._admitted_s) < self._size:
-            self._admitted_s[operation_id] = self._seconds()
-        return operation_id in self._admitted_s
-
-    def release(self, operation_id: bytes) -> None:
-        """Note that the command *operation_id* has ended. Others than slices are ignored."""
-        if (admitted_s := self._admitted_s.pop(operation_id, None)) is None:
-            return
-        # A slice travels to the leader, and from there to a majority.
-        queued_s = self._seconds() - admitted_s - 2 * self._round_trip_s()
-        if queued_s > QUEUE_S_MAX:
-            self._size = max(1, self._size // 2)
-        elif queued_s < QUEUE_S_MAX / 2:
-            self._size = min(self._size + 1, SLICES_IN_FLIGHT)
 
 
 def slice_command(command: Command, octets: bytes) -> tuple[list[Command], Command]:

@@ -26,7 +26,8 @@ from dns_node.cluster.operations.staging import RunStaged, StageSlice
 from dns_node.cluster.replication import fair_queue, proposer
 from dns_node.cluster.replication.proposer import COMMAND_OCTETS_MAX, Forward, Refusal
 from dns_node.cluster.replication.reachability import WAY_OUT, Reachability
-from dns_node.cluster.replication.staging import SliceWindow, slice_command
+from dns_node.cluster.replication.slice_window import SliceWindow
+from dns_node.cluster.replication.staging import slice_command
 from dns_node.wire.names import end_of_name
 from tests.cluster.replication.store_queries import PLAIN_STORE
 
@@ -37,7 +38,7 @@ class Desk:
     def __init__(self, **queries):
         self.clock = Clock()
         self.frames, self.store, self.is_connected = [], {}, True
-        self.missing = ()
+        self.missing, self.applied, self.voters = (), 0, []
         self.proposer = proposer.Proposer(
             "0",
             self.clock.seconds,
@@ -46,7 +47,7 @@ class Desk:
             lambda: Reachability("0", self.missing, 3),
             lambda: None,
             dataclasses.replace(PLAIN_STORE, **queries),
-            SliceWindow(self.clock.seconds, lambda: 0.0),
+            SliceWindow(self.clock.seconds, lambda: 0.0, lambda: self.applied, lambda: self.voters),
         )
 
     def send(self, node, kind, body):
@@ -442,3 +443,20 @@ def test_a_small_command_does_not_wait_for_the_slices_that_are_held_back(desk):
     desk.propose(1, 2_000_000)
     desk.propose(2)
     assert _forwarded(desk)[1:] == [command(2)]
+
+
+@pytest.mark.parametrize(("voter_applied", "wait_s"), [(1, 0.2), (0, 5.0)])
+def test_slices_wait_for_a_slower_voter_but_not_for_long(desk, voter_applied, wait_s):
+    desk.proposer.on_leader("1", 1)
+    desk.voters, answers = [0], []
+    large = command(1, 2_000_000)
+    desk.proposer.propose(large, deadline_s=2.0).addCallback(answers.append)
+    for desk.applied in (1, 2):
+        desk.pass_time(1)
+        applied = _forwarded(desk)[desk.applied - 1]
+        desk.proposer.on_outcomes([(applied.operation_id, Applied(1, True))])
+    desk.pass_time(0.3)
+    assert len(desk.frames) == 2
+    desk.voters = [voter_applied]
+    desk.pass_time(wait_s)
+    assert len(desk.frames) == 3 and not answers
