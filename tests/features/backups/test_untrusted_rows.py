@@ -20,11 +20,12 @@ from dns_node.features.backups.untrusted_rows import (
 from dns_node.wire.rrset import RRset
 
 RRSETS = st.builds(RRset, st.integers(0, 65535), st.integers(0, 99), st.tuples(st.binary()))
+SERIALS = st.integers(0, 2**32 - 1)
 MESSAGES = st.one_of(
     st.builds(Zone, st.binary(max_size=9)),
     st.builds(ZoneRows, st.lists(st.tuples(st.binary(), st.tuples(RRSETS)), max_size=3).map(tuple)),
     st.builds(KeyValue, st.text(), st.text()),
-    st.builds(Serial, st.binary(max_size=9), st.integers(0, 2**32 - 1)),
+    st.builds(Serial, st.binary(max_size=9), SERIALS, SERIALS),
 )
 
 
