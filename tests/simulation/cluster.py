@@ -16,9 +16,11 @@ from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.cluster.replication.replica import Replica
 from dns_node.store.rows import Member
 from tests.cluster.replication.store_queries import PLAIN_STORE
+from tests.simulation.appends import serve_appends
 from tests.simulation.disk import Crashed, Disk, SavedDisk, mount
 from tests.simulation.network import Network
 from tests.simulation.noise import noise
+from tests.simulation.older import find_unreadable, without_news
 from tests.simulation.oracle import Oracle, Violation, WatchedMachine
 from tests.simulation.promises import Promises
 from tests.simulation.through_leader import serve
@@ -58,6 +60,8 @@ class Host:
         self.executors: list[Executor] = []
         self.supports_calls = self.supports_pre_vote = True
         """False: it tells the others that it runs an older release."""
+        self.is_older = False
+        """Whether it behaves like release 1.1.0 (`older`). Change this only while it is down."""
         self.lives = 0
         self.paused_until_s = self.down_until_s = 0.0
         self.behind_s = 0.0
@@ -89,7 +93,12 @@ class Cluster:
         self.voters = frozenset(str(number) for number in range(size))
         self.hosts = {str(number): self._host(str(number)) for number in range(size + spare)}
         self.network = Network(
-            self.random, self._deliver, self._peer_up, self._peer_down, self._is_listening
+            self.random,
+            self._deliver,
+            self._deliver_part,
+            self._peer_up,
+            self._peer_down,
+            self._is_listening,
         )
         self.new_executor, self.settings = new_executor, settings
         self.failures: list[str] = []
@@ -101,6 +110,8 @@ class Cluster:
         """The subjects of all alarms about disks that nodes have raised."""
         self.on_failure: Callable[[str, str], None] = lambda node, why: None
         self.on_turn: Callable[[], None] = lambda: None
+        self.on_sent: Callable[[str, str, bytes], None] = lambda source, target, octets: None
+        """Called for each frame that a connection has accepted."""
         self._number = 0
         for node in sorted(self.voters):
             self.boot(node)
@@ -163,6 +174,10 @@ class Cluster:
         )
         replica.progress.clocks.read_ms = lambda: max(0, self.now_ms() + host.clock_ms)
         serve(replica)
+        serve_appends(self, replica)
+        if host.is_older:
+            # With nobody to ask, it stands for election as soon as its timeout has passed.
+            replica.permissions.without_pre_vote = lambda: frozenset(self.hosts)
         replica.failure_changed.add_listener(lambda why: self._stopped(node, why))
         with self.dying(node):
             replica.start()
@@ -201,6 +216,13 @@ class Cluster:
         how = "is killed" if lost is None else f"loses power ({lost} steps lost)"
         at, host.disk.crashed_at = host.disk.crashed_at, ""
         self.note(f"{node} {how}{' ' + at if at else ''}")
+
+    def make_older(self, node: str):
+        """Start *node* again as release 1.1.0."""
+        if node in self.replicas:
+            self.crash(node)
+        self.hosts[node].is_older = True
+        self.boot(node)
 
     def dying(self, node: str):
         """Within it a `Crashed` of *node*'s disk ends the node."""
@@ -242,32 +264,49 @@ class Cluster:
 
     # The network
 
-    def _peer(self, node: str) -> FakePeer:
+    def _peer(self, node: str, seen_by: str) -> FakePeer:
         host = self.hosts[node]
-        return FakePeer(node, host.fingerprint, host.supports_calls, host.supports_pre_vote)
+        are_new = not self._has_older(node, seen_by)
+        supports_pre_vote = are_new and host.supports_pre_vote
+        return FakePeer(node, host.fingerprint, host.supports_calls, supports_pre_vote, are_new)
+
+    def _has_older(self, one: str, other: str) -> bool:
+        return self.hosts[one].is_older or self.hosts[other].is_older
 
     def _is_listening(self, node: str) -> bool:
         return self.hosts[node].replica is not None and not self.is_paused(node)
 
     def _deliver(self, source: str, target: str, octets: bytes):
         replica = self.hosts[target].replica
-        if replica is not None:
+        frame = without_news(octets) if self._has_older(source, target) else octets
+        if replica is not None and frame is not None:
             with self.dying(target):
-                replica.frame_received(self._peer(source), octets)
+                replica.frame_received(self._peer(source, target), frame)
+
+    def _deliver_part(self, source: str, target: str):
+        host = self.hosts[target]
+        if host.replica is not None and not host.is_older:
+            with self.dying(target):
+                host.replica.frame_arriving(self._peer(source, target))
 
     def _send(self, source: str, target: str, octets: bytes) -> bool:
         self.promises.check_frame(source, target, octets)
-        return self.network.send(source, target, octets)
+        is_accepted = self.network.send(source, target, octets)
+        if is_accepted:
+            if self._has_older(source, target) and (what := find_unreadable(octets)):
+                self.oracle.problem = f"node {source} sends {what} to {target}, but one is older"
+            self.on_sent(source, target, octets)
+        return is_accepted
 
     def _peer_up(self, node: str, peer: str):
         replica = self.hosts[node].replica
         if replica is not None:
-            replica.peer_connected(self._peer(peer))
+            replica.peer_connected(self._peer(peer, node))
 
     def _peer_down(self, node: str, peer: str):
         replica = self.hosts[node].replica
         if replica is not None:
-            replica.peer_disconnected(self._peer(peer))
+            replica.peer_disconnected(self._peer(peer, node))
 
     def connect(self, one: str, other: str):
         if one in self.replicas and other in self.replicas:

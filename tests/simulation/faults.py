@@ -8,11 +8,13 @@ from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.diagnostics.errors import StoreError
+from dns_node.store import outcomes
 from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.simulation.checker import check
 from tests.simulation.clients import Client
 from tests.simulation.cluster import Cluster
 from tests.simulation.disk import everything
+from tests.simulation.distance import FAR_EVERY, Distance
 from tests.simulation.members import Operator
 from tests.simulation.network import Weather
 from tests.simulation.oracle import Violation
@@ -25,6 +27,8 @@ CLOCK_JUMP_MS_MAX = 3_600_000
 CLOCK_SCALES = (0.001, 1.0, 100.0, 100_000.0)
 """Clocks jump by seconds, hours, days and years, both ways."""
 CLOCKS_AGREE_MS = 2000
+OUTCOMES_MIN = 1000
+"""With fewer remembered outcomes, a command may be too old by the time that it is committed."""
 
 
 @dataclass
@@ -50,6 +54,7 @@ class Report:
     snapshots: int = 0
     changes: int = 0
     terms: int = 0
+    decisions: int = 0
 
 
 class Faults:
@@ -76,6 +81,9 @@ class Faults:
         if self.rollbacks is not None and self.rollbacks.is_on:
             self.kinds -= {"wipe", "clock"}
             self.kinds.add("back")
+        self.distance = Distance(cluster, seed) if seed % FAR_EVERY == 0 else None
+        if self.distance is not None:
+            self.kinds |= self.distance.kinds
         self.scales = random.Random(f"clocks {seed}")
         self.stalled: set[str] = set()
         self.report = Report(seed, size=size, trace=cluster.trace)
@@ -107,6 +115,8 @@ class Faults:
         for _ in range(STEPS):
             if rng.random() < pace:
                 self._go_wrong()
+            if self.distance is not None:
+                self.distance.step(has_appends=outcomes.OUTCOMES_MAX >= OUTCOMES_MIN)
             if "back" in self.kinds:
                 self.rollbacks.step()
             for client in self.clients:
@@ -118,6 +128,10 @@ class Faults:
         calls = [call for client in self.clients for call in client.calls]
         reads = [read for client in self.clients for read in client.reads]
         check(cluster, calls, reads, cluster.directory / "reference")
+        if self.distance is not None and not cluster.oracle.is_forked:
+            self.distance.appends.check()
+            requests = self.distance.appends.requests
+            self.report.decisions = sum(each.seen is not None for each in requests)
         return self._count(calls, reads)
 
     # What goes wrong
@@ -125,6 +139,8 @@ class Faults:
     def _go_wrong(self):
         cluster, rng = self.cluster, self.rng
         self._go_right()
+        if self.distance is not None and rng.random() > self.distance.calm:
+            return
         running = list(cluster.replicas)
         roll = rng.random()
         node = rng.choice(cluster.nodes)
@@ -275,6 +291,8 @@ class Faults:
         return cluster.is_equal() and cluster.is_log_empty() and not self._is_waiting()
 
     def _is_waiting(self) -> bool:
+        if self.distance is not None and self.distance.appends.waiting:
+            return True
         for client in self.clients:
             last = client.calls[-1].tries[-1] if client.calls else None
             if last is not None and last.answer is None:

@@ -3,6 +3,7 @@
 The switches are here alone; the product has none.
 """
 
+import math
 from contextlib import contextmanager
 from unittest.mock import patch
 
@@ -19,18 +20,20 @@ from dns_node.cluster.replication import (
     proposer,
     raft,
     replica,
+    sequencer,
     store_machine,
 )
 from dns_node.cluster.replication.applier import Applier
 from dns_node.cluster.replication.consensus import Consensus
-from dns_node.cluster.replication.guard import Deliver, Guard, SendMessage
+from dns_node.cluster.replication.deadline_clock import DeadlineClock
+from dns_node.cluster.replication.guard import Campaign, Deliver, Guard, SendMessage
 from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.leader_calls import LeaderCalls
 from dns_node.cluster.replication.member_progress import ProgressTracker
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.peer_permissions import PeerPermissions
 from dns_node.cluster.replication.raft import RaftCore
-from dns_node.cluster.replication.raft_messages import Ack, RequestVote, ResponseVote
+from dns_node.cluster.replication.raft_messages import Ack, PreVote, RequestVote, ResponseVote
 from dns_node.cluster.replication.read_index import ReadIndex
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.store import transaction
@@ -144,6 +147,29 @@ def _skip_lost(self, node):
     self._heard_s.pop(node, None)
 
 
+def _grant_any_pre_vote(self, node, request, facts, log):
+    return [SendMessage(node, PreVote(request.number))]
+
+
+_begin_pre_vote, _sent = Guard.begin_pre_vote, Guard.sent
+
+
+def _skip_older_voters(self, facts, log, older):
+    """Neither ask nor count the voters of an older release."""
+    actions = _begin_pre_vote(self, facts, log, frozenset())
+    return [each for each in actions if isinstance(each, Campaign) or each.node not in older]
+
+
+def _restart_on_any_failed_check(self, node, envelope_term, ack, facts, log):
+    self._streams[node].restarted_s = -math.inf
+    return _on_ack(self, node, envelope_term, ack, facts, log)
+
+
+def _ignore_refused_entries(self, node, message, *, is_accepted=True):
+    if is_accepted:
+        _sent(self, node, message)
+
+
 # Consensus and the core
 
 
@@ -154,6 +180,9 @@ def _step_alone(self):
     self._release()
     self._do(self.guard.on_durable(core.facts(), self.journal))
     if self.core is core:
+        if core.take_election_timeout():
+            older = self._without_pre_vote()
+            self._do(self.guard.begin_pre_vote(core.facts(), self.journal, older))
         core.tick()
 
 
@@ -310,6 +339,31 @@ def _stay(self, leader):
     """Go on with another history than the leader's."""
 
 
+# Slow links
+
+_tick, _decide = proposer.Proposer.tick, sequencer._decide
+_decided = sequencer.Sequencer._decided
+
+
+def _forward_again(self):
+    for pending in self._pending.values():
+        if self._leader != self.node and self._seconds() - pending.routed_s > proposer.RETRY_S / 10:
+            pending.route = None
+    _tick(self)
+
+
+def _decide_without_earlier(requests, earlier, native, transaction):
+    return _decide(requests, (), native, transaction)
+
+
+def _report_at_once(self, batch, result):
+    """Report a batch without an entry while earlier batches are still under way."""
+    _decided(self, batch, result)
+    if batch in self._under_way and not batch.commands:
+        self._under_way.remove(batch)
+        self._finish(batch.requests, has_entry=False)
+
+
 # Reads
 
 
@@ -333,6 +387,30 @@ MUTATIONS = (
              method(Guard, "_on_append", _core_backs_off)),
     Mutation("G8", "a stale leader or candidate is told the term",
              method(Guard, "_on_append", _silent_about_terms)),
+    Mutation("G9 asking", "a voter asks for pre-votes before it stands for election",
+             method(Guard, "begin_pre_vote", lambda self, facts, log, older: [Campaign()])),
+    Mutation("G9 refusing", "a node that hears its leader grants no pre-vote",
+             method(Guard, "_on_request_pre_vote", _grant_any_pre_vote)),
+    Mutation("G9 granting", "a node that hears no leader grants pre-votes",
+             method(Guard, "_on_request_pre_vote", lambda self, node, request, facts, log: [])),
+    Mutation("G9 older voters", "voters of an older release count as granting a pre-vote",
+             method(Guard, "begin_pre_vote", _skip_older_voters)),
+    Mutation("G10", "a part of a frame is a sign of life",
+             method(Guard, "on_partial_frame", lambda self, node, facts: [])),
+    Mutation("G11", "an entry is sent once on a connection",
+             method(Guard, "sent", lambda self, node, message, is_accepted=True: None)),
+    Mutation("G11 failed checks", "a failed check is ignored if the entries are on their way",
+             method(Guard, "_on_ack", _restart_on_any_failed_check)),
+    Mutation("G11 full buffer", "no entries are sent after those that a full buffer has refused",
+             method(Guard, "sent", _ignore_refused_entries)),
+    Mutation("forwarded once", "a command is forwarded once on a connection",
+             method(proposer.Proposer, "tick", _forward_again)),
+    Mutation("deadlines", "the deadlines of changes stretch while data is arriving",
+             method(DeadlineClock, "note_progress", lambda self: None)),
+    Mutation("earlier batches", "a batch is decided after the commands of those under way",
+             method(sequencer, "_decide", _decide_without_earlier)),
+    Mutation("waiting refusals", "a batch without an entry waits for the batches before it",
+             method(sequencer.Sequencer, "_decided", _report_at_once)),
     Mutation("entry size", "an entry is smaller than a message of the core", _small_batches),
     Mutation("D1 acks", "an ack leaves when its entries are durable",
              method(Guard, "send", _nothing_held(Ack))),

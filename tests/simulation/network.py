@@ -5,6 +5,8 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from tests.simulation.links import Link, Pipe
+
 IDLE_ABORT_S = 6.0
 
 
@@ -32,22 +34,27 @@ class Connection:
     queues: dict[tuple[str, str], deque[tuple[float, bytes]]]
     open_ends: set[str]
     delays: dict[tuple[str, str], float] = field(default_factory=dict)
+    pipes: dict[tuple[str, str], Pipe] = field(default_factory=dict)
+    """The directions that have a slow link. The weather does not affect their frames."""
 
 
 class Network:
-    """*deliver(source, target, octets)*, *up(node, peer)* and *down(node, peer)* reach the nodes;
-    *is_listening(node)* is false for those that are down or paused."""
+    """*deliver(source, target, octets)*, *deliver_part(source, target)*, *up(node, peer)* and
+    *down(node, peer)* reach the nodes; *is_listening(node)* is false for those that are down or
+    paused."""
 
     def __init__(
         self,
         rng: random.Random,
         deliver: Callable[[str, str, bytes], None],
+        deliver_part: Callable[[str, str], None],
         up: Callable[[str, str], None],
         down: Callable[[str, str], None],
         is_listening: Callable[[str], bool],
     ):
         self._rng, self._deliver, self._up, self._down = rng, deliver, up, down
-        self._is_listening = is_listening
+        self._deliver_part, self._is_listening = deliver_part, is_listening
+        self._links: dict[tuple[str, str], Link] = {}
         self.weather = Weather()
         self.connections: dict[frozenset[str], Connection] = {}
         self.blocked: dict[tuple[str, str], float] = {}
@@ -55,6 +62,12 @@ class Network:
         self.late: list[tuple[float, str, str, bytes]] = []
         self.now_s = 0.0
         self.frames = 0
+
+    def set_link(self, source: str, target: str, link: Link):
+        """Let the frames from *source* to *target* cross *link*, on this and later connections."""
+        self._links[source, target] = link
+        if (connection := self.connections.get(frozenset((source, target)))) is not None:
+            connection.pipes.setdefault((source, target), Pipe(link, self._rng)).link = link
 
     def connect(self, one: str, other: str):
         ends = frozenset((one, other))
@@ -66,7 +79,8 @@ class Network:
         pairs = (one, other), (other, one)
         queues = {pair: deque() for pair in pairs}
         delays = {pair: self._rng.random() * self.weather.delay_s_max for pair in pairs}
-        self.connections[ends] = Connection(ends, queues, set(ends), delays)
+        pipes = {pair: Pipe(self._links[pair], self._rng) for pair in pairs if pair in self._links}
+        self.connections[ends] = Connection(ends, queues, set(ends), delays, pipes)
         for node, peer in pairs:
             self._up(node, peer)
 
@@ -87,12 +101,16 @@ class Network:
                 if self._rng.random() < self.weather.late:
                     self._put_late(pair, octets)
             queue.clear()
+        for pipe in connection.pipes.values():
+            pipe.clear()
 
     def forget(self, node: str):
         """*node* has died: what was on its way to or from it is gone."""
         for ends in [ends for ends in self.connections if node in ends]:
             connection = self.connections.pop(ends)
             (other,) = ends - {node}
+            for pipe in connection.pipes.values():
+                pipe.clear()
             if other in connection.open_ends:
                 self._down(other, node)
         self.late = [frame for frame in self.late if node not in frame[1:3]]
@@ -106,6 +124,8 @@ class Network:
         if target not in connection.open_ends:
             return True
         pair = source, target
+        if pair in connection.pipes:
+            return connection.pipes[pair].put(octets)
         delay = connection.delays[pair]
         connection.queues[pair].append((self.now_s + delay * self._rng.random(), octets))
         return True
@@ -116,7 +136,10 @@ class Network:
 
     def step(self, now_s: float):
         """Deliver what is due."""
-        self.now_s = now_s
+        passed_s, self.now_s = now_s - self.now_s, now_s
+        for connection in self.connections.values():
+            for pair, pipe in connection.pipes.items():
+                pipe.advance(0.0 if pair in self.blocked else passed_s)
         for ends, connection in list(self.connections.items()):
             for pair in list(connection.queues):
                 if self.connections.get(ends) is connection:
@@ -148,3 +171,12 @@ class Network:
             is_repeated = self.weather.duplication and b"raft" in octets[:64]
             if is_repeated and self._rng.random() < self.weather.duplication:
                 self._put_late(pair, octets)
+        if pair in connection.pipes:
+            self._step_pipe(connection.pipes[pair], source, target)
+
+    def _step_pipe(self, pipe: Pipe, source: str, target: str):
+        while self._is_listening(target) and (octets := pipe.take()) is not None:
+            self.frames += 1
+            self._deliver(source, target, octets)
+        if self._is_listening(target) and pipe.take_segment():
+            self._deliver_part(source, target)

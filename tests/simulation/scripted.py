@@ -8,6 +8,7 @@ from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import FormCluster
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.store.rows import Member
+from tests.simulation import scripted_links
 from tests.simulation.cluster import Cluster
 from tests.simulation.disk import WRITE_AHEAD_OCTETS, everything
 from tests.simulation.memory_lmdb import Crashed
@@ -48,6 +49,9 @@ def a_bridge_does_not_disturb_the_leader(new: New):
     cluster = new(3)
     leader = cluster.elect()
     away = next(node for node in cluster.nodes if node != leader)
+    cluster.make_older(away)  # A pre-vote would keep it from standing for election.
+    cluster.run_until(cluster.is_equal)
+    cluster.run(1.0)
     cluster.cut(leader, away)
     term = cluster.replicas[leader].status().term
     cluster.run(3.0)  # Once others have more, nobody would vote for it.
@@ -66,6 +70,9 @@ def a_vote_that_arrives_twice_counts_once(new: New):
     cluster.crash(leader)
     for node in others:
         cluster.crash(node)
+    for node in (candidate, friend):
+        cluster.make_older(node)  # A pre-vote would keep it from standing for election.
+    cluster.run(0.1)
     cluster.network.blocked[silent, candidate] = 0.0
     cluster.network.blocked[candidate, silent] = 0.0
     cluster.network.blocked[silent, friend] = 0.0
@@ -92,6 +99,7 @@ def a_differing_log_converges_within_seconds(new: New):
         cluster.submit(cluster.leader(), change)
         cluster.run(0.01)
     cluster.run(1.0)
+    cluster.isolate(old)
     cluster.network.blocked.clear()
     cluster.heal()
     began_s = cluster.now_s
@@ -385,6 +393,17 @@ SCRIPTED = {
     "G3": a_bridge_does_not_disturb_the_leader,
     "G6": a_laggard_is_told_to_take_a_snapshot,
     "G7": a_differing_log_converges_within_seconds,
+    "G9 asking": scripted_links.a_stalled_follower_causes_no_election,
+    "G9 refusing": scripted_links.a_stalled_follower_causes_no_election,
+    "G9 granting": scripted_links.a_dead_leader_is_replaced,
+    "G9 older voters": scripted_links.a_newer_node_leads_with_the_vote_of_an_older_one,
+    "G10": scripted_links.a_large_change_crosses_a_slow_link_once,
+    "G11": scripted_links.a_large_change_crosses_a_slow_link_once,
+    "G11 failed checks": scripted_links.a_backlog_crosses_a_new_connection_once,
+    "G11 full buffer": scripted_links.a_backlog_crosses_a_new_connection_once,
+    "forwarded once": scripted_links.a_large_change_crosses_a_slow_link_once,
+    "deadlines": scripted_links.a_large_change_crosses_a_slow_link_once,
+    "waiting refusals": scripted_links.a_refusal_waits_for_the_change_that_it_rests_on,
     "binding": an_empty_disk_does_not_vote_under_its_old_id,
     "founders": an_empty_disk_does_not_vote_before_all_have_applied_who_the_members_are,
     "entries of strangers": a_laggard_follows_a_leader_that_came_back_with_an_empty_disk,

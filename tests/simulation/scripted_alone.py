@@ -36,11 +36,13 @@ def what_a_node_alone_says_is_on_its_disk(new: Callable[..., Cluster]):
 
 
 def who_hears_nobody_deposes_nobody_later(new: Callable[..., Cluster]):
-    """A follower is cut off for half a minute, and comes back."""
+    """A follower without pre-votes is cut off for half a minute, and comes back."""
     cluster = new(3)
     leader = cluster.elect()
     away = next(node for node in cluster.nodes if node != leader)
     term = cluster.replicas[leader].status().term
+    cluster.make_older(away)
+    cluster.run(1.0)
     cluster.isolate(away)
     cluster.run(30.0)
     cluster.heal()
