@@ -48,6 +48,9 @@ from dns_node.cluster.replication.raft_messages import (
 
 TRANSFER_S = 1.0
 
+UNCHECKED_OCTETS_MAX = 16 * 1024
+"""A message with more entries than this waits until the follower has answered a log check."""
+
 TERM_LEAP_MAX = 1 << 32
 """Largest accepted increase of the term in one message. No election raises the term this far, and
 without a limit a faulty node could soon exhaust the range of terms."""
@@ -140,7 +143,10 @@ class _Stream:
 
     sent_index: int = 0
     gap_after: int | None = None
-    """The last entry before those that the connection has refused, because its buffer was full."""
+    """The last entry before those that were not sent, because the connection's buffer was full or
+    the stream was not checked yet."""
+    is_checked: bool = False
+    """Whether the follower has answered a log check, so that it will accept what is sent next."""
     restarted_s: float = -math.inf
     """When the stream last went back, after a failed log check."""
 
@@ -337,6 +343,7 @@ class Guard:
         self._heard_s[node] = facts.now_s
         alive = Deliver(node, ALIVE)
         stream = self._streams[node]
+        stream.is_checked |= ack.reset or ack.success
         if ack.reset:
             if facts.now_s - self._round_trip_s(node) < stream.restarted_s:
                 return [alive]  # G11: the missing entries are already on their way.
@@ -454,6 +461,11 @@ class Guard:
             _, previous, previous_term = append.entries[skipped - 1]
         commit_index = min(append.commit_index, log.durable_index)  # D3
         rest = append.entries[skipped:]
+        if not stream.is_checked and sum(len(entry[0]) for entry in rest) > UNCHECKED_OCTETS_MAX:
+            # G11: if entries were lost with the last connection, the follower would reject these.
+            rest = ()
+            if stream.gap_after is None:
+                stream.gap_after = previous
         gap = stream.gap_after
         if gap is not None and previous > gap and (gap_term := log.term_at(gap)) is not None:
             # G11: the follower would reject whatever comes after the gap.
