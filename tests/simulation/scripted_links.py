@@ -45,6 +45,16 @@ def block(cluster: Cluster, sources: Iterable[str], targets: Iterable[str]):
     cluster.network.blocked.update({(s, t): cluster.now_s for s in sources for t in targets})
 
 
+def fall_behind(cluster: Cluster, leader: str, away: str, entries: int):
+    """Cut *away* off, and write large *entries*. One more entry is lost with the connection, so the
+    first log checks on the next connection fail."""
+    block(cluster, [leader], [away])
+    write(cluster, leader, "lost")
+    cluster.isolate(away)
+    for number in range(entries):
+        cluster.do(leader, *(PutKey(f"{n}", noise(60_000, 3 * number + n)) for n in range(3)))
+
+
 def a_stalled_follower_causes_no_election(
     new: New, link: Link | None = FAR, stall_s: float = 3.0, directions: str = "both"
 ):
@@ -127,11 +137,7 @@ def a_backlog_crosses_a_new_connection_once(
     """A follower returns, and lacks more entries than the buffer of its connection holds."""
     cluster = form(new, Link(delay_s, 8e6, buffer_octets))
     leader, away, _ = lead(cluster)
-    block(cluster, [leader], [away])
-    cluster.do(leader, PutKey("lost", "with the connection"))  # So the first log checks fail.
-    cluster.isolate(away)
-    for number in range(30):
-        cluster.do(leader, PutKey("backlog", noise(180_000, number)))
+    fall_behind(cluster, leader, away, 30)
     before, traffic = terms(cluster), Traffic(cluster)
     cluster.heal()
     cluster.run_until(cluster.is_equal, 12.0)

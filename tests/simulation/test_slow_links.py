@@ -15,6 +15,7 @@ from tests.simulation.links import Link
 from tests.simulation.noise import noise
 from tests.simulation.scripted_links import FAR, block, form, terms
 from tests.simulation.seeds import world
+from tests.simulation.traffic import Traffic
 from tests.simulation.writing import lead, write
 
 pytestmark = pytest.mark.long
@@ -153,3 +154,17 @@ def test_dependent_requests_are_linearizable_across_a_change_of_leader(new_clust
     appends.check()
     assert terms(cluster) != before
     assert any(each.seen for each in appends.requests[-20:])
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_leader_that_sends_in_every_millisecond_sends_a_backlog_once(new_cluster, seed):
+    cluster = form(new_cluster, Link(0.02, 80e6), seed=seed)
+    leader, away, _ = lead(cluster)
+    scripts.fall_behind(cluster, leader, away, 5)
+    traffic = Traffic(cluster)
+    cluster.heal()
+    for _ in range(400):
+        cluster.replicas[leader].consensus.core.broadcast_append()
+        cluster.turn(cluster.random.random() / 1000)
+    cluster.run_until(cluster.is_equal)
+    assert traffic.repeated() == []

@@ -50,6 +50,9 @@ TRANSFER_S = 1.0
 
 UNCHECKED_OCTETS_MAX = 16 * 1024
 """A message with more entries than this waits until the follower has answered a log check."""
+ECHO_ERROR_S = 0.01
+"""A frame may seem to have been sent this much later than it was: timestamps are rounded, and the
+echo includes the time that the follower takes to answer."""
 
 TERM_LEAP_MAX = 1 << 32
 """Largest accepted increase of the term in one message. No election raises the term this far, and
@@ -345,7 +348,7 @@ class Guard:
         stream = self._streams[node]
         stream.is_checked |= ack.reset or ack.success
         if ack.reset:
-            if facts.now_s - self._round_trip_s(node) < stream.restarted_s:
+            if facts.now_s - self._round_trip_s(node) < stream.restarted_s + ECHO_ERROR_S:
                 return [alive]  # G11: the missing entries are already on their way.
             stream.sent_index, stream.gap_after = 0, None
             if ack.next_index <= max(log.first_index, log.placeholder_index):
