@@ -168,3 +168,16 @@ def test_a_leader_that_sends_in_every_millisecond_sends_a_backlog_once(new_clust
         cluster.turn(cluster.random.random() / 1000)
     cluster.run_until(cluster.is_equal)
     assert traffic.repeated() == []
+
+
+def test_a_pre_vote_that_is_won_after_the_election_starts_no_later_one(new_cluster):
+    cluster = form(new_cluster, FAR)
+    leader, *others = lead(cluster)
+    term = cluster.replicas[leader].status().term
+    cluster.replicas[leader].consensus.core.campaign()
+    block(cluster, [leader], others)
+    block(cluster, others, [leader])
+    cluster.run(5.0)
+    status = cluster.replicas[leader].status()
+    assert status.role != "leader"
+    assert status.term == term

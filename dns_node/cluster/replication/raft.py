@@ -387,6 +387,8 @@ class RaftCore:
     def _tick_core(self) -> None:
         """Tick the core, but keep it from standing for election merely because of a timeout."""
         core = self._core
+        if core._SyncObj__raftElectionDeadline == _AT_ONCE and self.is_leader:
+            self._restart_election_timer()  # Late votes have elected it during its next pre-vote.
         deadline_s = core._SyncObj__raftElectionDeadline
         if deadline_s == _AT_ONCE or not self._others:
             core.doTick()
