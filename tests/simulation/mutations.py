@@ -401,6 +401,8 @@ MUTATIONS = (
              method(Guard, "sent", lambda self, node, message, is_accepted=True: None)),
     Mutation("G11 failed checks", "a failed check is ignored if the entries are on their way",
              method(Guard, "_on_ack", _restart_on_any_failed_check)),
+    Mutation("G11 first check", "a backlog waits for the first log check on a connection",
+             method(guard, "UNCHECKED_OCTETS_MAX", math.inf)),
     Mutation("G11 full buffer", "no entries are sent after those that a full buffer has refused",
              method(Guard, "sent", _ignore_refused_entries)),
     Mutation("forwarded once", "a command is forwarded once on a connection",

@@ -2,6 +2,7 @@
 
 import random
 from collections.abc import Callable
+from functools import partial
 
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.key_values import PutKey
@@ -11,6 +12,7 @@ from dns_node.store.rows import Member
 from tests.simulation import scripted_links
 from tests.simulation.cluster import Cluster
 from tests.simulation.disk import WRITE_AHEAD_OCTETS, everything
+from tests.simulation.links import Link
 from tests.simulation.memory_lmdb import Crashed
 from tests.simulation.noise import noise
 from tests.simulation.oracle import Violation
@@ -100,6 +102,9 @@ def a_differing_log_converges_within_seconds(new: New):
         cluster.run(0.01)
     cluster.run(1.0)
     cluster.isolate(old)
+    for other in rest:  # Going back one entry for each round trip would take too long.
+        cluster.network.set_link(old, other, Link(delay_s=0.2))
+        cluster.network.set_link(other, old, Link(delay_s=0.2))
     cluster.network.blocked.clear()
     cluster.heal()
     began_s = cluster.now_s
@@ -399,7 +404,10 @@ SCRIPTED = {
     "G9 older voters": scripted_links.a_newer_node_leads_with_the_vote_of_an_older_one,
     "G10": scripted_links.a_large_change_crosses_a_slow_link_once,
     "G11": scripted_links.a_large_change_crosses_a_slow_link_once,
-    "G11 failed checks": scripted_links.a_backlog_crosses_a_new_connection_once,
+    "G11 failed checks": partial(
+        scripted_links.a_backlog_crosses_a_new_connection_once, buffer_octets=8 << 20
+    ),
+    "G11 first check": scripted_links.a_backlog_crosses_a_new_connection_once,
     "G11 full buffer": scripted_links.a_backlog_crosses_a_new_connection_once,
     "forwarded once": scripted_links.a_large_change_crosses_a_slow_link_once,
     "deadlines": scripted_links.a_large_change_crosses_a_slow_link_once,

@@ -132,7 +132,7 @@ def a_large_change_crosses_a_slow_link_once(
 
 
 def a_backlog_crosses_a_new_connection_once(
-    new: New, buffer_octets: int = 1_500_000, delay_s: float = 0.08
+    new: New, buffer_octets: int = 1_500_000, delay_s: float = 0.2
 ):
     """A follower returns, and lacks more entries than the buffer of its connection holds."""
     cluster = form(new, Link(delay_s, 8e6, buffer_octets))

@@ -1,4 +1,4 @@
-"""Three hundred seeds of whole clusters under faults, each replayed by its number; and what the
+"""Four hundred seeds of whole clusters under faults, each replayed by its number; and what the
 rules are good for."""
 
 import os
@@ -23,7 +23,7 @@ def simulate(*options: str) -> subprocess.CompletedProcess:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seeds", [60, pytest.param(300, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("seeds", [80, pytest.param(400, marks=pytest.mark.soak)])
 def test_no_seed_breaks_a_promise(seeds):
     ended = simulate("--seeds", str(seeds), "--jobs", str(JOBS))
     assert ended.returncode == 0, ended.stdout + ended.stderr

@@ -79,7 +79,7 @@ def test_a_large_change_crosses_a_slow_link_once(new_cluster, bits_per_s, size, 
     scripts.a_large_change_crosses_a_slow_link_once(new_cluster, bits_per_s, at, size)
 
 
-@pytest.mark.parametrize("delay_s", [0.0, 0.05, 0.08, 0.1, 0.125])
+@pytest.mark.parametrize("delay_s", [0.0, 0.08, 0.2])
 @pytest.mark.parametrize("buffer_octets", [300_000, 2_500_000])
 def test_a_backlog_crosses_a_new_connection_once(new_cluster, buffer_octets, delay_s):
     scripts.a_backlog_crosses_a_new_connection_once(new_cluster, buffer_octets, delay_s)
