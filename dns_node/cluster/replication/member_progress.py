@@ -1,8 +1,9 @@
 """Tracks how far each member has applied the log, and lets callers wait for members to catch up."""
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right, insort
 from collections import deque
 from collections.abc import Callable, Iterable
+from operator import itemgetter
 
 from dns_node.cluster.replication.cluster_time import Clocks
 from dns_node.cluster.replication.log_compaction import (
@@ -21,8 +22,9 @@ REVISIONS_REMEMBERED = 4096
 
 Visible = tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
 
-_Wait = tuple[int, str, float, Callable[[Visible], None]]
-"""(entry index, mode, deadline in reactor seconds, callback)."""
+_Wait = tuple[float, Callable[[Visible], None]]
+"""(deadline in reactor seconds, callback)."""
+_deadline_of = itemgetter(0)
 
 
 class ProgressTracker:
@@ -54,7 +56,9 @@ class ProgressTracker:
         self.version = 0
         self._told: tuple[int, tuple[tuple[str, int], ...]] = (0, ())
         self._told_s = float("-inf")
-        self._waits: list[_Wait] = []
+        self._waits: dict[tuple[int, str], list[_Wait]] = {}
+        """The waits for each (entry index, mode), ordered by deadline. The changes of a batch share
+        an entry, so there are few groups however many clients wait."""
 
     def now_ms(self) -> int:
         """Return cluster time (Unix, milliseconds)."""
@@ -161,7 +165,8 @@ class ProgressTracker:
         *mode* says how many are enough: ``all`` live members, or a ``quorum``. *on_end* receives
         the members that have applied the entry, those that have not yet, and the unreachable ones.
         """
-        self._waits.append((index, mode, self._seconds() + deadline_s, on_end))
+        waits = self._waits.setdefault((index, mode), [])
+        insort(waits, (self._seconds() + deadline_s, on_end), key=_deadline_of)
         self.check_waits()
 
     @property
@@ -180,22 +185,26 @@ class ProgressTracker:
         if not self._waits:
             return
         now_s, progress = self._seconds(), self.all()
-        reached = {mode: find_visible(mode, progress, now_s) for mode in ("all", "quorum")}
-        waits, self._waits = self._waits, []
-        ended: list[_Wait] = []
-        for wait in waits:
-            index, mode, deadline_s, _ = wait
-            is_over = index <= reached[mode] or now_s >= deadline_s
-            (ended if is_over else self._waits).append(wait)
-        for index, _, _, on_end in ended:
-            on_end(evaluate_visible(index, progress, now_s))
+        ended: list[tuple[Visible, list[_Wait]]] = []
+        for (index, mode), waits in list(self._waits.items()):
+            count = len(waits)
+            if index > find_visible(mode, progress, now_s):
+                count = bisect_right(waits, now_s, key=_deadline_of)
+            if count:
+                ended.append((evaluate_visible(index, progress, now_s), waits[:count]))
+                del waits[:count]
+            if not waits:
+                del self._waits[index, mode]
+        for visible, waits in ended:  # A callback may begin another wait.
+            for _, on_end in waits:
+                on_end(visible)
 
     def awaited(self) -> tuple[int, list[str]]:
         """Return the highest index that any caller waits for, and the live members not known to
         have applied it; (0, []) when no caller waits."""
         if not self._waits:
             return 0, []
-        index, now_s = max(wait[0] for wait in self._waits), self._seconds()
+        index, now_s = max(index for index, _ in self._waits), self._seconds()
         return index, [
             member.node
             for member in self.all()

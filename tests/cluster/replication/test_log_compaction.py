@@ -81,6 +81,24 @@ def test_i6_a_member_that_came_back_is_waited_for_before_the_leader_has_heard_it
     assert ended == [(("0", "1", "2"), (), ())]
 
 
+def test_waits_for_one_entry_end_by_their_own_mode_and_deadline():
+    now_s, ended = [0.0], []
+    tracker = ProgressTracker("0", lambda: now_s[0])
+    tracker.take_members(dict.fromkeys("012", "voter"))
+    tracker.own_applied = 9
+    for name, mode, deadline_s in ("long", "all", 2), ("short", "all", 1), ("most", "quorum", 2):
+        tracker.wait(9, mode, deadline_s, lambda seen, name=name: ended.append((name, seen[1])))
+    tracker.hear("1", 9, 9)
+    tracker.check_waits()
+    assert ended == [("most", ("2",))]
+    now_s[0] = 1.0
+    tracker.check_waits()
+    assert ended[1:] == [("short", ("2",))] and tracker.awaited() == (9, ["2"])
+    tracker.hear("2", 9, 9)
+    tracker.check_waits()
+    assert ended[2:] == [("long", ())] and not tracker.has_waits
+
+
 def test_a_revision_maps_to_the_first_entry_that_includes_it():
     tracker = ProgressTracker("0", lambda: 0.0)
     tracker.own_applied = 30
