@@ -51,15 +51,15 @@ class Reports:
         self._unreminded: set[str] = set()
         """The peers that still have to be sent a reminder with the state of this node's disk."""
         self._questions = ProgressQuestions(
-            lambda node, body: send(node, QUESTION, body), self._tell, seconds
+            lambda node, body: send(node, QUESTION, body), self._answer, seconds
         )
 
     def applied(self, index: int, digests: tuple[Digest, ...]) -> None:
-        """Record the store's *digests* after applying entry *index*, answer the peers that wait for
-        that entry, and mark a status report as due."""
-        self._questions.applied(index)
+        """Record the store's *digests* after applying entry *index*, mark a status report as due,
+        and answer the peers that wait for that entry."""
         self.digests.note(digests)
         self.is_due = True
+        self._questions.applied(index)
 
     def take(self, node: str, body: bytes) -> None:
         """Handle a status report from *node*; raises CodecError when it is malformed."""
@@ -144,6 +144,14 @@ class Reports:
         """Send *node* the voters known to this node, in case its member table is outdated."""
         if self._role() not in ("", "edge"):
             self._send(node, "roster", self._permissions.roster())
+
+    def _answer(self, node: str) -> bool:
+        """Answer a progress request. An answer to the leader also counts as the periodic report."""
+        is_told = self._tell(node)
+        if is_told and node == self._leadership.other:
+            self._next_s, self.is_due = self._seconds() + STATUS_EVERY_S, False
+            self._told_disk_low = bool(self._progress.disk_alarm)
+        return is_told
 
     def _tell(self, node: str) -> bool:
         report = HealthReport(*self.digests.newest, bool(self._progress.disk_alarm))
