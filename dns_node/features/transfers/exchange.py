@@ -278,10 +278,11 @@ class TransferServer:
             rules = known_rules(self._api.settings.transfers.rules)
             # These have no effect here, but an older leader would take principals for names.
             rules = tuple(rule for rule in rules if not rule.principals)
-            with self._api.store.snapshot() as snapshot:
-                if snapshot.meta().schema < DENIALS_SINCE:
-                    # An older leader would skip the denials of this node's configuration file.
-                    rules = tuple(takewhile(lambda rule: not rule.is_denial, rules))
+            if any(rule.is_denial for rule in rules):
+                with self._api.store.snapshot() as snapshot:
+                    if snapshot.meta().schema < DENIALS_SINCE:
+                        # An older leader would skip the denials of this node's configuration file.
+                        rules = tuple(takewhile(lambda rule: not rule.is_denial, rules))
             return Actor("dns", address, rules, address)
         with self._api.store.snapshot() as snapshot:
             row = snapshot.account(account)
