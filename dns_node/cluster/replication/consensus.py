@@ -17,6 +17,7 @@ from dns_node.cluster.replication.guard import (
     Guard,
     GuardAction,
     NeedSnapshot,
+    PostponeElection,
     SendMessage,
 )
 from dns_node.cluster.replication.journal import Journal
@@ -75,7 +76,7 @@ class Consensus:
         self._on_distrust, self._on_fork = on_distrust, on_fork
         self._now_ms = now_ms
         self._round_trips, self._without_pre_vote = round_trips, without_pre_vote
-        self.guard = Guard(ELECTION_MIN_S, round_trips.latest_s)
+        self.guard = Guard(ELECTION_MIN_S, round_trips.latest_s, node)
         self.round_trip_s = 0.0
         """The round trip to a majority, or to the leader if that is longer, without queues."""
         self.core: RaftCore | None = None
@@ -224,6 +225,8 @@ class Consensus:
                     self._on_fork(node)
                 case Campaign():
                     self.core.campaign()
+                case PostponeElection(delay_s):
+                    self.core.postpone_election(delay_s)
 
     def _post(self, node: str, message: RaftMessage, is_held: bool) -> None:
         if not is_held or self.journal.is_durable:

@@ -15,6 +15,7 @@ log and the time, and returns actions. The code refers to the rules by name:
 - G8: A stale leader or candidate is told the current term.
 - G9: A voter stands for election only after a majority has said that it would vote for it
   (pre-vote, section 9.6 of Ongaro's dissertation). The leader and those who hear it don't say so.
+  A node that says so postpones its own election, so that distant voters don't split the vote.
 - G10: Arriving octets are a sign of life, even if their message is not complete yet.
 - G11: No entry is sent twice on one connection, unless the follower has failed a log check since.
 - D1: Acks and votes are sent only once they are durable.
@@ -137,7 +138,14 @@ class Campaign(msgspec.Struct, frozen=True):
     """Let the core stand for election, because this node has won the pre-vote."""
 
 
-GuardAction = Deliver | SendMessage | NeedSnapshot | Distrust | Forked | Campaign
+class PostponeElection(msgspec.Struct, frozen=True):
+    """Begin no election for *delay_s*, because this node has given another one its pre-vote. That
+    is just long enough for the request for the vote, since the other node may never send it."""
+
+    delay_s: float
+
+
+GuardAction = Deliver | SendMessage | NeedSnapshot | Distrust | Forked | Campaign | PostponeElection
 
 
 @dataclass(slots=True)
@@ -158,11 +166,16 @@ class Guard:
     """Filters the messages to and from the Raft core, enforcing the safety rules that the module
     docstring lists. Keeps the votes and acks of the current term, and the time of the last message
     from each node. *round_trip_s(node)* returns how long ago this node sent the frame that *node*
-    has just answered."""
+    has just answered. *own* is this node's id."""
 
     def __init__(
-        self, election_min_s: float, round_trip_s: Callable[[str], float] = lambda node: 0.0
+        self,
+        election_min_s: float,
+        round_trip_s: Callable[[str], float] = lambda node: 0.0,
+        own: str = "",
     ):
+        self._own = own
+        self._pre_vote_began_s = -math.inf
         self.election_min_s = election_min_s
         self._round_trip_s = round_trip_s
         self._pre_vote_number = 0
@@ -253,7 +266,7 @@ class Guard:
         nodes in *older* run a release that can't be asked, so they count as agreeing."""
         self._enter_term(facts)
         self._pre_vote_number += 1
-        self._pre_votes = set()
+        self._pre_votes, self._pre_vote_began_s = set(), facts.now_s
         index = log.last_index
         request = RequestPreVote(self._pre_vote_number, index, log.term_at(index) or 0)
         return self._count_pre_votes(older, facts) or [
@@ -401,9 +414,15 @@ class Guard:
         if facts.is_leader or self._hears_leader(facts):
             return []  # G9
         own_end = log.term_at(log.last_index) or 0, log.last_index
-        if (request.last_log_term, request.last_log_index) < own_end:
+        other_end = request.last_log_term, request.last_log_index
+        if other_end < own_end:
             return []  # G9
-        return [SendMessage(node, PreVote(request.number))]
+        round_trip_s = min(self._round_trip_s(node), self.election_min_s / 4)
+        have_crossed = facts.now_s - self._pre_vote_began_s < round_trip_s
+        if have_crossed and other_end == own_end and self._own < node:
+            return []  # Both have asked at the same time, and the other one gives way.
+        self._pre_vote_number += 1  # Replies to this node's own request no longer count.
+        return [SendMessage(node, PreVote(request.number)), PostponeElection(2 * round_trip_s)]
 
     def _count_pre_votes(self, nodes: Set[str], facts: RaftState) -> list[GuardAction]:
         if self._pre_votes is None:

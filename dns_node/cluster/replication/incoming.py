@@ -57,10 +57,13 @@ class Incoming:
         self._on_frame, self._on_expel, self._on_fork = on_frame, on_expel, on_fork
         self._round_trips, self._deadlines, self._send = round_trips, deadlines, send
         self._next_notice_s: dict[str, float] = {}
+        self._arriving: set[str] = set()
+        """The peers whose current frame is known to be incomplete."""
 
     def take(self, node: str, octets: bytes) -> bool:
         """Handle a frame from the peer that is connected as *node*; return whether the core needs a
         tick now."""
+        self._arriving.discard(node)
         try:
             return self._take(node, parse_envelope(octets))
         except CodecError as error:
@@ -69,15 +72,18 @@ class Incoming:
             return False
 
     def take_part(self, node: str) -> None:
-        """Count a part of a frame from *node* as a sign of life, and tell *node* about it."""
+        """Count a part of a frame from *node* as a sign of life, and as progress if the link is
+        slow: the frame was already arriving at the last notice, or frames wait in a queue."""
         now_s = self._seconds()
         if now_s < self._next_notice_s.get(node, 0.0) or not self._permissions.is_bound(node):
             return
         self._next_notice_s[node] = now_s + RECEIVING_EVERY_S
         self._parts.progress.hear_part(node)
         self._parts.consensus.receive_part(node)
-        self._note_transfer(node)
-        self._send(node, RECEIVING, b"")
+        if node in self._arriving or self._round_trips.latest_s(node) > RECEIVING_EVERY_S:
+            self._note_transfer(node)
+            self._send(node, RECEIVING, b"")
+        self._arriving.add(node)
 
     def _note_transfer(self, node: str) -> None:
         """Extend the deadlines of changes if they depend on the link to *node*."""

@@ -407,6 +407,10 @@ class RaftCore:
         self._restart_election_timer()
         return True
 
+    def postpone_election(self, delay_s: float) -> None:
+        """Let the election timeout end no sooner than in *delay_s*."""
+        self._core._SyncObj__raftElectionDeadline = max(self.election_s, self._seconds() + delay_s)
+
     def campaign(self) -> None:
         """Stand for election in the next tick."""
         self._core._SyncObj__raftElectionDeadline = _AT_ONCE

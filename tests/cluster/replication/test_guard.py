@@ -9,6 +9,7 @@ from dns_node.cluster.replication.guard import (
     Forked,
     Guard,
     NeedSnapshot,
+    PostponeElection,
     RaftState,
     SendMessage,
 )
@@ -241,7 +242,7 @@ def test_d3_and_d4_what_a_leader_sends_waits_for_its_term_and_tells_what_is_dura
 
 
 def test_g9_a_pre_vote_is_given_only_without_a_leader_and_to_a_complete_log(guard):
-    request, given = RequestPreVote(7, 5, 5), [SendMessage("1", PreVote(7))]
+    request, given = RequestPreVote(7, 5, 5), [SendMessage("1", PreVote(7)), PostponeElection(0.0)]
     assert guard.receive("1", 5, request, LEADER, LOG) == []
     assert guard.receive("1", 5, request, FOLLOWER, LOG) == given
     assert guard.receive("1", 5, RequestPreVote(7, 4, 5), FOLLOWER, LOG) == []
@@ -258,6 +259,16 @@ def test_g9_an_election_needs_pre_votes_of_a_majority_for_the_latest_attempt(gua
         assert guard.receive(node, 5, PreVote(number), facts, LOG) == []
     assert guard.receive("2", 5, PreVote(new), facts, LOG) == [Campaign()]
     assert guard.receive("3", 5, PreVote(new), facts, LOG) == []
+
+
+@pytest.mark.parametrize(
+    ("own", "later_s", "wins"), [("0", 0.1, True), ("3", 0.1, False), ("0", 0.5, False)]
+)
+def test_g9_of_two_requests_that_cross_only_one_leads_to_an_election(own, later_s, wins):
+    guard, later = Guard(1.0, lambda node: 0.25, own), replace(FOLLOWER, now_s=100.0 + later_s)
+    number = guard.begin_pre_vote(FOLLOWER, LOG, set())[0].message.number
+    assert bool(guard.receive("1", 5, RequestPreVote(7, 5, 5), later, LOG)) != wins
+    assert guard.receive("2", 5, PreVote(number), later, LOG) == [Campaign()] * wins
 
 
 def test_g9_a_pre_vote_ends_when_the_leader_is_heard(guard):
