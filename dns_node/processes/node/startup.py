@@ -47,8 +47,8 @@ class Startup:
     entry.
 
     The node is ready when a leader is known, the cluster has applied its first command
-    (*is_formed()*), and *replica* has applied nearly all committed entries. Until then, clients are
-    left to the other nodes.
+    (*is_formed()*), and *replica* has applied all entries that were committed when it first heard
+    from a leader, and nearly all later ones. Until then, clients are left to the other nodes.
     """
 
     def __init__(
@@ -61,6 +61,7 @@ class Startup:
         self._clock, self._replica = clock, replica
         self._is_formed, self._on_begin = is_formed, on_begin
         self._is_waiting = False
+        self._first_index: int | None = None
         self.has_begun = False
 
     def start(self) -> None:
@@ -78,7 +79,13 @@ class Startup:
         if not self._is_waiting:
             return
         status = self._replica.status()
-        if status.leader is not None and status.lag <= NEAR_ENTRIES and self._is_formed():
+        if status.leader is None:
+            return
+        if self._first_index is None:
+            self._first_index = status.cluster_index
+        # A few entries can hold a large zone, which takes a while over a slow link.
+        lag_max = 0 if status.applied_index < self._first_index else NEAR_ENTRIES
+        if status.lag <= lag_max and self._is_formed():
             self._is_waiting, self.has_begun = False, True
             self._on_begin(status.cluster_index)
 
