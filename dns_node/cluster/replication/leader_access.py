@@ -44,7 +44,6 @@ class LeaderAccess:
     ):
         self.node, self._proposer, self._rng = node, proposer, rng
         self._find_parts, self._is_forked, self._send = find_parts, is_forked, send
-        self._seconds: Callable[[], float] = reactor.seconds
         self.calls = LeaderCalls(self, reactor, deadline_seconds, self._draw())
         self.reads = ReadIndex(self, self.calls, reactor)
         self.sequencer = Sequencer(reactor.seconds, deadline_seconds, kick, self.reads.confirm)
@@ -130,7 +129,7 @@ class LeaderAccess:
         def is_applied() -> bool:
             return applier.applied_index >= index and applier.applied_term == term
 
-        if not await self.calls.wait_for_store(is_applied, DEADLINE_S, self._seconds):
+        if not await self.calls.wait_for_store(is_applied, DEADLINE_S):
             raise NotServedError("its store is not making progress")
 
     async def pass_through_log(self, timeout_s: float) -> None:

@@ -139,17 +139,15 @@ class LeaderCalls:
         *,
         wait_s: float = 0.0,
         has_effect: bool = False,
-        is_read: bool = False,
     ) -> bytes:
         """Call *method* on the leader and return its result. A call with *has_effect* must be
         idempotent.
 
         Raises NotServedError if no leader answers within *timeout_s*, or if the local store does
         not catch up within another *timeout_s*. A leader that stays reachable is allowed an
-        additional *wait_s*. These times stretch while data is arriving, unless the call *is_read*:
-        a read can be answered from a store that is behind.
+        additional *wait_s*. These times stretch while data is arriving over a slow link.
         """
-        seconds = self._clock.seconds if is_read else self._deadline_seconds
+        seconds = self._deadline_seconds
         deadline_s = seconds() + timeout_s
 
         def is_late() -> bool:
@@ -161,7 +159,7 @@ class LeaderCalls:
                 reply = await self._send(method, arguments, is_late, has_effect)
                 if reply is not None and reply.status == "served":
                     may_have_effect = has_effect
-                    await self._wait_applied(reply.applied_index, timeout_s, seconds)
+                    await self._wait_applied(reply.applied_index, timeout_s)
                     return reply.body
                 if reply is not None:
                     may_have_effect |= has_effect and reply.status == "unknown"
@@ -212,22 +210,15 @@ class LeaderCalls:
         ensureDeferred(self._serve(leader, call))
         return True
 
-    async def _wait_applied(
-        self, index: int, timeout_s: float, seconds: Callable[[], float]
-    ) -> None:
-        def is_applied() -> bool:
-            return self._cluster.applied_index >= index
-
-        if not await self.wait_for_store(is_applied, timeout_s, seconds):
+    async def _wait_applied(self, index: int, timeout_s: float) -> None:
+        if not await self.wait_for_store(lambda: self._cluster.applied_index >= index, timeout_s):
             lag = index - self._cluster.applied_index
             why = f"CATCHING UP: this node lacks {lag} entries of the log."
             raise NotServedError(why, "Try again, or ask another node.")
 
-    async def wait_for_store(
-        self, is_reached: Callable[[], bool], timeout_s: float, seconds: Callable[[], float]
-    ) -> bool:
-        """Return whether *is_reached()* becomes true as the local store advances, within
-        *timeout_s* of the clock *seconds*."""
+    async def wait_for_store(self, is_reached: Callable[[], bool], timeout_s: float) -> bool:
+        """Return whether *is_reached()* becomes true in time, as the local store advances."""
+        seconds = self._deadline_seconds
         if not is_reached():
             number, end_s = next(self._numbers), seconds() + timeout_s
             self._behind.add(number)

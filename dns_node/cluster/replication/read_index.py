@@ -125,7 +125,7 @@ class ReadIndex:
 
     async def _read(self, timeout_s: float) -> None:
         try:
-            await self._calls.call(METHOD, b"", timeout_s, is_read=True)
+            await self._calls.call(METHOD, b"", timeout_s)
         except OlderLeaderError:
             await self._quorum.pass_through_log(timeout_s)
 

@@ -5,6 +5,9 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Any, Final
 
+from twisted.internet.defer import TimeoutError as DeferredTimeoutError
+from twisted.internet.defer import ensureDeferred
+
 from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.leader_calls import OlderLeaderError
 from dns_node.diagnostics.errors import StoreError
@@ -50,6 +53,15 @@ class LeaderClient:
         """Wait until this node's store has every change that was acknowledged before this call.
         Raises NotServedError if no leader confirms that."""
         await self._access.reads.catch_up(self._timeout_s())
+
+    async def is_current(self) -> bool:
+        """Catch up before a read, and return whether that has succeeded. A read can be answered
+        from a store that is behind, so its timeouts don't stretch while data is arriving."""
+        try:
+            await ensureDeferred(self.catch_up()).addTimeout(2 * self._timeout_s(), self._clock)
+        except (StoreError, DeferredTimeoutError):
+            return False
+        return True
 
     @asynccontextmanager
     async def lock(self, actor: str, resources: frozenset[Resource]) -> AsyncIterator[None]:

@@ -246,11 +246,7 @@ class ReplicatedStore:
     async def is_current(self) -> bool:
         """Catch up with the leader before a read. Return False if that fails: the store may be
         stale."""
-        try:
-            await self.catch_up()
-        except StoreError:
-            return False
-        return True
+        return await self._leader.is_current()
 
     async def refuse_if_behind(self) -> Refused | None:
         """Catch up with the leader before reading the inputs of a change. Return a refusal on
