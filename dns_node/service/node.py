@@ -49,7 +49,7 @@ from dns_node.transports.source_addresses import Sources
 from dns_node.transports.worker_requests import WorkerRequest
 
 NO_LEADER_YET = (
-    "There is no leader at the moment: changes wait for an election; DNS is still answered. "
+    "This node has no leader at the moment: changes wait for one; DNS is still answered. "
     "Check again in a few seconds."
 )
 NO_CLUSTER_YET = "this node does not know its cluster yet"

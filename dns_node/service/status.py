@@ -178,6 +178,15 @@ def describe_lag(lag: int) -> str:
     )
 
 
+def describe_delay(delay_s: float) -> str:
+    """Return the alarm text for a node whose round trip to the leader takes *delay_s*."""
+    return AlarmText.labelled(
+        "CATCHING UP",
+        f"data from the leader takes about {delay_s:.0f} s to arrive, so this node's answers may "
+        "be out of date. If that does not end after a large change, check the network.",
+    )
+
+
 def describe_copying(progress: str) -> str:
     """Return the status message for a node that copies the store; *progress* describes its snapshot
     transfer, and is '' if none is running."""

@@ -18,6 +18,7 @@ from dns_node.service.alarms import Alarms
 from dns_node.service.features import Features
 from dns_node.service.status import find_members
 from tests.cluster.replication.manual_executor import ManualExecutor
+from tests.simulation.links import Link
 from tests.simulation.transfers import Transfers
 
 
@@ -128,3 +129,35 @@ def test_a_follower_that_always_lacks_the_newest_changes_raises_no_alarm(new_clu
             watching.look()
             assert alarms.listed() == []
     assert looks_s[-1] - looks_s[0] > LAG.kind.delay_s
+
+
+def test_a_node_that_lacks_only_a_few_entries_begins_when_it_has_them(new_cluster):
+    cluster, leader, late = come_back(new_cluster, 3, 3)
+    begun = begin(cluster, late)
+    cluster.run(3)
+    assert cluster.replicas[late].status().leader == leader and not begun
+
+
+def test_a_node_behind_a_slow_link_has_an_alarm_until_it_has_caught_up(new_cluster):
+    cluster = new_cluster(3)
+    leader, late = "0", "2"
+    cluster.form()
+    if cluster.elect() != leader:
+        leader, late = cluster.leader(), "0"
+    cluster.network.set_link(leader, late, Link(0.1, 100e3))
+    cluster.network.set_link(late, leader, Link(0.1, 100e3))
+    cluster.run(2)
+    alarms, monitor = watch(cluster, late)
+
+    def has_alarm_after(seconds):
+        for _ in range(seconds):
+            cluster.run(LOOK_S)
+            monitor.look()
+        return "lag" in alarms.by_subject()
+
+    for number in range(40):
+        cluster.propose(leader, number, 10_000)
+        cluster.run(0.05)
+    assert has_alarm_after(15)
+    cluster.run_until(cluster.is_equal, 60)
+    assert not has_alarm_after(8)

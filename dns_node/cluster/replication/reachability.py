@@ -36,5 +36,7 @@ class Reachability:
                 return f"no majority: {count}.", hint
         if leader is None:
             return f"no leader for {leaderless_s:.0f} s; {count}.", hint
-        why = f" ({refusal})" if refusal else ""
-        return f"node {leader} is the leader, but does not accept the change{why}.", hint
+        why = (
+            f"does not accept the change ({refusal})" if refusal else "has not confirmed the change"
+        )
+        return f"node {leader} is the leader, but {why}.", hint

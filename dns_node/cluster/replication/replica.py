@@ -712,5 +712,6 @@ class Replica:
             self.proposer.find_obstacle(),
             self.losses,
             self.forked_from,
+            self._round_trips,
             self._seconds(),
         )

@@ -10,11 +10,15 @@ from dns_node.cluster.replication.member_progress import ProgressTracker
 from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_permissions import PeerPermissions
+from dns_node.cluster.replication.round_trips import RoundTrips
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.store.layout import STORE_SCHEMA
 
 NEAR_ENTRIES: Final = 64
 """Maximum number of committed but unapplied entries for a node to count as caught up."""
+DELAY_S_MAX: Final = 3.0
+"""Maximum round trip to the leader for a node to count as caught up. Frames that wait in a queue
+can't tell it how many entries it lacks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +54,7 @@ class ReplicaStatus:
     - *log_entries* excludes the base of the log.
     - *alarms* maps subjects to problems that need attention.
     - *leader_applied_index* is the leader's last reported applied index; 0 on the leader itself.
+    - *leader_delay_s* is the latest round trip to the leader, including queues.
     """
 
     node: str
@@ -70,6 +75,7 @@ class ReplicaStatus:
     members: tuple[MemberProgress, ...] = ()
     alarms: Mapping[str, str] = field(default_factory=dict)
     leader_applied_index: int = 0
+    leader_delay_s: float = 0.0
 
     @property
     def cluster_index(self) -> int:
@@ -94,6 +100,7 @@ def describe(
     obstacle: str,
     losses: tuple[LostRevisions, ...],
     forked_from: str | None,
+    round_trips: RoundTrips,
     now_s: float,
 ) -> ReplicaStatus:
     """Return the status of a replica whose journal and store are open. *failure* is the reason why
@@ -152,6 +159,7 @@ def describe(
             **(describe_shortage(parts.memory.known[1]) if is_short else {}),
         },
         leader_applied_index=0 if leader == node else progress.applied_by(leader),
+        leader_delay_s=0.0 if leader is None else round_trips.latest_s(leader),
     )
 
 

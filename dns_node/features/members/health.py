@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from dns_node.cluster.members.local_member import LocalMember
-from dns_node.cluster.replication.status import ReplicaStatus
+from dns_node.cluster.replication.status import DELAY_S_MAX, ReplicaStatus
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.dnssec.validity_watch import ValidityCheck
@@ -38,7 +38,7 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.shell_commands import recover_command
-from dns_node.service.status import describe_lag
+from dns_node.service.status import describe_delay, describe_lag
 
 REPLICATION: Final = AlarmKind(
     "replication",
@@ -147,6 +147,8 @@ class HealthMonitor:
         # A busy follower always lacks some entries, but none that is a second old.
         if status.lag and status.applied_index < self._due_index:
             found[LAG] = describe_lag(status.lag)
+        if status.leader_delay_s > DELAY_S_MAX:
+            found[LAG] = describe_delay(status.leader_delay_s)
         self._due_index = status.cluster_index
         if replica.progress.disk_alarm:  # A replica that has stopped reports no alarms.
             found[DISK] = replica.progress.disk_alarm

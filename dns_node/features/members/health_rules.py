@@ -127,10 +127,14 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
     if not state.has_majority:
         found[MAJORITY] = _describe_minority(state)
     elif state.leader is None:
+        advice = "See the logs of the other nodes."
+        if state.missing:
+            advice = (
+                "If the other nodes have a leader, repair the network between it and this node."
+            )
         found[LEADER] = AlarmText.of(
             Hint("NO LEADER", page="No leader"),
-            f", although {state.count}. No changes are accepted; {ANSWERS} "
-            "See the logs of the other nodes.",
+            f", although {state.count}. This node accepts no changes; {ANSWERS} {advice}",
         )
     for node, locations in state.missing.items():
         where = " or ".join(locations)
@@ -141,6 +145,8 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
                 f"this node can't reach node {node} at {where}, but the leader can. Changes go on; "
                 f"repair the network between nodes {state.node} and {node}."
             )
+        elif state.has_majority and state.leader is None:
+            text += "Start it, or repair the network."
         elif state.has_majority:
             text += f"Changes go on: {state.count}. Start it or repair the network; if it is gone"
             text = AlarmText.with_hints(
@@ -271,8 +277,8 @@ def follow_leader(
         if now_s - since_s < MAJORITY.kind.delay_s:
             return replace(before, leaderless_s=since_s), ""
         text = (
-            f"node {before.leader} is no longer the leader: no changes are accepted until there "
-            "is a leader"
+            f"node {before.leader} is no longer the leader, or can't be reached: this node accepts "
+            "no changes until it has a leader"
         )
     else:
         who = "this node" if state.leader == state.node else f"node {state.leader}"

@@ -157,7 +157,8 @@ def test_each_leader_and_its_loss_are_told_once():
     ]
     assert follow(["1", None, None, None, None, "0"]) == [
         "node 1 leads the cluster: changes are accepted",
-        "node 1 is no longer the leader: no changes are accepted until there is a leader",
+        "node 1 is no longer the leader, or can't be reached: this node accepts no changes until "
+        "it has a leader",
         "this node leads the cluster: changes are accepted",
     ]
     assert follow([None] * 9) == []
