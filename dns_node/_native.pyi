@@ -204,19 +204,6 @@ def read_doh_requests(
 def compose_doh_responses(
     streams: Sequence[int], replies: bytes, stream_window: int, connection_window: int, date: bytes
 ) -> tuple[list[bytes], int]: ...
-def apply_usual(
-    commands: Iterable[bytes],
-    index: int,
-    revision: int,
-    operations_horizon: int,
-    tables: object,
-    get: Callable[[bytes, None, Any], bytes | None],
-    limits: Callable[[], object],
-    has_notes: Callable[[bytes], bool],
-) -> (
-    tuple[bytes, tuple[list[tuple[Any, dict[bytes, bytes | None]]], int, int, bytes, int, int, int]]
-    | None
-): ...
 
 class EcdsaKey:
     def __init__(self, private: bytes, public: bytes) -> None: ...

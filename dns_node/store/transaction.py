@@ -22,9 +22,9 @@ from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_c
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, with_entry
 from dns_node.store.tallies import TallyBuilder
-from dns_node.store.write_buffer import Summary, TableRows, WriteBuffer
+from dns_node.store.write_buffer import Summary, WriteBuffer
 from dns_node.store.zone_totals import KEY as TOTALS
-from dns_node.store.zone_totals import ZoneTotals, compose_totals, parse_totals
+from dns_node.store.zone_totals import compose_totals, parse_totals
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import NSEC3
 
@@ -175,26 +175,6 @@ class WriteTransaction(LmdbSnapshot):
     def put_operations_horizon(self, index: int) -> None:
         """Expire the stored command outcomes of all log entries up to *index*."""
         self._meta, self._is_swept = replace(self._meta, operations_horizon=index), False
-
-    def put_composed(
-        self, tables: TableRows, octets: int, revision: int, digest: bytes, records: int,
-        key_octets: int, key_rows: int,
-    ) -> None:  # fmt: skip
-        """Write already encoded rows to several *tables*, and set the store's *revision*.
-
-        *octets* is the total size of the values. *digest* is added to the store's digest, *records*
-        to its record count, and *key_octets* and *key_rows* to its `key_history`.
-        """
-        self.buffer.put_all(tables, octets)
-        self._meta = replace(self._meta, revision=revision)
-        self._digest_added += int.from_bytes(digest)
-        if records and (totals := self._totals) is not None:
-            self._totals = ZoneTotals(totals.zones, totals.records + records)
-        if key_rows:
-            old = self._key_history
-            self._key_history = KeyHistory(
-                old.kept_from, old.octets + key_octets, old.rows + key_rows
-            )
 
     def put_rows(
         self, zone_id: int, tally: Tally, changed: Mapping[WireName, Node | None]

@@ -65,7 +65,6 @@ class SignedNode(FakeNode):
 
     def __init__(self, folder, monkeypatch, **more):
         super().__init__(folder, **more)
-        self.machine.sync()  # As in a real node, which finds the native module then.
         self._folder = folder
         self.now_s = int(time.time()) - 5 * DAY_S
         self.replica.progress.now_ms = lambda: self.now_s * 1000

@@ -21,7 +21,6 @@ from dns_node.cluster.replication import (
     raft,
     replica,
     sequencer,
-    store_machine,
 )
 from dns_node.cluster.replication.applier import Applier
 from dns_node.cluster.replication.consensus import Consensus
@@ -281,11 +280,7 @@ _evaluate = evaluate._evaluate
 
 @contextmanager
 def _judging_by_time():
-    # The native module would take most commands away from the judge.
-    with (
-        patch.object(evaluate, "_evaluate", _evaluate_by_time),
-        patch.object(store_machine, "find_module", lambda: None),
-    ):
+    with patch.object(evaluate, "_evaluate", _evaluate_by_time):
         yield
 
 

@@ -1,8 +1,6 @@
 """Apply log entries to a store: each command exactly once, in log order."""
 
 from collections.abc import Sequence
-from operator import itemgetter
-from typing import Any, Final
 
 import msgspec
 
@@ -17,7 +15,6 @@ from dns_node.cluster.operations.command import (
 from dns_node.cluster.operations.derived_marks import FIELD_SINCE, upgrade_note
 from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.evaluate import evaluate
-from dns_node.cluster.operations.fast_path import apply_usual
 from dns_node.cluster.operations.note_keys import PREFIX
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.store.outcomes import record
@@ -26,14 +23,13 @@ from dns_node.store.transaction import WriteTransaction
 
 OperationOutcome = tuple[bytes, Outcome]
 """An operation id and its outcome."""
-_ID: Final = itemgetter(0)
 
 
 def apply_entry(
-    transaction: WriteTransaction, index: int, term: int, payload: bytes, native: Any = None
+    transaction: WriteTransaction, index: int, term: int, payload: bytes
 ) -> list[OperationOutcome]:
     """Apply the entry at *index* and return (operation id, outcome) for each of its commands, in
-    order.  The *native* module, if given, produces the same result faster.
+    order.
 
     An entry that was already applied returns [] and changes nothing.  The outcomes are valid only
     once *transaction* is committed.  Raises UnknownSchemaError if a newer release wrote the entry,
@@ -51,29 +47,21 @@ def apply_entry(
         what = f"a log entry of schema {payload[0]} in a cluster at schema {meta.schema}"
         raise UnknownSchemaError(f"{what}: the log can't be trusted here.")
     recorded: list[bytes] = []
-    answers = apply_commands(transaction, index, commands, recorded, native)
+    answers = apply_commands(transaction, index, commands, recorded)
     record(transaction, index, recorded)
     transaction.put_applied(index, term)
     return answers
 
 
 def apply_commands(
-    transaction: WriteTransaction, index: int, commands: Sequence[Command], recorded: list[bytes],
-    native: Any = None,
-) -> list[OperationOutcome]:  # fmt: skip
+    transaction: WriteTransaction, index: int, commands: Sequence[Command], recorded: list[bytes]
+) -> list[OperationOutcome]:
     """Apply the *commands* of the entry at *index*, skipping any that were applied before, and
     return the outcomes of all of them.  The ids of newly applied commands are appended to
     *recorded*."""
     answers: list[OperationOutcome] = []
-    while commands:
-        if native is not None:
-            usual = apply_usual(native, transaction, index, commands)
-            answers += usual
-            recorded += map(_ID, usual)
-            commands = commands[len(usual) :]
-        if commands:
-            answers += _apply_once(transaction, index, commands[0], recorded)
-            commands = commands[1:]
+    for command in commands:
+        answers += _apply_once(transaction, index, command, recorded)
     return answers
 
 

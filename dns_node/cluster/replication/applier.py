@@ -35,8 +35,6 @@ class StateMachine(Protocol):
 
     concerns_cluster: bool
     """Whether the entries applied last have changed members or settings."""
-    native: Any
-    """The compiled extension module that applies commands, or None if it is not available."""
 
     def applied(self) -> tuple[int, int]:
         """Return (index, term) of the last entry applied, (0, 0) for a new store."""
@@ -134,12 +132,6 @@ class Applier:
         self.applied_index = self.durable_index = self._index
         self.applied_term = self._term
         self.revision = machine.revision()
-
-    @property
-    def native(self) -> Any:
-        """The compiled extension module with which the store applies commands, or None if it is not
-        available."""
-        return self._machine.native
 
     @property
     def is_settled(self) -> bool:

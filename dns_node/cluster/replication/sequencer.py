@@ -171,7 +171,7 @@ class Sequencer:
             earlier = [command for batch in self._under_way for command in batch.commands]
             self._under_way.append(batch := _Batch(requests, self._seconds()))
             applier.run_and_roll_back(
-                partial(_decide, requests, earlier, applier.native), partial(self._decided, batch)
+                partial(_decide, requests, earlier), partial(self._decided, batch)
             )
 
     def _is_due(self, round_trip_s: float) -> bool:
@@ -247,13 +247,12 @@ class Sequencer:
 
 
 def _decide(
-    requests: Sequence[_Request], earlier: Sequence[Command], native: Any,
-    transaction: WriteTransaction,
-) -> tuple[int, bytes | None]:  # fmt: skip
+    requests: Sequence[_Request], earlier: Sequence[Command], transaction: WriteTransaction
+) -> tuple[int, bytes | None]:
     """Evaluate *requests* in order, after the *earlier* commands, until their commands fill a log
     entry. Return the number evaluated, and the entry (None if there are no commands)."""
     meta = transaction.meta()
-    apply_commands(transaction, meta.applied_index + 1, earlier, [], native)
+    apply_commands(transaction, meta.applied_index + 1, earlier, [])
     commands: list[msgspec.Raw] = []
     count = size_octets = 0
     for count, request in enumerate(requests, 1):
@@ -270,5 +269,5 @@ def _decide(
         size_octets += len(octets)
         if size_octets >= COMMAND_OCTETS_MAX or count == len(requests):
             break  # No later decision depends on this command.
-        apply_commands(transaction, meta.applied_index + 1, (command,), [], native)
+        apply_commands(transaction, meta.applied_index + 1, (command,), [])
     return count, compose_entry(commands, meta.schema) if commands else None

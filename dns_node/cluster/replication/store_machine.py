@@ -2,12 +2,11 @@
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from dns_node.cluster.operations.apply_entry import apply_entry
 from dns_node.cluster.operations.command import Outcome, parse_outcome
 from dns_node.cluster.replication.applier import Outcomes
-from dns_node.native_module import find_module
 from dns_node.store.history import parse_outline
 from dns_node.store.reader import LmdbReader, describe_copy, open_copy
 from dns_node.store.shared_reader import SharedReader
@@ -46,9 +45,6 @@ class StoreMachine:
         """The store's current schema (format version)."""
         self._reader.reset()
         self.concerns_cluster = False
-        self.native: Any = None
-        """The compiled extension module that applies commands. It is None until `sync`, which looks
-        for the module on each call, has found it."""
         self._call_soon = call_soon
         self._shared: tuple[int, SharedReader] | None = None
         """The applied index and the snapshot that is shared during the current reactor
@@ -71,7 +67,7 @@ class StoreMachine:
                 if payload is None:
                     transaction.put_applied(index, term)
                 else:
-                    outcomes += apply_entry(transaction, index, term, payload, self.native)
+                    outcomes += apply_entry(transaction, index, term, payload)
                 digests.append((index, transaction.meta().digest))
             meta = transaction.meta()
         self.concerns_cluster, self.schema = transaction.concerns_cluster, meta.schema
@@ -95,9 +91,6 @@ class StoreMachine:
         """Make all applied entries durable, then delete a bounded number of rows that are no longer
         needed."""
         self.writer.sync()
-        # The native module may be built while the node runs; checking for it on every entry is too
-        # slow.
-        self.native = self.native or find_module()
         for _ in range(GARBAGE_SLICES):
             if not self.writer.collect_garbage(GARBAGE_SLICE_ROWS):
                 return

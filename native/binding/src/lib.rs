@@ -1,7 +1,6 @@
 //! `dns_node._native`: the data path for Python.  `dns_node/_native.pyi` says what there is.
 #![forbid(unsafe_code)]
 
-mod apply;
 mod cache;
 mod core;
 mod digest;
@@ -43,7 +42,6 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<records::ZoneRecords>()?;
     module.add_class::<signing::EcdsaKey>()?;
     module.add_class::<transfer::ZoneTransfer>()?;
-    module.add_function(wrap_pyfunction!(apply::apply_usual, module)?)?;
     module.add_function(wrap_pyfunction!(digest::compose_digested, module)?)?;
     module.add_function(wrap_pyfunction!(doh::read_doh_requests, module)?)?;
     module.add_function(wrap_pyfunction!(doh::compose_doh_responses, module)?)?;

@@ -9,7 +9,6 @@
 pub mod access;
 pub mod additional;
 pub mod ahead;
-pub mod apply;
 pub mod cached_reply;
 pub mod client;
 pub mod client_subnet;

@@ -39,12 +39,6 @@ impl Digest {
         Digest { parts }
     }
 
-    /// Subtract *other*.
-    pub fn subtract(&mut self, other: Digest) {
-        self.add(Digest { parts: other.parts.map(|part| !part) });
-        self.add(Digest { parts: [1, 0, 0, 0] });
-    }
-
     /// Add *other*.
     pub fn add(&mut self, other: Digest) {
         let mut carry = false;

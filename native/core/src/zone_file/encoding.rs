@@ -2,13 +2,6 @@
 
 use crate::zone_file::node::{Node, RRset};
 
-/// Python's None.
-pub const NONE: u8 = 0xC0;
-/// Python's False.
-pub const FALSE: u8 = 0xC2;
-/// Python's True.
-pub const TRUE: u8 = 0xC3;
-
 /// Append the head of an array of *count* items.
 pub fn append_array(count: usize, out: &mut Vec<u8>) {
     match count {
@@ -43,23 +36,6 @@ pub fn append_number(number: impl Into<u64>, out: &mut Vec<u8>) {
             out.extend(number.to_be_bytes());
         }
     }
-}
-
-/// Append *text*, which is UTF-8.
-pub fn append_text(text: &[u8], out: &mut Vec<u8>) {
-    match text.len() {
-        size @ 0..=31 => out.push(0xA0 | size as u8),
-        size @ 32..=0xFF => out.extend([0xD9, size as u8]),
-        size @ 0x100..=0xFFFF => {
-            out.push(0xDA);
-            out.extend((size as u16).to_be_bytes());
-        }
-        size => {
-            out.push(0xDB);
-            out.extend((size as u32).to_be_bytes());
-        }
-    }
-    out.extend_from_slice(text);
 }
 
 /// Append *octets*, of which there are less than 64 KiB.
@@ -163,58 +139,6 @@ impl<'e> Reader<'e> {
             _ => return None,
         };
         Some(number as u32)
-    }
-
-    /// Return a number of up to 64 bits that is not negative.
-    pub fn long_number(&mut self) -> Option<u64> {
-        match self.skip(0xCF) {
-            true => Some(u64::from_be_bytes(self.take(8)?.try_into().ok()?)),
-            false => self.number().map(u64::from),
-        }
-    }
-
-    /// Read the head of an array, which must have *count* items.
-    pub fn array_of(&mut self, count: usize) -> Option<()> {
-        (self.array()? == count).then_some(())
-    }
-
-    /// Return a text, in UTF-8.
-    pub fn text(&mut self) -> Option<&'e [u8]> {
-        let size = match self.big_endian(1)? {
-            head @ 0xA0..=0xBF => head & 31,
-            0xD9 => self.big_endian(1)?,
-            0xDA => self.big_endian(2)?,
-            0xDB => self.big_endian(4)?,
-            _ => return None,
-        };
-        self.take(size)
-    }
-
-    /// Return True or False.
-    pub fn boolean(&mut self) -> Option<bool> {
-        match self.take(1)? {
-            [FALSE] => Some(false),
-            [TRUE] => Some(true),
-            _ => None,
-        }
-    }
-
-    /// Return what *read* reads, or Some(None) for Python's None.
-    pub fn optional<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<Option<T>> {
-        match self.skip(NONE) {
-            true => Some(None),
-            false => read(self).map(Some),
-        }
-    }
-
-    /// Return an array, each of whose items *read* reads.
-    pub fn each<T>(&mut self, mut read: impl FnMut(&mut Self) -> Option<T>) -> Option<Vec<T>> {
-        (0..self.array()?).map(|_| read(self)).collect()
-    }
-
-    /// Return whether the next octet is *head*, and pass it then.
-    fn skip(&mut self, head: u8) -> bool {
-        self.rest.strip_prefix(&[head]).map(|rest| self.rest = rest).is_some()
     }
 
     /// Return octets.
