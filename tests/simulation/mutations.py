@@ -347,8 +347,8 @@ def _forward_again(self):
     _tick(self)
 
 
-def _decide_without_earlier(requests, earlier, native, transaction):
-    return _decide(requests, (), native, transaction)
+def _decide_without_earlier(requests, earlier, transaction):
+    return _decide(requests, (), transaction)
 
 
 def _report_at_once(self, batch, result):
