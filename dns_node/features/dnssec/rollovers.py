@@ -53,6 +53,9 @@ LOOKUPS_MAX: Final = 4
 threads."""
 PAUSE_S: Final = 5.0
 """Minimum pause between the lookups with which a new leader checks the DS records of all zones."""
+FIRST_PAUSE_S: Final = 30.0
+"""The pause before the first of these lookups. Right after a start, the network may not be up yet,
+and the resolver would remember the failure."""
 
 
 class RolloverSteps:
@@ -143,7 +146,8 @@ class RolloverSteps:
             self._unasked = await store.plan(
                 "signed zones", lambda snapshot: {a: 0.0 for a, _ in find_signed_zones(snapshot)}
             )
-            self._listed_s = self._next_lookup_s = self._seconds()
+            self._listed_s = self._seconds()
+            self._next_lookup_s = self._listed_s + (0.0 if self._was_quiet else FIRST_PAUSE_S)
         unasked, now_s = self._unasked, self._seconds()
         if now_s < self._next_lookup_s:
             return False

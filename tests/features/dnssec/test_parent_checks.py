@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from dns_node.features.dnssec.rollovers import LOOKUPS_MAX
+from dns_node.features.dnssec.rollovers import FIRST_PAUSE_S, LOOKUPS_MAX
 from dns_node.service.signing.parent_ds import ParentDs
 from tests.service.background import run_tasks
 from tests.service.signed_node import DAY_S, HOUR_S, SignedNode
@@ -21,14 +21,15 @@ def node(tmp_path, monkeypatch):
     """A node with a zone that has long been signed, and whose parent has a wrong DS record."""
     with closing(SignedNode(tmp_path, monkeypatch)) as made:
         made.do(f"ADD: www.{ZONE} 60 A 192.0.2.1", f"DNSSEC {ZONE} on")
-        made.wait(DAY_S)
+        for _ in range(2):
+            made.wait(DAY_S)
         made.parents[ZONE] = WRONG
         yield made
 
 
 def pass_seconds(node, seconds):
     """Let *seconds* pass, in the intervals of the leader's tasks."""
-    for _ in range(seconds // 5):
+    for _ in range(int(seconds) // 5):
         node.wait(5)
 
 
@@ -39,6 +40,8 @@ def test_a_new_leader_has_an_alarm_until_the_ds_record_fits(node, is_member_lost
         members = own, replace(other, is_connected=False, silence_s=HOUR_S)
         node.replica.status = lambda: replace(status, members=members)
     node.restart_tasks()
+    pass_seconds(node, FIRST_PAUSE_S)
+    assert not node.alarms.texts()
     pass_seconds(node, 10)
     assert node.alarms.is_on(ALARM)
     node.publish_ds(ZONE)
@@ -48,7 +51,7 @@ def test_a_new_leader_has_an_alarm_until_the_ds_record_fits(node, is_member_lost
 
 def test_a_node_that_leads_again_asks_again(node):
     run_tasks(node, *node.tasks, is_leading=False)
-    pass_seconds(node, 10)
+    pass_seconds(node, FIRST_PAUSE_S + 10)
     assert node.alarms.is_on(ALARM)
 
 
@@ -61,7 +64,7 @@ def test_a_parent_that_has_answered_is_not_asked_again(node):
 def test_a_parent_that_fails_is_asked_again_later(node):
     node.parents[ZONE] = ParentDs(problem="timeout")
     node.restart_tasks()
-    node.wait(5)
+    pass_seconds(node, FIRST_PAUSE_S + 5)
     node.parents[ZONE] = WRONG
     pass_seconds(node, 30)
     assert not node.alarms.texts()
@@ -76,7 +79,7 @@ def test_a_new_leader_asks_about_few_zones_at_a_time(node):
         node.parents[zone] = WRONG
     node.wait(DAY_S)
     node.restart_tasks()
-    pass_seconds(node, 10)
+    pass_seconds(node, FIRST_PAUSE_S + 10)
     assert 0 < len(node.alarms.texts()) <= 2 * LOOKUPS_MAX
     pass_seconds(node, 10)
     assert len(node.alarms.texts()) == len(node.parents)

@@ -8,6 +8,7 @@ import pytest
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.features.dnssec import signing_plans
+from dns_node.features.dnssec.rollovers import FIRST_PAUSE_S
 from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.features.members.health_rules import MAJORITY
 from dns_node.service.changes.zone_signing import next_soa, open_keys, sign_nodes
@@ -220,8 +221,8 @@ def test_the_status_shows_a_wrong_ds_record_that_the_leader_has_seen(node):
     wrong = frozenset([bytes.fromhex("30390d02" + "ab" * 32)])
     node.parents[ZONE] = ParentDs(wrong, wrong, 3600)
     node.restart_tasks()
-    for _ in range(2):
-        node.wait(5)
+    for seconds in (5, FIRST_PAUSE_S, 5):
+        node.wait(seconds)
     (text,) = node.alarms.texts()
     assert text in node.do(f"DNSSEC {ZONE}")
 
