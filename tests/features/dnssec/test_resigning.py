@@ -221,7 +221,7 @@ def test_the_status_shows_a_wrong_ds_record_that_the_leader_has_seen(node):
     wrong = frozenset([bytes.fromhex("30390d02" + "ab" * 32)])
     node.parents[ZONE] = ParentDs(wrong, wrong, 3600)
     node.restart_tasks()
-    for seconds in (5, FIRST_PAUSE_S, 5):
+    for seconds in (5, int(FIRST_PAUSE_S), 5):
         node.wait(seconds)
     (text,) = node.alarms.texts()
     assert text in node.do(f"DNSSEC {ZONE}")
