@@ -85,7 +85,7 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def reads(self) -> tuple[Read, ...]:
-        """What the sender has read from its store to make this request."""
+        """The reads from the sender's store on which this request is based."""
         return self.body.reads if isinstance(self.body, _Optimistic) else ()
 
     def to_actor(self) -> Actor:

@@ -1,4 +1,4 @@
-"""Optimistic concurrency control: what a request has read from a store that may be behind.
+"""Optimistic concurrency control: records a request's reads from a store that may be behind.
 
 A node need not catch up before it plans a small change. It records its reads, and the leader
 repeats them just before it decides the change. If they give the same results there, the request
