@@ -188,3 +188,21 @@ def test_a_device_gets_the_cached_reply_of_its_view(core, reader):
         reply = dns.message.from_wire(core.respond(query, ROUTER, 4000, "tcp", now_s))
         expected = [] if view_name == "guests" else [f"192.0.2.{scopes[view_name]}"]
         assert [rrset[0].address for rrset in reply.answer] == expected
+
+
+@pytest.mark.parametrize("is_native", [True, False])
+def test_an_address_from_a_router_gets_the_mac_address_of_that_neighbour(core, reader, is_native):
+    answering, log = make_answering(reader, core if is_native else None)
+    answering.use_neighbours(Neighbours(["10.0.0.0/24"]), None)
+    answering.update_neighbours({HOST: MACS[0], ROUTER: MACS[3]})
+    client = Client(ROUTER, 4000, TCP)
+    for address in (HOST, "10.0.0.9"):
+        options = [dns.edns.ECSOption(address, 32)]
+        query = dns.message.make_query("www.example.", "A", options=options).to_wire()
+        if is_native:
+            answering.serve_stream(frame(query), client, LOCAL, 1, 0)
+        else:
+            answering.begin()
+            answering.answer(query, client, LOCAL)
+            answering.end()
+    assert [dict(line)["view"] for line in log] == ["kids", "home"]

@@ -476,8 +476,8 @@ def _identify(client: Client, edns: Edns | None, settings: AnswerSettings) -> Cl
     views, address, mac = settings.views, "", ""
     if edns is not None and settings.routers.lists(client.address):
         address, mac = parse_client_address(edns.options), parse_client_mac(edns.options)
-    if not (address or mac):
-        mac = settings.neighbours.mac_of(client.address)
+    if not mac:
+        mac = settings.neighbours.mac_of(address or client.address)
     sender, of_key = Sender(address or client.address, mac), views.name_of_key(client.key_name)
     view_name = of_key or views.by_identifier.get(mac) or views.name_of(sender.address)
     client = msgspec.structs.replace(

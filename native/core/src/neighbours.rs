@@ -34,13 +34,14 @@ impl Neighbours {
         self.networks.lists(address) && !self.macs.contains_key(&key(address))
     }
 
-    /// Return the client that a router has *named*, or else the MAC address of *source*.
+    /// Return the client that a router has *named*, or else *source*, with its MAC address.
     #[inline]
     pub fn identify(&self, named: Forwarded, source: IpAddr) -> Forwarded {
-        if self.macs.is_empty() || named != Forwarded::default() {
+        if self.macs.is_empty() || named.mac.is_some() {
             return named;
         }
-        Forwarded { address: None, mac: self.macs.get(&key(source)).copied().flatten() }
+        let address = named.address.unwrap_or(source);
+        Forwarded { mac: self.macs.get(&key(address)).copied().flatten(), ..named }
     }
 }
 
