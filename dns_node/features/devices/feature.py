@@ -2,6 +2,7 @@
 
 from dns_node.features.devices import actions, lan, verbs
 from dns_node.features.devices.names import DeviceNames
+from dns_node.features.devices.seen_addresses import SeenAddresses
 from dns_node.service.features import Feature
 
-FEATURE = Feature("devices", (actions, verbs, DeviceNames, lan, lan.LanActions))
+FEATURE = Feature("devices", (actions, verbs, DeviceNames, SeenAddresses, lan, lan.LanActions))

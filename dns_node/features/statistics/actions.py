@@ -4,9 +4,10 @@ from typing import Any
 
 from msgspec import Struct
 
-from dns_node.config.devices_section import Sender
+from dns_node.config.devices_section import Devices, Sender
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.devices.names import DeviceNames
+from dns_node.features.devices.seen_addresses import SeenAddresses
 from dns_node.features.statistics.cluster_statistics import NO_ANSWER, MemberReadings
 from dns_node.features.statistics.history import SpanName
 from dns_node.features.statistics.messages import Question
@@ -88,10 +89,17 @@ class AlarmList(Struct):
 class StatisticsActions:
     """API actions that collect statistics from all members."""
 
-    def __init__(self, readings: MemberReadings, traffic: TrafficStatistics, names: DeviceNames):
+    def __init__(
+        self,
+        readings: MemberReadings,
+        traffic: TrafficStatistics,
+        names: DeviceNames,
+        seen: SeenAddresses,
+    ):
         self._readings = readings
         self._traffic = traffic
         self._names = names
+        self._seen = seen
 
     @action("GET /v1/stats", Statistics, right=Need("read"), is_survey=True, may_lag=True)
     async def show_statistics(self, call: Call) -> Statistics:
@@ -139,7 +147,8 @@ class StatisticsActions:
         question = Question(call.query.span, api.store.now_ms() // 1000)
         found = await self._traffic.ask(filter(members.get, members), question)
         answers = {node: found.get(node, NOT_CONNECTED) for node in members}
-        history = summarize(question.span, question.now_s, answers, api.settings.devices)
+        macs = self._seen.macs_of(Devices(api.settings.devices))
+        history = summarize(question.span, question.now_s, answers, api.settings.devices, macs)
         if not call.may(Need("resolver")):
             history.top = None
         clients = history.top.clients if history.top else []

@@ -12,12 +12,13 @@ import dns.rcode
 import msgspec
 from msgspec import Meta, Struct
 
-from dns_node.config.devices_section import Devices
+from dns_node.config.devices_section import Devices, Sender
 from dns_node.config.durations import parse_duration
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.devices.names import DeviceNames
+from dns_node.features.devices.seen_addresses import SeenAddresses
 from dns_node.features.statistics.cluster_log import NO_LOG, ClusterLog
 from dns_node.features.statistics.log_pages import Cursor, Page, SearchedNode, parse_cursor
 from dns_node.features.statistics.spreadsheet import compose_csv
@@ -128,8 +129,11 @@ class Filter(Struct, frozen=True, forbid_unknown_fields=True):
 class QueryActions:
     """The actions that show the queries of clients."""
 
-    def __init__(self, log: ClusterLog, names: DeviceNames, traffic: TrafficStatistics):
+    def __init__(
+        self, log: ClusterLog, names: DeviceNames, traffic: TrafficStatistics, seen: SeenAddresses
+    ):
         self._log, self._names, self._traffic = log, names, traffic
+        self._seen = seen
 
     @action(
         "GET /v1/queries", Queries, right=Need("read"), query=Filter, is_survey=True, may_lag=True
@@ -201,7 +205,8 @@ class QueryActions:
 
     async def _find_identifiers(self, call: Call, text: str) -> frozenset[str]:
         """Return the identifiers of the devices that *text* names. Raises ActionError."""
-        if not Devices(call.api.settings.devices).named(text) and call.may(Need("resolver")):
+        devices = Devices(call.api.settings.devices)
+        if not devices.named(text) and call.may(Need("resolver")):
             # The name of a client is known only once its address has been looked up.
             await self._names.find(call, await self._traffic.frequent_clients())
         found = self._names.search(call, text)
@@ -212,7 +217,8 @@ class QueryActions:
         if len(found) > IDENTIFIERS_MAX:
             what = f'Too many devices have "{text[:64]}" in their names.'
             raise ActionError.of(Code.INVALID, what, "Enter more of the name.")
-        return found
+        macs = self._seen.macs_of(devices)
+        return found | {address for address, mac in macs.items() if mac in found}
 
     async def _read_search(self, call: Call[Filter]) -> Search:
         now_s = call.api.store.now_ms() / 1000
@@ -268,8 +274,12 @@ class QueryActions:
     ) -> list[Query]:
         settings = call.api.settings
         devices = Devices(settings.devices)
-        rows = [row for row in rows if not _is_of_other_device(row, wanted, devices)]
-        names = await self._names.find(call, (row.sender for row in rows))
+        macs = self._seen.macs_of(devices)
+        rows = [row for row in rows if not _is_of_other_device(row, wanted, devices, macs)]
+        senders = [
+            Sender(row.client, row.mac or macs.get(row.client, ""), row.device_id) for row in rows
+        ]
+        names = await self._names.find(call, senders)
         may_see_all = call.read_filter().may_read_all and call.may(Need("resolver"))
         urls = all_block_lists(settings.recursion, settings.views) if may_see_all else ()
         lists = {list_name(url): url for url in urls}
@@ -277,11 +287,11 @@ class QueryActions:
             Query(
                 row.time, row.client, row.transport, row.name, row.type, row.rcode, row.answers,
                 row.view, row.blocked_by, _reason(row, lists), row.node, row.result,
-                names.get(row.sender), bool(devices.find(row.sender)), row.mac or None,
+                names.get(sender), bool(devices.find(sender)), row.mac or None,
                 row.device_id or None, _answer(row, may_see_all), row.source,
                 row.upstream if may_see_all else None, row.duration_us,
             )
-            for row in rows
+            for row, sender in zip(rows, senders, strict=True)
         ]  # fmt: skip
 
 
@@ -292,11 +302,16 @@ def _answer(row: LoggedQuery, may_see_cache: bool) -> list[str] | None:
     return list(map(readable_record, row.answer))
 
 
-def _is_of_other_device(row: LoggedQuery, wanted: QueryFilter, devices: Devices) -> bool:
+def _is_of_other_device(
+    row: LoggedQuery, wanted: QueryFilter, devices: Devices, macs: dict[str, str]
+) -> bool:
     """Return whether *row* has the address of a wanted device, but the MAC address or id of
-    another. That happens behind a router, and when an address is given to a new device."""
+    another. That happens behind a router, and when an address is given to a new device. *macs* has
+    the addresses at which devices were only seen."""
     if wanted.identifiers is None or not wanted.identifiers.isdisjoint((row.mac, row.device_id)):
         return False
+    if row.mac and macs.get(row.client) in wanted.identifiers:
+        return True
     listed = devices.listed_identifier(row.sender)
     return bool(listed) and listed not in wanted.identifiers
 

@@ -137,9 +137,10 @@ def summarize(
     now_s: int,
     answers: Mapping[str, Report | str],
     devices: Iterable[DeviceSection] = (),
+    macs: Mapping[str, str] | None = None,
 ) -> History:
     """Merge *answers*, a report or an error message for each node, into one history. Each of the
-    *devices* counts as one client."""
+    *devices* counts as one client, also at the IP addresses that *macs* maps to it."""
     reports = [answer for answer in answers.values() if isinstance(answer, Report)]
     step_s, points, total = SPANS[span].step_s, [], Counter[str]()
     for at_s in find_starts(span, now_s):
@@ -160,15 +161,18 @@ def summarize(
         for node, answer in answers.items()
     ]
     top = add_tops((report.top for report in reports), ENTRIES)
-    top.clients = _add_by_device(top.clients, Devices(devices))
+    top.clients = _add_by_device(top.clients, Devices(devices), macs or {})
     return History(span, step_s, nodes, _counts(total), points, _top_lists(top))
 
 
-def _add_by_device(clients: Mapping[str, int], devices: Devices) -> dict[str, int]:
+def _add_by_device(
+    clients: Mapping[str, int], devices: Devices, macs: Mapping[str, str]
+) -> dict[str, int]:
     """Return *clients* with the queries of each device under its most frequent key."""
     keys: dict[DeviceSection | str, str] = {}
     sums = Counter[str]()
-    for key, queries in Counter(clients).most_common():
+    for recorded, queries in Counter(clients).most_common():
+        key = macs.get(recorded, recorded)
         sums[keys.setdefault(devices.find(Sender.parse(key)) or key, key)] += queries
     return sums
 
