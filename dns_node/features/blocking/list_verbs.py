@@ -246,7 +246,9 @@ def _rules(row: Mapping[str, Any], *, has_serial: bool) -> str:
     counts = {trigger: number for trigger, number in row["rules"].items() if number}
     kinds = f" ({', '.join(f'{trigger} {number}' for trigger, number in counts.items())})"
     serial = f"serial {row['serial']}, " * has_serial
-    rules = f"{serial}{sum(counts.values())} rules{kinds * bool(counts)}"
+    total = sum(counts.values())
+    entries = f"{row['entries']} entries in " if row.get("entries", total) != total else ""
+    rules = f"{serial}{entries}{total} rules{kinds * bool(counts)}"
     if not row["left_out"]:
         return rules
     # Workers of the previous release send no example.

@@ -153,7 +153,8 @@ class NewAnchor(Struct, forbid_unknown_fields=True):
 
 class PolicyZone(Struct):
     """A response policy zone, with its *serial* (null if never loaded), number of *rules*, and
-    *hits* by action.
+    *hits* by action. In *entries*, the two rules for a name and for the names below it count once,
+    like the line ``||name^`` of a list.
 
     *url* is the list that it was built from, if any; *is_allow_list* tells its kind.
     *left_out* counts skipped rules, and
@@ -176,6 +177,7 @@ class PolicyZone(Struct):
     problem: str | None = None
     problem_summary: str | None = None
     is_allow_list: bool = False
+    entries: int = 0
 
 
 class Policy(Struct):
@@ -276,6 +278,7 @@ class PolicyReport(Result):
                 row.get("is_default", True),
                 *read_state(self.directory, parse_name(row["name"])),
                 row["name"] in self.allow_lists,
+                row.get("entries", sum(row["rules"].values())),
             )
             for row in self.zones
         ])  # fmt: skip

@@ -143,6 +143,7 @@ def zone_row(zone: "PolicyZone", hits: dict[str, int]) -> dict[str, Any]:
         "name": name_text(zone.apex),
         "serial": None if table is None else table.header.serial,
         "rules": {trigger.label: counts.get(trigger, 0) for trigger in Trigger},
+        "entries": 0 if table is None else len(table) - table.header.paired_wildcards,
         "left_out": 0 if table is None else table.header.left_out,
         "example": "" if table is None else table.header.example,
         "hits": hits,

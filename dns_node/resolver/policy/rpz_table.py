@@ -54,6 +54,7 @@ class Header(msgspec.Struct, frozen=True, gc=False):
     - *edition*: the `EDITION` under which block lists were parsed.
     - *filter_patterns*: the keys of the filters with regular expressions.
     - *has_client_filters*: some filters apply only to some clients.
+    - *paired_wildcards*: the number of wildcard rules that extend a rule to the names below it.
     """
 
     apex: WireName
@@ -68,6 +69,7 @@ class Header(msgspec.Struct, frozen=True, gc=False):
     edition: int = 0
     filter_patterns: tuple[bytes, ...] = ()
     has_client_filters: bool = False
+    paired_wildcards: int = 0
 
     @property
     def serial(self) -> int:

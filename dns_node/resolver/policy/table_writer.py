@@ -1,6 +1,6 @@
 """Builds the binary table of a policy zone (see `rpz_table`) as a stream.
 
-Entries go to a scratch file as they arrive. Only their hashes and offsets stay in memory: 8 octets
+Entries go to a scratch file as they arrive. Only their hashes and offsets stay in memory: 9 octets
 for a rule, and 10 to 20 more for the hash table at the end.
 """
 
@@ -9,6 +9,7 @@ import shutil
 import sys
 import zlib
 from array import array
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from itertools import accumulate, groupby, islice
@@ -40,6 +41,8 @@ PATTERN_STATES_MAX: Final = 200_000
 FILTERS_PER_KEY_MAX: Final = 1000
 
 _BATCH_SIZE: Final = 1000
+_QNAME: Final = bytes((Trigger.QNAME,))
+_WILDCARD: Final = _QNAME + b"\1*"
 _ADDRESS_TRIGGERS: Final = (Trigger.CLIENT_IP, Trigger.IP, Trigger.NSIP)
 
 
@@ -70,6 +73,10 @@ class TableWriter:
         self._entries = scratch
         self._size = scratch.write(bytes(4))  # No entry has the offset 0.
         self._hashes, self._offsets = array("I"), array("I")
+        self._is_paired = bytearray()
+        """For each entry, whether it is the wildcard below a name with the same action."""
+        self._last_keys: dict[int, Sequence[RuleKey]] = {}
+        """The previous batch of keys, under the offset of its action."""
         self._actions = bytearray()
         self._offset_of: dict[bytes, int] = {}
         self._lengths: dict[str, set[int]] = {}
@@ -110,6 +117,7 @@ class TableWriter:
             EDITION,
             tuple(key for key in self._patterns if key[0] == Trigger.FILTER),
             any(each.is_personal for filters in self._filters.values() for each in filters),
+            self._is_paired.count(1),
         )
         octets = msgspec.msgpack.encode(header)
         size = 4 + len(octets) + 4 * len(slots) + self._size + len(self._actions)
@@ -173,6 +181,17 @@ class TableWriter:
         self._hashes.fromlist(list(map(zlib.crc32, keys)))
         *offsets, self._size = accumulate([PAIR.size + size for size in sizes], initial=self._size)
         self._offsets.fromlist(offsets)
+        self._mark_pairs(keys, at)
+
+    def _mark_pairs(self, keys: Sequence[RuleKey], action_at: int) -> None:
+        """Extend `_is_paired` for *keys*. In lists and zones, a wildcard arrives in the batch of
+        its parent or in the next one."""
+        nearby = {*keys, *self._last_keys.get(action_at, ())}
+        size = len(_WILDCARD)
+        self._is_paired.extend(
+            [key[:size] == _WILDCARD and _QNAME + key[size:] in nearby for key in keys]
+        )
+        self._last_keys = {action_at: keys}
 
     def _compose_slots(self) -> "array[int]":
         """Return the hash table, in little-endian order. Repeated keys get no slot."""
@@ -198,6 +217,7 @@ class TableWriter:
         if key != self._key(other):
             return False
         self._counts[key[0]] -= 1
+        self._is_paired[bisect_left(self._offsets, offset)] = False
         if not self._may_repeat:
             self._left_out.add(rule_text(self._apex, key), "another rule has the same trigger")
         return True
