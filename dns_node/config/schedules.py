@@ -1,7 +1,7 @@
 """The settings that depend on the time: pauses, the schedules of views, and their time zone."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import Field, dataclass
 from datetime import UTC, datetime, time, timedelta, tzinfo
 from typing import Any, Final
@@ -56,6 +56,12 @@ class Period:
             if DAYS[day.weekday()] in self.days:
                 midnight = datetime.combine(day, time(), zone)  # Sums follow the wall clock.
                 yield (midnight + start).timestamp(), (midnight + end).timestamp()
+
+
+def describe_days(days: Collection[str]) -> str:
+    """Return a phrase such as "every day" or "on Sat, Sun"."""
+    titles = [day.title() for day in DAYS if day in days]
+    return "every day" if len(titles) == len(DAYS) else f"on {', '.join(titles)}"
 
 
 def _since_midnight(time_of_day: str) -> timedelta:

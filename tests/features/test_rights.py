@@ -205,6 +205,7 @@ REFUSED = {
     "POST /v1/certificate/renew": Case([SETTINGS]),
     "POST /v1/certificate/account-key": Case([SETTINGS]),
     "GET /v1/lan": Case([READ_ALL]),
+    "GET /v1/entries": Case([READ_ALL]),
     "GET /v1/local-names": Case([READ_ALL]),
     "POST /v1/local-names": Case([SETTINGS], {"names": [{"name": "nas", "value": "10.0.0.9"}]}),
     "DELETE /v1/local-names/{name}": Case([SETTINGS]),

@@ -1,4 +1,4 @@
-"""SEARCH: finds records in all zones and views, as the web page does."""
+"""SEARCH: finds records in all zones and views, and the entries outside zones."""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -7,6 +7,7 @@ from typing import Annotated, Final
 from msgspec import structs
 
 from dns_node.features.records.actions import RecordQuery, search_records
+from dns_node.features.records.entry_search import EntryQuery, FoundEntry, search_entries
 from dns_node.features.records.zone_records import HIDDEN
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
@@ -26,10 +27,11 @@ _GENERATED_TYPES: Final = ("NSEC", "NSEC3", "RRSIG")
 
 SEARCH: Final = Verb(
     "SEARCH",
-    "find records by name, data or comment",
+    "find records, local names, devices and blocking rules",
     "Each word must occur in the name, the data or the comment, in any case. A type in capitals "
     "matches only that type. All zones and the views' own records are searched; view=NAME searches "
-    f"what that view sees. The default limit is {DEFAULT_LIMIT} record sets.",
+    f"what that view sees. The default limit is {DEFAULT_LIMIT} record sets, and as many "
+    "local names, devices and rules.",
     rank=131,
     topic=Topic.RECORDS,
 )
@@ -58,8 +60,25 @@ def search_for(
     return Invocation(search_everywhere, query=query, render=_lines)
 
 
+class SearchResults(RecordSets):
+    """The matching records, and the matching *entries* outside zones."""
+
+    entries: list[FoundEntry] = []
+    has_more_entries: bool = False
+
+
 @action(right=Need("read"))
-async def search_everywhere(call: Call[RecordQuery]) -> RecordSets:
+async def search_everywhere(call: Call[RecordQuery]) -> SearchResults:
+    """Return the first matching records and entries."""
+    records = await _search_zones(call)
+    query = EntryQuery(call.query.search, call.query.limit, call.query.view)
+    found = await search_entries(Call(call.api, call.actor, query=query))
+    return SearchResults(
+        records.rrsets, records.next, entries=found.entries, has_more_entries=found.has_more
+    )
+
+
+async def _search_zones(call: Call[RecordQuery]) -> RecordSets:
     """Return the first matches. A view's own records name it in `views`, and `next` is the first
     name that the limit leaves out."""
     wanted = call.query
@@ -104,7 +123,15 @@ def _narrow(rrset: RecordSet, words: Sequence[str]) -> None:
         rrset.disabled = rrset.disabled and list(filter(has_word, rrset.disabled))
 
 
-def _lines(found: RecordSets, call: Call[RecordQuery]) -> Iterator[str]:
+def _entry_line(entry: FoundEntry) -> str:
+    """Return *entry* as a comment, so that the output remains valid in a zone file."""
+    line = f"; {entry.kind.replace('_', ' ')}: {entry.name} {entry.detail}".rstrip()
+    if entry.device:
+        return f"{line} (device {entry.device})"
+    return f"{line} (view {entry.view})" if entry.view else line
+
+
+def _lines(found: SearchResults, call: Call[RecordQuery]) -> Iterator[str]:
     for rrset in found.rrsets:
         head = f"{rrset.name} {rrset.ttl} IN {rrset.type}"
         remark = ""
@@ -114,9 +141,10 @@ def _lines(found: RecordSets, call: Call[RecordQuery]) -> Iterator[str]:
             remark = f" ; {rrset.comment}"
         yield from (f"{head} {data}{remark}" for data in rrset.records)
         yield from (f"; disabled: {head} {data}{remark}" for data in rrset.disabled or ())
-    if found.next:
+    yield from map(_entry_line, found.entries)
+    if found.next or found.has_more_entries:
         yield "; there are more: add a word, or raise the limit with limit=N"
-    if not found.rrsets:
-        yield "no records in the zones match; LOCAL list and BLOCK list show other names"
+    if not found.rrsets and not found.entries:
+        yield "no records, local names, devices or blocking rules match"
         if "*" in call.query.search:
             yield "A word matches any part of a name, so leave out the *."
