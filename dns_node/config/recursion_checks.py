@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
 
 from dns_node.config.address import Address
 from dns_node.config.nodes import NodeEntry
@@ -10,14 +9,8 @@ from dns_node.config.recursion import RecursionSection, RouteSection
 from dns_node.config.upstream import SCHEMES, Upstream
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import Problem
+from dns_node.wire.private_domains import PRIVATE_DOMAINS
 from dns_node.wire.transport import TLS, UDP, Transport
-
-_PRIVATE_TOP_LEVEL_DOMAINS: Final = frozenset((
-    "consul", "corp", "domain", "home", "internal", "intranet", "lab", "lan", "local",
-    "localdomain", "private", "test",
-))  # fmt: skip
-"""Top-level domains that are often used in private networks. The signed root zone proves that they
-don't exist, so answers for them fail DNSSEC validation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,6 +165,6 @@ def _check_validation(
             anchor == "." or f".{route.suffix}".endswith(f".{anchor}")
             for anchor in recursion.negative_trust_anchors
         )
-        if name.rpartition(".")[2] in _PRIVATE_TOP_LEVEL_DOMAINS and not is_exempt:
+        if name.rpartition(".")[2] in PRIVATE_DOMAINS and not is_exempt:
             what = f"answers for {name} fail DNSSEC validation, since the name is not public."
             yield Problem(path, what, f"Add {name} to recursion.negative_trust_anchors.")

@@ -14,7 +14,6 @@ from dns_node.config.durations import parse_duration
 from dns_node.config.spellings import name_hint, reverse_zones
 from dns_node.dns.zone.apex import public_suffix
 from dns_node.dns.zone.record_line import TtlParseError, is_ttl, parse_ttl
-from dns_node.dns.zone.zone_name import PRIVATE_DOMAINS
 from dns_node.wire.display import display_name
 from dns_node.wire.names import (
     ROOT,
@@ -27,6 +26,7 @@ from dns_node.wire.names import (
     reverse_name,
     spell_name,
 )
+from dns_node.wire.private_domains import UNMISTAKABLE_DOMAINS
 from dns_node.wire.rrset import WireName
 
 Warn = Callable[[str], None]
@@ -106,7 +106,7 @@ def read_host(text: str, context: Context) -> bytes:
     whole = spell_name(text)
     parts = labels(whole.lower())
     top = parts[-1].decode("latin-1")
-    if top not in PRIVATE_DOMAINS and not public_suffix(top):
+    if top not in UNMISTAKABLE_DOMAINS and not public_suffix(top):
         relative = spell_name(text, context.origin)
         context.warn(describe_relative(text, relative))
         return relative
@@ -140,7 +140,7 @@ def warn_if_doubled(name: bytes, warn: Warn) -> None:
     for count in range(len(parts) // 2, 0, -1):
         if parts[-count:] != parts[-2 * count : -count]:
             continue
-        if count > 1 or parts[-1].decode("latin-1") in PRIVATE_DOMAINS:
+        if count > 1 or parts[-1].decode("latin-1") in UNMISTAKABLE_DOMAINS:
             once = display_name(name[: -sum(len(part) + 1 for part in parts[-count:]) - 1] + ROOT)
             warn(f"{display_name(name)} has the zone's name twice. You probably mean {once}")
             return

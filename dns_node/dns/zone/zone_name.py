@@ -21,14 +21,9 @@ from dns_node.wire.names import (
     parse_name,
     reverse_name,
 )
+from dns_node.wire.private_domains import UNMISTAKABLE_DOMAINS
 from dns_node.wire.rrset import WireName
 
-PRIVATE_DOMAINS: Final = frozenset((
-    "corp", "example", "home", "internal", "intranet", "invalid", "lan", "local", "localdomain",
-    "localhost", "private", "test",
-))  # fmt: skip
-"""Common single-label zone names.  Other single labels, as in ``forward.db``, could mean
-anything."""
 _PLAUSIBLE_NAME: Final = re.compile(r"(?:_?[^_.]+\.)+(?:[a-z]+|xn--[^_.]+)")
 """Matches plausible zone names, but not names with additions, such as ``example.com-2026``."""
 _ABSOLUTE_SOA: Final = re.compile(
@@ -52,7 +47,7 @@ def is_certain(zones: tuple[str, ...]) -> bool:
     if len(zones) != 1:
         return False
     name = zones[0][:-1]
-    return name in PRIVATE_DOMAINS or _PLAUSIBLE_NAME.fullmatch(name) is not None
+    return name in UNMISTAKABLE_DOMAINS or _PLAUSIBLE_NAME.fullmatch(name) is not None
 
 
 def find_zone(evidence: Evidence) -> WireName | Unclear:

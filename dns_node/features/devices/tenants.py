@@ -8,17 +8,14 @@ network's own hosts, so their rules don't count.
 from collections.abc import Iterable
 from dataclasses import replace
 from ipaddress import ip_address
-from typing import Final
 
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.service.access.rules import Rule, known_rules
 from dns_node.service.changes.request import Actor
 from dns_node.wire.names import ancestors, parse_name
+from dns_node.wire.private_domains import LAN_ZONES
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, PTR, A
-
-LOCAL_ZONES: Final = frozenset(("home.arpa", "internal", "lan", "home", "local", "localdomain"))
-"""Zones that exist to name the hosts of the local network, so that all their records count."""
 
 
 class Tenants:
@@ -32,7 +29,7 @@ class Tenants:
     def is_trusted(self, apex: WireName, owner: WireName, address: str) -> bool:
         """Return whether *owner* in the zone at *apex* may name the client with *address*."""
         zone, parsed = plain(apex), ip_address(address)
-        if zone in LOCAL_ZONES:
+        if zone in LAN_ZONES:
             return True
         if zone not in self._by_zone:
             in_zone = Need("update", zone)

@@ -101,8 +101,15 @@ def warn_of_hiding_zones(change: AcceptedChange) -> Iterator[Message]:
     if not apexes or not (change.settings.local_names or change.snapshot.setting(LOCAL_NAMES)):
         return
     settings = in_force(change.settings, dict(change.snapshot.settings()))
-    inside = (e for e in settings.local_names if apexes.intersection(ancestors(parse_name(e.name))))
+    inside = (each for each in settings.local_names if not apexes.isdisjoint(_domains_of(each)))
     yield from _warnings(set(map(Obstacles(change.snapshot, settings).explain, inside)) - {""})
+
+
+def _domains_of(entry: LocalNameSection) -> Iterator[WireName]:
+    """Yield the name of *entry*, its reverse name, and all names above them."""
+    yield from ancestors(parse_name(entry.name))
+    if entry.has_reverse_name and (reverse := reverse_name(entry.value or "")):
+        yield from ancestors(parse_name(reverse))
 
 
 def _warnings(reasons: set[str]) -> Iterator[Message]:

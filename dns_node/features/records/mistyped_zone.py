@@ -5,13 +5,13 @@ from contextlib import suppress
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.messages import warning_line
-from dns_node.features.devices.tenants import LOCAL_ZONES
 from dns_node.service.actions.arguments import find_similar_zone
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.changes.answer import Done
 from dns_node.store.history import parse_history
 from dns_node.store.rows import StoreSnapshot, compose_u64
 from dns_node.wire.names import name_text, parse_name, reverse_name
+from dns_node.wire.private_domains import LAN_ZONES
 from dns_node.wire.rrset import WireName
 
 
@@ -32,7 +32,7 @@ def warn_of_mistyped_zone(call: Call, answer: Done, owner: WireName) -> Iterator
                     f"the zone {name_text(zone.apex)} is new. If you meant {meant}, write UNDO "
                     f"{answer.revision}"
                 )
-            elif zone.apex == owner and name.partition(".")[2] in LOCAL_ZONES:
+            elif zone.apex == owner and name.partition(".")[2] in LAN_ZONES:
                 yield (
                     f"note: {name} is now a zone of its own. A machine in your network needs no "
                     f"zone and no name server: write UNDO {answer.revision}, then LOCAL add {name} "

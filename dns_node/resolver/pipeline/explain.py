@@ -220,7 +220,8 @@ class _Explanation:
         self._pipeline = pipeline
         self._question = question
         self._asking = asking
-        self._policy_check = pipeline.policy.check(PolicyRequest(question, asking.client))
+        request = PolicyRequest(question, asking.client, is_in_own_zone=pipeline.zones.answers)
+        self._policy_check = pipeline.policy.check(request)
         self._lines, self._used = lines, used
         self._is_fresh = is_fresh
         self._on_done = on_done

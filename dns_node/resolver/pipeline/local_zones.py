@@ -4,7 +4,7 @@ from itertools import islice
 from typing import Final
 
 from dns_node.dns.answer.lookup import look_up
-from dns_node.dns.answer.pool_answer import PoolClient
+from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -86,6 +86,11 @@ class LocalZones:
             return None if found.rcode == REFUSED else found
         finally:
             reader.reset()
+
+    def answers(self, question: Question) -> bool:
+        """Return whether one of our own zones is authoritative for *question*."""
+        found = self.look_up(question, ANYBODY)
+        return found is not None and found.is_authoritative
 
 
 def referral_only(sections: Sections) -> Sections | None:

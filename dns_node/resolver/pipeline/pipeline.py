@@ -250,7 +250,14 @@ class Pipeline:
         query, edns = recurse.query, recurse.query.edns
         is_do = edns is not None and edns.is_do
         is_cd = bool(query.flags & CD)
-        request = PolicyRequest(pending.question, recurse.client, is_do, is_cd, is_exempt)
+        request = PolicyRequest(
+            pending.question,
+            recurse.client,
+            is_do,
+            is_cd,
+            is_exempt,
+            is_in_own_zone=self.zones.answers,
+        )
         pending.policy_check, pending.matches = self.policy.check(request), request.matches
         step = pending.policy_check.begin()
         self._dispatcher.done(time.perf_counter() - pending.began_s)
@@ -505,7 +512,9 @@ class Pipeline:
         if len(self.admission) >= self.admission.limits.questions // 2:
             return False  # clients first
         recurse = Recurse(query_of(key), key.qname, Sections(), Client("127.0.0.1", 53))
-        request = PolicyRequest(question, None, key.is_do, key.is_cd)
+        request = PolicyRequest(
+            question, None, key.is_do, key.is_cd, is_in_own_zone=self.zones.answers
+        )
         policy_check = self.policy.check(request)
         self._continue_refresh(
             recurse, policy_check, policy_check.begin(), False, request.matches, handover, LOCAL_TAG

@@ -1,5 +1,7 @@
 """The input and output types of a policy check."""
 
+from collections.abc import Callable
+
 import msgspec
 
 from dns_node.dns.answer.respond import Client
@@ -16,7 +18,8 @@ Match = tuple[WireName, ActionKind]
 class PolicyRequest(msgspec.Struct, frozen=True, gc=False):
     """The input of a policy check: a question, the client, and the query's DO and CD flags.
     *client* is None when a cached answer is being refreshed. Policy zones are skipped if
-    *is_exempt* is set. The check adds to *matches* the rules that it follows or watches."""
+    *is_exempt* is set. The check adds to *matches* the rules that it follows or watches.
+    *is_in_own_zone* tests the target of a local alias, because zones come before local names."""
 
     question: Question
     client: Client | None = None
@@ -24,6 +27,7 @@ class PolicyRequest(msgspec.Struct, frozen=True, gc=False):
     is_cd: bool = False
     is_exempt: bool = False
     matches: list[Match] = []
+    is_in_own_zone: Callable[[Question], bool] | None = None
 
 
 class Resolve(msgspec.Struct, frozen=True, gc=False):

@@ -18,12 +18,13 @@ from dns_node.config.local_names import (
     LocalNameSection,
 )
 from dns_node.resolver.policy.compact_denial import is_compact_nxdomain
-from dns_node.resolver.policy.decision import Answered, Decision, Resolve, is_bogus
+from dns_node.resolver.policy.decision import Answered, Decision, PolicyRequest, Resolve, is_bogus
 from dns_node.resolver.policy.special_names import SpecialNames
 from dns_node.resolver.question import ExtendedError, Outcome, OwnedRRset, Question, Security
 from dns_node.wire.codes import NOERROR, NXDOMAIN, SERVFAIL
 from dns_node.wire.edns_codes import OTHER_ERROR
 from dns_node.wire.names import ROOT, ancestors, is_wildcard, parent, parse_name, reverse_name
+from dns_node.wire.private_domains import PRIVATE_DOMAINS, RESERVED_DOMAINS
 from dns_node.wire.rdata import make_rrset, parse_rdata, parse_type
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, DNSKEY, DS, HTTPS, NS, PTR, SOA, SVCB, A
@@ -37,7 +38,7 @@ _ADDRESS_TYPES: Final = (A, AAAA, CNAME, HTTPS, SVCB)
 """The types that can lead a client to an address. A local address hides their public records."""
 _APEX_TYPES: Final = (SOA, NS, DS, DNSKEY)
 _CHALLENGE: Final = b"\x0f_acme-challenge"
-_PRIVATE_DOMAINS: Final = frozenset(map(parse_name, ("lan", "home", "internal", "localdomain")))
+_PRIVATE_DOMAINS: Final = frozenset(map(parse_name, PRIVATE_DOMAINS - RESERVED_DOMAINS))
 
 _NO_DATA: Final = Outcome(NOERROR, security=Security.INSECURE, ttl_s=DEFAULT_TTL_S)
 _LOOP: Final = Outcome(SERVFAIL, errors=(ExtendedError(OTHER_ERROR, "too many local aliases"),))
@@ -81,10 +82,11 @@ class LocalNames:
                 yield owner, node
 
     def answer(
-        self, question: Question, special: SpecialNames | None, filtered: Callable[[], _Steps]
+        self, request: PolicyRequest, special: SpecialNames | None, filtered: Callable[[], _Steps]
     ) -> _Steps:
-        """Answer *question*. If the name has no local address or alias, and no local record of the
+        """Answer *request*. If the name has no local address or alias, and no local record of the
         type, *filtered* answers with the remaining policy."""
+        question = request.question
         aliases: list[OwnedRRset] = []
         outcome = self._look_up(question)
         while outcome and outcome.answer and outcome.answer[0].rrset.rrtype != question.qtype:
@@ -92,6 +94,8 @@ class LocalNames:
                 return Answered(_LOOP)
             aliases += outcome.answer
             question = Question(aliases[-1].rrset.rdatas[0], question.qtype)
+            if request.is_in_own_zone and request.is_in_own_zone(question):
+                return Answered(_after(aliases, (yield Resolve(question))))
             outcome = self._look_up(question)
         if outcome is not None:
             return Answered(_after(aliases, outcome))

@@ -216,9 +216,7 @@ class Policy:
         return not request.is_exempt and self.local_names.covers(request.question.qname)
 
     def _local(self, request: PolicyRequest) -> Steps:
-        return self.local_names.answer(
-            request.question, self.special, lambda: self._filtered(request)
-        )
+        return self.local_names.answer(request, self.special, lambda: self._filtered(request))
 
     def _is_for_dns64(self, request: PolicyRequest) -> bool:
         return self._dns64 is not None and self._dns64.concerns(request)

@@ -95,6 +95,8 @@ def test_entries_follow_their_view_and_never_become_common(node):
         ("ADD: www.nas.lan A 10.0.0.1", ADD),
         (ADD, "ADD: www.nas.lan A 10.0.0.1"),
         (ADD, "ZONE add lan force"),
+        (ADD, "ADD: 1.0.0.10.in-addr.arpa PTR router.example.com."),
+        (ADD, "ZONE add 10.0.0.0/24"),
         ("SETTINGS access.recursion []", ADD),
         (ADD, "SETTINGS access.recursion []"),
         (KIDS, f"{ADD} view=kids", "VIEW remove kids"),

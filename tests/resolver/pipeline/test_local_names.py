@@ -18,6 +18,9 @@ ENTRIES = [
     {"name": WEB, "type": "A", "value": "10.0.0.2", "view": "lab"},
     {"name": "*.apps.example.", "type": "CNAME", "value": "other.example."},
     {"name": "own.", "type": "CNAME", "value": "www.ours."},
+    {"name": "*.ours.", "type": "A", "value": "10.0.0.3"},
+    {"name": "missing.", "type": "CNAME", "value": "missing.ours."},
+    {"name": "delegated.", "type": "CNAME", "value": "a.sub.ours."},
 ]
 
 
@@ -49,6 +52,8 @@ def test_local_names_replace_cached_answers_and_are_cached_by_view(own_zones, mo
         configure(local_names=ENTRIES)
         assert (count_uncached(), count_uncached()) == (4, 0)
         assert last_value(worker, "own.") == "192.0.2.80"
+        assert ask(worker, "missing.").rcode() == 3
+        assert last_value(worker, "delegated.") == "10.0.0.3"
         assert last_value(worker, "away.ours.") == "10.0.0.1"
         assert run(worker, "why", name=WEB, type=1, is_fresh=False)["is_local"]
         configure(local_names=ENTRIES, access={"recursion": [LAB]})

@@ -17,6 +17,8 @@ from tests.resolver.policy.policy_zones import play, shown
 RECORDS = """\
 hub.shop.com A 10.0.0.1
 printer A 10.0.0.1
+nas.corp A 10.0.0.4
+nas.intranet A 10.0.0.4
 *.apps.com A 10.0.0.2
 *.b.apps.com A 10.0.0.3
 www.apps.com PASS
@@ -49,6 +51,8 @@ def policy_with(*zones, **settings):
         ("hub.shop.com. AAAA", 0, []),
         ("hub.shop.com. HTTPS", 0, []),
         ("printer. MX", 0, []),
+        ("nas.corp. TXT", 0, []),
+        ("nas.intranet. TXT", 0, []),
         ("x.y.apps.com. A", 0, ["10.0.0.2"]),
         ("x.b.apps.com. A", 0, ["10.0.0.3"]),
         ("note.apps.com. A", 0, ["10.0.0.2"]),
