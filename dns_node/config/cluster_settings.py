@@ -39,7 +39,9 @@ LARGE = {
 LARGE_OCTETS_MAX = 1 << 20
 """Maximum stored size of a large setting: enough for 20,000 networks of any length. The state
 machine checks this limit, so changing it requires a new store schema."""
-LARGE_TEXT_MAX = 2 * LARGE_OCTETS_MAX
+_DOUBLE_SIZE = ("devices", "device_rules", "local_names")
+"""The settings that may be twice as large from schema 11 on, so that 10,000 entries fit."""
+LARGE_TEXT_MAX = 4 * LARGE_OCTETS_MAX
 """Maximum length of a large setting as the user enters it, including whitespace."""
 
 
@@ -112,8 +114,8 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
     if reading.stored_forms:
         raw = _with_stored_forms(raw, setting.name, reading)
     stored = json.dumps(raw, separators=(",", ":"))
-    if len(stored) > LARGE_OCTETS_MAX:
-        what = f"the value takes more than {LARGE_OCTETS_MAX >> 20} MiB."
+    if len(stored) > large_octets_max(setting.name):
+        what = f"the value takes more than {large_octets_max(setting.name) >> 20} MiB."
         hint = "Merge networks that are neighbours." if setting.name == VIEWS else ""
         raise InputError([Problem(setting.name, what, hint)])
     return None if raw == setting.default else stored
@@ -126,6 +128,11 @@ def _with_stored_forms(value: Any, path: str, reading: ParseContext) -> Any:
     if isinstance(value, list):
         return [_with_stored_forms(item, f"{path}.{at}", reading) for at, item in enumerate(value)]
     return reading.stored_forms.get(path, value)
+
+
+def large_octets_max(name: str) -> int:
+    """Return the maximum stored size of the large setting *name*."""
+    return 2 * LARGE_OCTETS_MAX if name in _DOUBLE_SIZE else LARGE_OCTETS_MAX
 
 
 def is_large(name: str, schema: int) -> bool:

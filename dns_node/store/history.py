@@ -7,6 +7,8 @@ import msgspec
 from dns_node.diagnostics.stored_messages import Event
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.store.entry_changes import KeyDiff as KeyDiff
+from dns_node.store.entry_changes import by_setting, excerpt
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import SOA
@@ -117,20 +119,12 @@ class ZoneDiff(msgspec.Struct, frozen=True, array_like=True):
     has_other_overlays: bool = False
 
 
-class KeyDiff(msgspec.Struct, frozen=True, array_like=True):
-    """A change to one key of the key-value store, or to one cluster setting. A value of None means
-    that the key was absent, or that the setting had its default."""
-
-    key: str
-    before: str | None
-    after: str | None
-
-
 class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
     """The history entry for one revision of the store: what changed, and who changed it.
 
     *at_ms* is the Unix time of the proposal, and *node* the member that received it. *others*
     describes, as text, the changes that UNDO can't revert (members, tokens, zone file imports).
+    *settings* may hold the rows of lists (`entry_lists`); `setting_changes` joins them.
     """
 
     revision: int
@@ -143,6 +137,15 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
     others: tuple[str, ...] = ()
     node: str = ""
     settings: tuple[KeyDiff, ...] = ()
+
+    def setting_changes(self) -> list[KeyDiff]:
+        """Return one change for each changed setting. A list whose entries are rows appears with
+        only the entries that changed."""
+        return [excerpt(name, diffs) for name, diffs in by_setting(self.settings).items()]
+
+    def changed_settings(self) -> list[str]:
+        """Return the names of the changed settings."""
+        return list(by_setting(self.settings))
 
     def file_events(self) -> list[FileEvent]:
         """Return an event for each zone file that this revision imported or stopped tracking."""

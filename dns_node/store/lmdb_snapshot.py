@@ -14,12 +14,15 @@ from pathlib import Path
 from typing import Any
 
 import lmdb
+from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
 from dns_node.store import layout, rows
 from dns_node.store.cut_file import FILE_NAME, is_cut
+from dns_node.store.entry_changes import by_setting, whole_change
+from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, EntryList, is_row, recall, remember
 from dns_node.store.growing_map import GrowingMap, first_map_octets
 from dns_node.store.history import HistoryRow, parse_history
 from dns_node.store.key_history import KeyHistory, parse_key_history
@@ -354,6 +357,8 @@ class LmdbSnapshot:
         """Return the value of a cluster setting as JSON, None when it has its default."""
         if name.startswith(ENTRY_PREFIX):
             return find_entry(self.setting(LIST_NAME), name)
+        if self.has_entry_rows(name):
+            return self.entry_list(name).text
         if len(name) > rows.KEY_OCTETS_MAX:
             return None
         value = self._get(rows.compose_setting_key(name), self._tables.kv)
@@ -361,7 +366,38 @@ class LmdbSnapshot:
 
     def settings(self) -> Iterator[tuple[str, str]]:
         """Yield (name, JSON) of the cluster settings that don't have their defaults."""
-        return _texts(self.rows_of("kv", b"s"), b"s")
+        for name, value in _texts(self.rows_of("kv", b"s"), b"s"):
+            yield name, (self.setting(name) or "[]") if name in LISTS else value
+
+    def has_entry_rows(self, name: str) -> bool:
+        """Return whether this store keeps each entry of the setting *name* in a row."""
+        return name in LISTS and self.meta().schema >= ROWS_SINCE
+
+    def entry_list(self, name: str) -> EntryList:
+        """Return the list setting *name*, whose entries must be rows in this store."""
+        if (version := self.setting(name + MARK)) is None:
+            return EntryList(name)
+        for known in recall(name):
+            if known.version == version:
+                return known
+        # In a process that only reads, the latest revision is usually all that is missing.
+        found, latest = next(recall(name), EntryList(name)), self.history(self.revision())
+        diffs = by_setting(latest.settings if latest else ()).get(name, ())
+        found = found.with_rows({each.key: each.after for each in diffs if is_row(each.key)})
+        if found.version != version:
+            prefix = b"e" + (name + MARK).encode()
+            found = EntryList(name).with_rows(dict(_texts(self.rows_of("kv", prefix), prefix)))
+        remember(found)
+        return found
+
+    def with_whole_settings(self, row: HistoryRow) -> HistoryRow:
+        """Return *row* with whole lists in place of their changed rows. The entries that it did not
+        change are those of this snapshot."""
+        settings = (
+            whole_change(self.entry_list(name), diffs) if is_row(diffs[0].key) else diffs[0]
+            for name, diffs in by_setting(row.settings).items()
+        )
+        return replace(row, settings=tuple(settings))
 
     def access_lists(self) -> Iterator[tuple[str, str]]:
         """Yield (name, JSON) of the zones' access lists, which `settings` leaves out."""

@@ -8,7 +8,9 @@ import msgspec
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.dns.zone.owner import Secondary, compose_owner, is_secondary, owner_of
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
+from dns_node.store.entry_lists import ROWS_SINCE
 from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_history, parse_outline
+from dns_node.store.lifted_blocks import SETTINGS_WITH_BLOCKS, drop_lifted_blocks
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import DeadZone, compose_u64, parse_dead
 from dns_node.store.tallies import tally_of
@@ -93,6 +95,7 @@ def rewind(
     check_history_covers(transaction, revision)
     keys_from = transaction.key_history().kept_from
     number, rewound = transaction.revision(), set[WireName]()
+    has_old_blocks = False
     while number > revision:
         row = transaction.history(number)
         if row is None and number < keys_from:
@@ -106,12 +109,14 @@ def rewind(
             rewound.add(zone.apex)
         for key in row.keys:
             transaction.put_value(key.key, key.before)
-        for setting in row.settings:
-            transaction.put_setting(setting.key, setting.before)
+        transaction.put_settings({each.key: each.before for each in row.settings})
+        has_old_blocks |= any(each.key in SETTINGS_WITH_BLOCKS for each in row.settings)
         number = revision_before(row)
         if number < revision:
             what = f"revision {revision} was discarded by the restore in revision {row.revision}."
             raise InputError([Problem("", what, "Use the backup that was restored then.")])
+    if has_old_blocks and transaction.meta().schema >= ROWS_SINCE:
+        drop_lifted_blocks(transaction)  # Whole lists are from before the migration.
     for apex in rewound:
         _forget_primary_serial(transaction, apex)
     _rewind_dead_zones(transaction, revision)

@@ -9,7 +9,8 @@ Values are these structs in msgpack (`history` has its own module). The keys are
 - `tokens`: ``t`` + public key
 - `dead`: the zone id u32
 - `retired`: as in `zones`
-- `kv`: ``k`` + key (UTF-8), ``s`` + name for a cluster setting, ``z`` + name for an access list
+- `kv`: ``k`` + key (UTF-8), ``s`` + name for a cluster setting, ``e`` + name for an entry of a
+  list setting, ``z`` + name for an access list
 - `notes`: as in `kv`, for the keys that begin with `NOTE_PREFIX`
 - `secrets`: ``s`` + name for a sealed text, ``k`` for the keyring, ``a`` + name for an account
 - `stages`: length u8 + stage name; for a slice, followed by its number u32
@@ -23,6 +24,7 @@ from typing import Final, Protocol
 import msgspec
 
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader, ZoneSnapshot
+from dns_node.store.entry_lists import MARK, EntryList, is_row
 from dns_node.store.history import HistoryRow
 from dns_node.store.setting_entries import ACCESS_PREFIX
 from dns_node.wire.rrset import WireName
@@ -254,6 +256,10 @@ class StoreSnapshot(ZoneSnapshot, Protocol):
         """Return the value of a cluster setting as JSON, None when it has its default."""
         ...
 
+    def entry_list(self, name: str) -> EntryList:
+        """Return the list setting *name*, whose entries must be rows in this store."""
+        ...
+
     def settings(self) -> Iterable[tuple[str, str]]:
         """Return (name, JSON) of the cluster settings that don't have their defaults."""
         ...
@@ -337,6 +343,9 @@ def compose_key(key: str) -> bytes:
 
 def compose_setting_key(name: str) -> bytes:
     """Return the LMDB key for the cluster setting *name*."""
+    if is_row(name):
+        setting, _, path = name.partition(MARK)
+        return b"e" + name.encode() if path else b"s" + setting.encode()
     return (b"z" if name.startswith(ACCESS_PREFIX) else b"s") + name.encode()
 
 

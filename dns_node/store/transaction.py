@@ -17,8 +17,10 @@ from dns_node.dns.dnssec import nsec3
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, ZoneHeader
 from dns_node.store import layout, rows
+from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, Rows, is_row, remember, setting_of
 from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
+from dns_node.store.lifted_blocks import drop_lifted_blocks
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, with_entry
 from dns_node.store.tallies import TallyBuilder
@@ -153,7 +155,14 @@ class WriteTransaction(LmdbSnapshot):
         source, target = rows.notes_table(self._meta.schema), rows.notes_table(schema)
         if source != target:
             self._move_notes(source, target)
+        if self._meta.schema < ROWS_SINCE <= schema:
+            drop_lifted_blocks(self)
+        lists = {}
+        if (self._meta.schema < ROWS_SINCE) != (schema < ROWS_SINCE):
+            lists = {name: value for name, value in self.settings() if name in LISTS}
+        self.put_settings(dict.fromkeys(lists))
         self._meta = replace(self._meta, schema=schema)
+        self.put_settings(lists)
 
     def _move_notes(self, source: str, target: str) -> None:
         """Move all notes between two tables. Keys and values stay exactly as they are, because
@@ -296,9 +305,37 @@ class WriteTransaction(LmdbSnapshot):
 
     def put_setting(self, name: str, value: str | None) -> None:
         """Set a cluster setting, or restore its default (None)."""
+        self.put_settings({name: value})
+
+    def put_settings(self, values: Mapping[str, str | None]) -> None:
+        """Write settings, entries of `reverse_records` and rows of lists, given by their names."""
+        whole: dict[str, str | None] = {}
+        lists: dict[str, dict[str, str | None]] = {}
+        for name, value in values.items():
+            if name.startswith(ENTRY_PREFIX):
+                stored = whole.get(LIST_NAME, self.setting(LIST_NAME))
+                whole[LIST_NAME] = with_entry(stored, name, value)
+            elif is_row(name):
+                lists.setdefault(setting_of(name), {})[name] = value
+            else:
+                whole[name] = value
+        for name, value in whole.items():
+            if self.has_entry_rows(name):
+                self._put_entries(name, self.entry_list(name).rows_for(value))
+            else:
+                self._put_setting_row(name, value)
+        for name, changed in lists.items():
+            self._put_entries(name, changed)
+
+    def _put_entries(self, name: str, changed: Rows) -> None:
+        entries = self.entry_list(name).with_rows(changed)
+        for row_name, value in changed.items():
+            self._put_setting_row(row_name, value)
+        self._put_setting_row(name + MARK, entries.version)
+        remember(entries)
+
+    def _put_setting_row(self, name: str, value: str | None) -> None:
         self.concerns_cluster = True
-        if name.startswith(ENTRY_PREFIX):
-            name, value = LIST_NAME, with_entry(self.setting(LIST_NAME), name, value)
         key = rows.compose_setting_key(name)
         self._set("kv", key, None if value is None else value.encode())
 

@@ -46,6 +46,6 @@ def moves_clients(row: HistoryRow) -> bool:
     return row.interface == INTERFACE or any(
         find_clients(read_shared(each.key, each.before))
         != find_clients(read_shared(each.key, each.after))
-        for each in row.settings
+        for each in row.setting_changes()
         if each.key == VIEWS
     )

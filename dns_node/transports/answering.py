@@ -36,6 +36,7 @@ from dns_node.dns.answer.respond import (
 )
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
 from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.store.entry_lists import MARK
 from dns_node.transports.events import Event, EventRing, Lines, Sink, Source, count_queries
 from dns_node.transports.ignored_queries import Ignored
 from dns_node.transports.native import (
@@ -226,6 +227,7 @@ class Answering:
         self._now_us = 0
         self._views_seen: tuple[int, int] | None = None
         self._stored_views: str | None = None
+        self._views_version: str | None = None
         self._private: frozenset[WireName] = frozenset()
 
     def begin(self) -> None:
@@ -251,8 +253,8 @@ class Answering:
         """Hide the zones that the `views` setting in the store marks as private.
 
         The setting is read from the store because the worker's own copy lags behind, especially
-        after a start, and omits views that can't be parsed. The native core is given the stored
-        setting too; whenever its copy differs from the store's, it falls back to Python for all
+        after a start, and omits views that can't be parsed. The native core is given the setting's
+        version; whenever that differs from the store's, it falls back to Python for all
         queries.
         """
         seen = reader.revision(), int(self._now_s)  # A new store may have the same revision.
@@ -269,8 +271,10 @@ class Answering:
             self._private = listed_zones(stored)
             views = self.settings.views.hiding(self._private)
             self.settings = msgspec.structs.replace(self.settings, views=views)
-            if self.native is not None:
-                self.native.configure_private(stored, list(self._private))
+        version = reader.setting(VIEWS + MARK)
+        if self.native is not None and (self._views_seen is None or version != self._views_version):
+            self.native.configure_private(version, list(self._private))
+        self._views_version = version
         self._views_seen, self._stored_views = seen, stored
 
     def end(self) -> None:

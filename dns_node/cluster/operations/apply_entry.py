@@ -110,8 +110,8 @@ def _write(transaction: WriteTransaction, effects: Effects) -> None:
         transaction.put_source(source.key, source.header)
     for key, value in effects.keys.items():
         transaction.put_value(key, value)
-    for name, value in effects.settings.items():
-        transaction.put_setting(name, value)
+    if effects.settings:
+        transaction.put_settings(effects.settings)
     _write_cluster(transaction, effects)
     for stage, change in effects.stages.items():
         header = change.header

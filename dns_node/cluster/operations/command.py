@@ -37,7 +37,7 @@ from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay, PutPublished
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.secrets import NoteExport, PutAccount, PutKeyring, PutSecret
-from dns_node.cluster.operations.settings import PutSetting
+from dns_node.cluster.operations.settings import PutEntries, PutSetting
 from dns_node.cluster.operations.staging import PublishRows, RunStaged, StageRows, StageSlice
 from dns_node.cluster.operations.well_formed import (
     TEXT_OCTETS_MAX,
@@ -70,6 +70,7 @@ Operation = (
     Add | Remove | Replace | DropZone | RestoreZone | Import | ForgetSource
     | PutKey | DeleteKey | PutComments | Derived | MarkDerived
     | PutSetting
+    | PutEntries
     | FormCluster | PutMember | DropMember | PutToken | DropTokens
     | PutSecret | PutKeyring | PutAccount | NoteExport
     | PutSigned | InView | Hide | PutInOverlay | PutPublished

@@ -21,6 +21,7 @@ from dns_node.dns.zone.owner import Owner, describe_owner, owner_of, owner_prefi
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.store.entry_lists import setting_of
 from dns_node.store.rows import AccountRow, StoreSnapshot
 from dns_node.wire.names import ROOT, name_text
 from dns_node.wire.rdata import type_text
@@ -233,8 +234,9 @@ class SettingIs(Condition, frozen=True, tag="setting"):
         now, default = snapshot.setting(self.name), "the default"
         if now == self.value:
             return ""
-        if self.name == VIEWS or is_large(self.name, snapshot.meta().schema):
-            return Reason.SETTING_CHANGED.line(self.name)  # It may be too long to quote.
+        name = setting_of(self.name)
+        if name == VIEWS or is_large(name, snapshot.meta().schema):
+            return Reason.SETTING_CHANGED.line(name)  # It may be too long to quote.
         return Reason.SETTING_CONFLICT.line(self.name, now or default, self.value or default)
 
 

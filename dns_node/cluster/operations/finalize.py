@@ -16,7 +16,7 @@ from dns_node.cluster.operations.overlay_changes import (
     find_overlay_edits,
 )
 from dns_node.cluster.operations.records import find_additions
-from dns_node.cluster.operations.settings import remove_access_lists, zone_limits
+from dns_node.cluster.operations.settings import as_history, remove_access_lists, zone_limits
 from dns_node.diagnostics.stored_messages import Note, Reason, StoredWarning
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
@@ -70,6 +70,7 @@ def finalize(draft: Draft, command: Command, store: ZoneSnapshot) -> tuple[Outco
     effects = draft.effects
     effects.keys = {diff.key: diff.after for diff in keys}
     effects.settings = {diff.key: diff.after for diff in settings}
+    settings = settings and tuple(as_history(draft, settings))
     notes = tuple(draft.notes)
     if not diffs and not keys and not settings and not draft.others:
         return Applied(draft.meta.revision, False, (), notes), effects

@@ -1,4 +1,4 @@
-"""The operation that changes a cluster setting, and the zone limits that settings define."""
+"""The operations that change cluster settings, and the zone limits that settings define."""
 
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
@@ -18,12 +18,16 @@ from dns_node.config.cluster_settings import (
     TYPES_PER_NAME,
     VIEWS,
     is_large,
+    large_octets_max,
     parse_setting,
     read_setting,
 )
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.zone.check import ZoneLimits
+from dns_node.store.entry_changes import row_diffs
+from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, is_row, is_well_formed, setting_of
+from dns_node.store.history import KeyDiff
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.store.setting_entries import (
     ACCESS_PREFIX,
@@ -48,6 +52,9 @@ UPDATE_LISTS: Final = "resolver.update-lists"
 ORDERS: Final = (FLUSH, ANCHOR, UPDATE_LISTS)
 """Name prefixes of the settings rows that carry instructions for the resolvers
 (`features.resolver.order_rows`)."""
+EDITED_BY_ROW: Final = frozenset(LISTS) - {LIST_NAME}
+"""The lists whose rows appear in the log and the history. There, the entries of `reverse_records`
+keep the names that they have had since schema 9."""
 
 
 class HasSettings(Protocol):
@@ -67,13 +74,15 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
     is_repeatable = True
 
     def validation_error(self) -> str:
-        most = LARGE_OCTETS_MAX if self.name in LARGE else VALUE_OCTETS_MAX
+        most = large_octets_max(self.name) if self.name in LARGE else VALUE_OCTETS_MAX
         is_right = is_id(self.name) and len((self.value or "").encode()) <= most
         return "" if is_right else "name or value is too long"
 
     def needed_schema(self) -> int:
         if self.name.startswith((ENTRY_PREFIX, ACCESS_PREFIX)):
             return ENTRIES_SINCE
+        if self.name in LARGE and len((self.value or "").encode()) > LARGE_OCTETS_MAX:
+            return ROWS_SINCE
         if self.name == VIEWS and self.value is not None:
             return VIEWS_SINCE
         if self.name in LARGE and len((self.value or "").encode()) > VALUE_OCTETS_MAX:
@@ -86,6 +95,9 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         """Store the setting.  Only settings that apply itself reads are validated here.  The
         proposer has validated the others, and each release decides which values it can use."""
         name, value = self.name, self.value
+        if is_row(name) or (name in LISTS and name + MARK in draft.settings):
+            draft.refuse(f"{name} can't be written as a whole setting in this change")
+            return
         if name in SETTINGS and value is not None:
             try:
                 value = parse_setting(SETTINGS[name], value)
@@ -130,6 +142,52 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
             yield Need("update", rrtype=PTR)
 
 
+class PutEntries(LogOperation, frozen=True, tag="entries"):
+    """Write the *rows* of the list setting *name* (see `store.entry_lists`).
+
+    It replaces a `PutSetting` after that has been authorized and validated, and needs a
+    precondition on the version of the list.
+    """
+
+    name: str
+    rows: tuple[tuple[str, str | None], ...]
+
+    since = ROWS_SINCE
+    is_repeatable = True
+
+    def validation_error(self) -> str:
+        is_right = all(is_well_formed(self.name, row_name) for row_name, _ in self.rows)
+        return "" if is_right and self.name in EDITED_BY_ROW else "a name is malformed"
+
+    def execute(self, draft: Draft) -> None:
+        name, rows = self.name, dict(self.rows)
+        entries = draft.snapshot.entry_list(name)
+        if name in draft.settings or name + MARK in draft.settings:
+            draft.refuse(f"the change writes {name} twice")
+        elif len(entries.with_rows(rows).text or "") > large_octets_max(name):
+            draft.refuse(f"{name} would take more than {large_octets_max(name) >> 20} MiB")
+        elif not rows:
+            draft.note(Note.SETTING_EXISTS.line(name))
+        draft.settings[name + MARK] = None, None  # This only marks the list as written.
+        draft.settings |= {each.key: (each.before, each.after) for each in row_diffs(entries, rows)}
+
+    def count_items(self) -> int:
+        return 1 + len(self.rows)
+
+    def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:
+        yield Need("settings")
+
+
+def as_history(draft: Draft, diffs: Iterable[KeyDiff]) -> Iterator[KeyDiff]:
+    """Yield *diffs* as the history keeps them: of a list, only the changed rows."""
+    for diff in diffs:
+        if diff.key in EDITED_BY_ROW and draft.meta.schema >= ROWS_SINCE:
+            entries = draft.snapshot.entry_list(diff.key)
+            yield from row_diffs(entries, entries.rows_for(diff.after))
+        else:
+            yield diff
+
+
 def changed_settings(operations: Iterable[LogOperation]) -> dict[str, str | None]:
     """Return the values of the settings that *operations* change, by their names."""
     return {each.name: each.value for each in operations if isinstance(each, PutSetting)}
@@ -172,7 +230,7 @@ def _shared_octets(draft: Draft, name: str) -> int:
     return sum(
         len(key) + len(value or "")
         for key, value in stored.items()
-        if key != name and not is_large(key, schema)
+        if key != name and not is_large(setting_of(key), schema)
     )
 
 

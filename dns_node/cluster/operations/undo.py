@@ -22,16 +22,17 @@ from dns_node.cluster.operations.needs import SIGNING, secret_name
 from dns_node.cluster.operations.note_keys import zone_key
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Replace
-from dns_node.cluster.operations.settings import PutSetting
-from dns_node.cluster.operations.undo_local_names import revert_local_names
+from dns_node.cluster.operations.settings import PutSetting, changed_settings
+from dns_node.cluster.operations.undo_settings import MERGED, is_reverted, revert_setting
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
-from dns_node.config.local_names import LOCAL_NAMES
-from dns_node.config.shared_settings import read_shared
+from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.shared_settings import find_setting, read_shared
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
+from dns_node.store.entry_changes import by_setting
 from dns_node.store.history import (
     HistoryRow,
     OverlayDiff,
@@ -55,7 +56,7 @@ from dns_node.wire.spelling import spell_like
 CHECKED_MAX: Final = 200
 """`can_undo` looks for conflicts only in a revision with at most this many changes."""
 CHECKED_OCTETS_MAX: Final = 16_384
-"""`can_undo` looks for conflicts only in a list of local names of at most this size."""
+"""`can_undo` looks for conflicts only in list settings of at most this size."""
 
 
 def undo_command_parts(
@@ -79,10 +80,6 @@ def _changes_signing_keys(row: HistoryRow) -> bool:
     return any(isinstance(one, SecretChanged) and one.name.startswith(SIGNING) for one in events)
 
 
-def _changes_only_local_names(row: HistoryRow) -> bool:
-    return not (row.zones or row.keys) and [each.key for each in row.settings] == [LOCAL_NAMES]
-
-
 def can_undo(snapshot: StoreSnapshot, row: HistoryRow) -> bool:
     """Cheaply predict whether UNDO of *row* would succeed.  Return False if UNDO does not cover
     this kind of change, or if the data has changed again since.  Rights are not checked."""
@@ -96,14 +93,18 @@ def can_undo(snapshot: StoreSnapshot, row: HistoryRow) -> bool:
     edited = (len(overlay.edited) for zone in row.zones for overlay in zone.overlays)
     if len(row.keys) + sum(edited) + sum(1 + len(zone.diff) for zone in row.zones) > CHECKED_MAX:
         return True
-    if _changes_only_local_names(row):
-        values = row.settings[0].before, row.settings[0].after, snapshot.setting(LOCAL_NAMES)
-        if any(len(value or "") > CHECKED_OCTETS_MAX for value in values):
-            return True
+    lists = [snapshot.setting(name) for name in row.changed_settings() if name in MERGED]
+    lists += (each.before for each in row.settings if each.key in MERGED)
+    is_long = any(len(each or "") > CHECKED_OCTETS_MAX for each in lists)
+    if is_long or len(row.settings) > CHECKED_MAX:
+        return any(snapshot.setting(each.key) != each.before for each in row.settings)
     try:
         _check_released(snapshot, row)
         # Drop the import events, to avoid reading the records of all zone files.
-        _, preconditions = _reverse(snapshot, replace(row, others=()))
+        operations, preconditions = _reverse(snapshot, replace(row, others=()))
+        for name, value in changed_settings(operations).items():
+            if name in MERGED and value is not None:
+                parse_setting(find_setting(name), value)
     except InputError:
         return False
     return not any(
@@ -141,13 +142,13 @@ def _reverse(
         value = restoring_value(key.key, key.before, key.after) if has_field else key.before
         operations.append(DeleteKey(key.key) if value is None else PutKey(key.key, value))
         preconditions.append(_key_is(snapshot, key.key, key.after))
-    for setting in row.settings:
-        now = snapshot.setting(setting.key)
-        may_merge = now != setting.after and _changes_only_local_names(row)
-        if may_merge and (merged := revert_local_names(setting.before, setting.after, now)):
-            return (PutSetting(setting.key, merged),), (SettingIs(setting.key, now),)
-        operations.append(PutSetting(setting.key, setting.before))
-        preconditions.append(SettingIs(setting.key, setting.after))
+    for name, diffs in by_setting(row.settings).items():
+        if name in MERGED:
+            operations.append(PutSetting(name, revert_setting(snapshot, name, diffs)))
+            preconditions.append(SettingIs(name, snapshot.setting(name)))
+        else:
+            operations.append(PutSetting(name, diffs[0].before))
+            preconditions.append(SettingIs(name, diffs[0].after))
     if not operations:
         what = "; ".join(row.others) or "it changed only the serial of a zone"
         hint = "UNDO covers zone data, keys and settings." if row.others else "Serials only rise."
@@ -193,7 +194,8 @@ def is_undone(snapshot: StoreSnapshot, revision: int) -> bool:
     if row is None:
         return False
     before: list[Precondition] = [_key_is(snapshot, key.key, key.before) for key in row.keys]
-    before += [SettingIs(setting.key, setting.before) for setting in row.settings]
+    if not all(is_reverted(snapshot, *each) for each in by_setting(row.settings).items()):
+        return False
     for zone in row.zones:
         if zone.zone_id_before != zone.zone_id_after:
             before.append(ZoneIs(zone.apex, zone.zone_id_before or None))
@@ -203,7 +205,9 @@ def is_undone(snapshot: StoreSnapshot, revision: int) -> bool:
             ]
             for put in _undo_overlays(zone.apex, zone.overlays):
                 before += [OverlayHas(put.apex, put.overlay, *each) for each in put.rrsets]
-    return bool(before) and not any(each.rejection_reason(snapshot) for each in before)
+    return bool(before or row.settings) and not any(
+        each.rejection_reason(snapshot) for each in before
+    )
 
 
 def rollback_command_parts(

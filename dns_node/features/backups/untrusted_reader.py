@@ -34,6 +34,8 @@ from dns_node.features.backups.untrusted_rows import (
     compose_row_message,
 )
 from dns_node.store.audit import audit
+from dns_node.store.entry_lists import ROWS_SINCE
+from dns_node.store.lifted_blocks import drop_lifted_blocks
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
 from dns_node.store.reader import LmdbReader
 from dns_node.store.reseed import known_serials
@@ -120,6 +122,8 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
     for apex, known in known_serials(transaction).items():
         yield Serial(apex, known.latest, known.published)
     rewind(transaction, revision)
+    if transaction.meta().schema < ROWS_SINCE:
+        drop_lifted_blocks(transaction)
     # Children come first, because a new zone is refused inside a signed zone that does not
     # delegate it, as is the case for a private zone.
     for apex, header in sorted(transaction.zones(), key=lambda zone: -len(zone[0])):

@@ -109,7 +109,7 @@ def revision_of(row: HistoryRow, lines_max: int | None = None) -> Revision:
         row.revision, row.at_ms, row.interface, row.actor, row.node, row.reason,
         [name_text(apex) for apex in zones_of(row)], list(islice(_lines(row), lines_max)),
         automatic=row.interface in AUTOMATIC_INTERFACES,
-        settings=[each.key for each in row.settings] or msgspec.UNSET,
+        settings=row.changed_settings() or msgspec.UNSET,
         affects=sorted(set(_affected(row))) or msgspec.UNSET,
     )  # fmt: skip
 
@@ -161,7 +161,7 @@ def _lines(row: HistoryRow) -> Iterator[str]:
 def _in_words(row: HistoryRow) -> Iterator[str]:
     """Yield a readable description of *row*: sentences, and records prefixed with `-` or `+`."""
     nothing = replace(row, zones=(), keys=(), settings=(), others=())
-    for setting in row.settings:
+    for setting in row.setting_changes():
         if setting.key.startswith(ORDERS):
             yield from _resolver_order_in_words(setting)
         else:

@@ -48,7 +48,7 @@ def history_lines(row: HistoryRow) -> Iterator[str]:
             continue
         before, after = _shorten(key.before or "absent"), _shorten(key.after or "absent")
         yield f"    key {_shorten(key.key)}: {before} -> {after}"
-    for setting in row.settings:
+    for setting in row.setting_changes():
         before, after = setting.before or "default", setting.after or "default"
         is_left_out = setting.key in PRIVATE or len(before) + len(after) > SETTING_SHOWN_MAX
         what = "has changed" if is_left_out else f"{before} -> {after}"

@@ -120,7 +120,7 @@ async def list_authors(call: Call) -> SettingAuthors:
             if not any(name.encode() in value for name in wanted):
                 continue
             row = parse_history(value)
-            for name in sorted(wanted & {each.key for each in row.settings}):
+            for name in sorted(wanted.intersection(row.changed_settings())):
                 wanted.remove(name)
                 found.authors.append(SettingAuthor(name, row.actor, row.at_ms, row.revision))
     return found

@@ -22,6 +22,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, answer_to
 from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.derivation import NotQuickError
+from dns_node.service.changes.entry_edits import with_entry_edits
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
 from dns_node.service.changes.preparation import ChangeContext, is_quick, prepare
@@ -213,7 +214,8 @@ class LockedChanges:
             change.failed = request.preconditions
         if not isinstance(prepared, Command):
             return prepared
-        outcome = await self._replica.propose(prepared, self._timeout_s(), is_new=True)
+        command = with_entry_edits(store.shared_snapshot(), prepared)
+        outcome = await self._replica.propose(command, self._timeout_s(), is_new=True)
         if isinstance(outcome, Applied):
             consequences = store.find_consequences(prepared, outcome, options)
             return answer_to(outcome, (*consequences, *hidden))

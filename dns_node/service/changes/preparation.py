@@ -329,7 +329,9 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
     if not isinstance(answer, Done) or (history := effects.history) is None:
         return answer
     shown = change.actor.read_filter(change.now_ms)
-    accepted = AcceptedChange(snapshot, command, history, change.settings)
+    accepted = AcceptedChange(
+        snapshot, command, snapshot.with_whole_settings(history), change.settings
+    )
     reviewed = RecordChange(snapshot, history, change.settings, is_thorough=True, effects=effects)
     return structs.replace(
         answer,

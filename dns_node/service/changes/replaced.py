@@ -58,7 +58,11 @@ def find_replaced(
     lines = chain(
         (f"{name_text(apex)} has a new version, which is too large to compare" for apex in large),
         chain.from_iterable(map(_describe_soa, zones)),
-        (line for each in row.settings for line in _describe_setting(each, shown, options)),
+        (
+            line
+            for each in row.setting_changes()
+            for line in _describe_setting(each, shown, options)
+        ),
         (line for each in row.keys for line in _describe_key(each, shown)),
     )
     others = _first_lines(lines)
@@ -76,7 +80,7 @@ def _first_lines(lines: Iterator[str]) -> tuple[str, ...]:
 
 
 def _describe_additions(row: HistoryRow) -> Iterator[str]:
-    for diff in row.settings:
+    for diff in row.setting_changes():
         if diff.key in ALL and diff.key.startswith(_ENTRY_LISTS) and not _loses_value(diff):
             sentences = describe_setting_change(diff.key, diff.before, diff.after)
             yield from (each for each in sentences if isinstance(each, Addition))

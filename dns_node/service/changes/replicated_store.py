@@ -670,8 +670,9 @@ class ReplicatedStore:
             if has_settings:
                 recursion = in_force(settings, dict(snapshot.settings())).recursion
                 row = snapshot.history(done.revision) if done.changed else None
-                gone = find_items_gone(row.settings if row else ())
-                accepted = AcceptedChange(snapshot, command, row, settings)
+                gone = find_items_gone(row.setting_changes() if row else ())
+                whole = row and snapshot.with_whole_settings(row)
+                accepted = AcceptedChange(snapshot, command, whole, settings)
                 declared = self._validation.warnings(Occasion.SETTINGS_CHANGED, accepted)
                 return (*gone, *declared, *find_missing_upstreams(command, recursion))
             found = list(find_inheriting_zones(snapshot, done, is_resolving=settings.is_resolving))
