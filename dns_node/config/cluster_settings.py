@@ -114,10 +114,7 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
     if reading.stored_forms:
         raw = _with_stored_forms(raw, setting.name, reading)
     stored = json.dumps(raw, separators=(",", ":"))
-    if len(stored) > large_octets_max(setting.name):
-        what = f"the value takes more than {large_octets_max(setting.name) >> 20} MiB."
-        hint = "Merge networks that are neighbours." if setting.name == VIEWS else ""
-        raise InputError([Problem(setting.name, what, hint)])
+    check_size(setting.name, len(stored))
     return None if raw == setting.default else stored
 
 
@@ -133,6 +130,14 @@ def _with_stored_forms(value: Any, path: str, reading: ParseContext) -> Any:
 def large_octets_max(name: str) -> int:
     """Return the maximum stored size of the large setting *name*."""
     return 2 * LARGE_OCTETS_MAX if name in _DOUBLE_SIZE else LARGE_OCTETS_MAX
+
+
+def check_size(name: str, size_octets: int) -> None:
+    """Raise InputError if a value of *size_octets* is too large for the setting *name*."""
+    if size_octets > large_octets_max(name):
+        what = f"the value takes more than {large_octets_max(name) >> 20} MiB."
+        hint = "Merge networks that are neighbours." if name == VIEWS else ""
+        raise InputError([Problem(name, what, hint)])
 
 
 def is_large(name: str, schema: int) -> bool:

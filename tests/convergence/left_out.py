@@ -47,6 +47,7 @@ LEFT_OUT = {
     "Only the resolver uses local names; no zone publishes them.": (
         "GET /v1/local-names", "show_local_name", "set_local_name", "POST /v1/local-names",
         "DELETE /v1/local-names/{name}",
+        "PUT /v1/local-names/{name}",
     ),
     "Nothing is derived from the key-value store.": (
         "change_key", "GET /v1/keys/{key}", "PUT /v1/keys/{key}", "DELETE /v1/keys/{key}",

@@ -1,10 +1,12 @@
-"""The actions that list, add, replace and remove local names."""
+"""The actions that list, add, edit and remove local names."""
 
-from collections.abc import Collection, Iterator
-from typing import Annotated, Any
+from collections.abc import Collection, Iterator, Sequence
+from itertools import islice
+from typing import Annotated, Any, Final
 
 from msgspec import Meta, Struct, structs
 
+from dns_node.config.cluster_settings import check_size
 from dns_node.config.local_names import (
     DEFAULT_TTL_S,
     LOCAL_NAMES,
@@ -13,7 +15,7 @@ from dns_node.config.local_names import (
     canonical_type,
     read_local_name,
 )
-from dns_node.config.shared_settings import in_force
+from dns_node.config.shared_settings import in_force, read_shared
 from dns_node.config.typed_values import ParseContext
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
@@ -30,6 +32,12 @@ from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import check_view, find_sections
 from dns_node.service.slices import Slices
 from dns_node.wire.names import ParseError, name_text
+
+NOTES_MAX: Final = 20
+_ENTRY_OCTETS_MIN: Final = len('{"name":"","type":"PASS"}')
+
+_Identity = tuple[str | None, ...]
+"""A `LocalNameSection.identity`, or its first fields."""
 
 
 class NewLocalName(Struct, forbid_unknown_fields=True):
@@ -57,20 +65,26 @@ class LocalName(NewLocalName):
 
 
 class LocalNameList(Struct):
-    """Local names, in the order in which they were added."""
+    """Local names, in the order in which they were added. *total* counts all that match, regardless
+    of offset and limit."""
 
     names: list[LocalName]
+    total: int = 0
 
 
 class LocalNameFilter(Struct, forbid_unknown_fields=True):
-    """Limits the list to the entries with this *name*, or to those of this *view*."""
+    """Limits the list to the entries with this *name*, to those of this *view*, or to those with
+    *search* in their name or value. It skips *offset* entries, and has at most *limit*."""
 
     name: str | None = None
     view: str | None = None
+    search: str = ""
+    offset: Annotated[int, Meta(ge=0)] = 0
+    limit: Annotated[int, Meta(ge=1)] | None = None
 
 
 class LocalNameRemoval(ChangeOptions, kw_only=True):
-    """Limits a removal to one *type* or *value*. Without *view*, the entries of views stay."""
+    """Limits a change to one *type* or *value*. Without *view*, the entries of views stay."""
 
     type: str | None = None
     value: str | None = None
@@ -87,11 +101,18 @@ async def list_local_names(call: Call[LocalNameFilter]) -> LocalNameList:
         if view and all(each.view != view for each in settings.local_names):
             check_view(settings.views, view)
         obstacles = Obstacles(snapshot, settings)
-        for each in settings.local_names:
-            if name in (None, each.name) and view in (None, each.view):
-                found.append(LocalName(**each.as_json(), problem=obstacles.explain(each) or None))
-                await slices.rest()
-    return LocalNameList(found)
+        word = call.query.search.strip().lower()
+        matching = [
+            each
+            for each in settings.local_names
+            if name in (None, each.name)
+            and view in (None, each.view)
+            and (word in each.name or word in (each.value or "").lower())
+        ]
+        for each in matching[call.query.offset :][: call.query.limit]:
+            found.append(LocalName(**each.as_json(), problem=obstacles.explain(each) or None))
+            await slices.rest()
+    return LocalNameList(found, len(matching))
 
 
 @action(right=Need("read"))
@@ -109,17 +130,18 @@ async def show_local_name(call: Call[LocalNameFilter]) -> LocalNameList:
 )
 async def add_local_names(call: Call[object, NewLocalNames]) -> Answer:
     """Add local names, in one change."""
-    added = _parse([structs.asdict(each) for each in call.body.names])
-
-    def add(draft: SettingsDraft) -> None:
-        for view in {each.view for each in added if each.view}:
-            check_view(find_sections(draft.snapshot, draft.settings), view)
-        items = {entry.identity: item for entry, item in _stored(draft)}
-        draft.notes += _doubts(added[0], items) if len(added) == 1 else ()
-        items |= {each.identity: each.as_json() for each in added}
-        draft[LOCAL_NAMES] = list(items.values())
-
-    return await edit_settings(call, [LOCAL_NAMES], add)
+    names = call.body.names
+    # Parsing is slow, so first refuse what can't fit even in its shortest form.
+    distinct = {(each.name, each.value or "", each.view) for each in names}
+    check_size(LOCAL_NAMES, sum(_ENTRY_OCTETS_MIN + len(name) for name, _, _ in distinct))
+    added, slices = list[LocalNameSection](), Slices()
+    reading = ParseContext("/")
+    for each in names:
+        added.append(read_local_name(structs.asdict(each), "", reading))
+        await slices.rest()
+    if reading.problems:
+        raise InputError(reading.problems)
+    return await edit_settings(call, [LOCAL_NAMES], lambda draft: _change(draft, added))
 
 
 @action(right=Need("settings"))
@@ -128,25 +150,34 @@ async def set_local_name(call: Call[object, NewLocalName]) -> Answer:
     (new,) = _parse([structs.asdict(call.body)])
 
     def replace(draft: SettingsDraft) -> None:
-        if new.view:
-            check_view(find_sections(draft.snapshot, draft.settings), new.view)
-        items = {
-            entry.identity: item
-            for entry, item in _stored(draft)
-            if entry.identity == new.identity or entry.identity[:3] != new.identity[:3]
-        }
-        draft.notes += _doubts(new, items)
-        items[new.identity] = new.as_json()
-        draft[LOCAL_NAMES] = list(items.values())
+        _change(draft, [new], _find(draft, new.identity[:3]))
 
     return await edit_settings(call, [LOCAL_NAMES], replace)
+
+
+@action(
+    "PUT /v1/local-names/{name}",
+    Changed,
+    right=Need("settings"),
+    query=LocalNameRemoval,
+    body=NewLocalName,
+)
+async def edit_local_name(call: Call[LocalNameRemoval, NewLocalName]) -> Answer:
+    """Replace a local name, or some of its records, with one record."""
+    return await _replace_selected(call, _parse([structs.asdict(call.body)]))
 
 
 @action("DELETE /v1/local-names/{name}", Changed, right=Need("settings"), query=LocalNameRemoval)
 async def remove_local_name(call: Call[LocalNameRemoval]) -> Answer:
     """Remove a local name, or some of its records."""
+    return await _replace_selected(call, [])
+
+
+async def _replace_selected(
+    call: Call[LocalNameRemoval, object], added: Sequence[LocalNameSection]
+) -> Answer:
     name, query = name_text(read_name(call.path["name"])), call.query
-    wanted: tuple[str | None, ...] = (name, query.view)
+    wanted: _Identity = (name, query.view)
     try:
         if query.value is not None:
             wanted += canonical_record(query.type, query.value)
@@ -155,42 +186,79 @@ async def remove_local_name(call: Call[LocalNameRemoval]) -> Answer:
     except ParseError as error:
         raise InputError([Problem("", f"{error}.".replace("?.", "?"))]) from None
 
-    def remove(draft: SettingsDraft) -> None:
-        stored = _stored(draft)
-        kept = [item for entry, item in stored if entry.identity[: len(wanted)] != wanted]
-        if len(kept) == len(stored):
-            hint = Hint("LOCAL list shows the entries. To remove one of a view, name the view.")
+    def replace(draft: SettingsDraft) -> None:
+        if not (removed := _find(draft, wanted)):
+            hint = Hint("LOCAL list shows the entries. For an entry of a view, name the view.")
             raise ActionError.of(Code.NOT_FOUND, f"{name[:-1]} has no such local entry.", hint)
-        draft[LOCAL_NAMES] = kept
+        _change(draft, added, removed)
 
-    return await edit_settings(call, [LOCAL_NAMES], remove)
-
-
-def _doubts(new: LocalNameSection, old: Collection[tuple[str | None, ...]]) -> Iterator[Message]:
-    """Yield notes on unexpected effects of *new*; *old* has the identities of the other entries."""
-    name = new.name[:-1]
-    if new.identity not in old and any(each[:3] == new.identity[:3] for each in old):
-        yield Message.note(
-            "other_values_kept",
-            "note: {name:public} keeps its other {type:word} values",
-            Hint(f"; LOCAL show {name} lists them"),
-            name=name,
-            type=str(new.type),
-        )
-    target = new.value or ""
-    if new.type == "CNAME" and target.count(".") == 1 and all(each[0] != target for each in old):
-        yield Message.warning(
-            "short_alias",
-            '{name:public} is now an alias of "{target:public}", which is taken as a complete name',
-            name=name,
-            target=target,
-        )
+    return await edit_settings(call, [LOCAL_NAMES], replace)
 
 
-def _stored(draft: SettingsDraft) -> list[tuple[LocalNameSection, Any]]:
-    """Return each stored entry with its JSON value. Raises ActionError if a file overrides them."""
+def _find(draft: SettingsDraft, wanted: _Identity) -> list[int]:
+    """Return the indexes of the stored entries whose identity begins with *wanted*."""
+    entries = _stored_at(draft, {wanted[0]})
+    return [index for index, each in entries.items() if each[: len(wanted)] == wanted]
+
+
+def _change(
+    draft: SettingsDraft, added: Sequence[LocalNameSection], removed: Sequence[int] = ()
+) -> None:
+    """Store the entries *added* in place of those at the indexes *removed*, or else at the end."""
+    for view in {each.view for each in added if each.view}:
+        check_view(find_sections(draft.snapshot, draft.settings), view)
+    related = _stored_at(draft, {name for each in added for name in (each.name, each.value)})
+    kept = {identity: index for index, identity in related.items() if index not in removed}
+    new = {each.identity: each for each in added}
+    draft.notes += islice(_doubts(new.values(), kept), NOTES_MAX)
+    items, free = draft[LOCAL_NAMES], list(removed)
+    for identity, entry in new.items():
+        if identity in kept:
+            items[kept[identity]] = entry.as_json()
+        elif free:
+            items[free.pop(0)] = entry.as_json()
+        else:
+            items.append(entry.as_json())
+    for index in reversed(free):
+        del items[index]
+    draft[LOCAL_NAMES] = items
+
+
+def _doubts(added: Collection[LocalNameSection], old: Collection[_Identity]) -> Iterator[Message]:
+    """Yield notes on unexpected effects of *added*. *old* has the identities of the entries that
+    stay at their names and targets."""
+    unmentioned = {each[:3] for each in set(old) - {new.identity for new in added}}
+    names = {each[0] for each in old} | {each.name for each in added}
+    for new in added:
+        name = new.name[:-1]
+        if new.identity not in old and new.identity[:3] in unmentioned:
+            unmentioned.remove(new.identity[:3])
+            yield Message.note(
+                "other_values_kept",
+                "note: {name:public} keeps its other {type:word} values",
+                Hint(f"; LOCAL show {name} lists them"),
+                name=name,
+                type=str(new.type),
+            )
+        target = new.value or ""
+        if new.type == "CNAME" and target.count(".") == 1 and target not in names:
+            yield Message.warning(
+                "short_alias",
+                '{name:public} is now an alias of "{target:public}", which is taken as a complete '
+                "name",
+                name=name,
+                target=target,
+            )
+
+
+def _stored_at(draft: SettingsDraft, names: Collection[str | None]) -> dict[int, _Identity]:
+    """Return the identities of the stored entries at *names*, by their indexes. Raises ActionError
+    if a file overrides them."""
     draft.require_stored(LOCAL_NAMES)
-    return list(zip(_parse(draft[LOCAL_NAMES]), draft[LOCAL_NAMES], strict=True))
+    entries = read_shared(LOCAL_NAMES, draft.snapshot.setting(LOCAL_NAMES))
+    if len(entries) != len(draft[LOCAL_NAMES]):  # Invalid entries were skipped.
+        entries = _parse(draft[LOCAL_NAMES])
+    return {index: each.identity for index, each in enumerate(entries) if each.name in names}
 
 
 def _parse(items: list[Any]) -> list[LocalNameSection]:

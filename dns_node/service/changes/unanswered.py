@@ -222,6 +222,8 @@ class _Search:
     """Searches for the names and records that the change in the history *row* makes unreachable."""
 
     def __init__(self, snapshot: LmdbSnapshot, row: HistoryRow, settings: Settings):
+        if VIEWS in row.changed_settings():
+            row = snapshot.with_whole_settings(row)
         self._snapshot, self._row, self._settings = snapshot, row, settings
         self._visibility = find_visibility(snapshot, settings)
         self._routes = self._read_routes({each.key: each.after for each in row.settings})
