@@ -2,13 +2,13 @@
 
 From schema 11 on, the store, the log and the history hold these rows instead of the whole list:
 
-- ``LIST #POSITION`` is an item of the list. Positions leave gaps, so that an insertion moves no
+- ``LIST#POSITION`` is an item of the list. Positions leave gaps, so that an insertion moves no
   other item.
-- ``LIST #POSITION FIELD OWNER POSITION`` is an entry of a list inside an item, such as a blocked
+- ``LIST#POSITION FIELD OWNER POSITION`` is an entry of a list inside an item, such as a blocked
   name of a view. The item's own row has an empty list there.
-- ``LIST #`` is the list's version: a digest of its rows. It is stored where the whole list was, so
+- ``LIST#`` is the list's version: a digest of its rows. It is stored where the whole list was, so
   before schema 11 it is that list.
-- ``LIST #=`` is a value that has no items. An earlier release may have stored anything.
+- ``LIST#=`` is a value that has no items. An earlier release may have stored anything.
 
 The state machine calls this module, so a change to its results needs a new schema.
 """
@@ -36,7 +36,7 @@ LISTS: Final = (
     "recursion.policy.blocked_names",
     "reverse_records",
 )
-MARK: Final = " #"
+MARK: Final = "#"
 UNSPLIT: Final = "="
 
 _GAP: Final = 1 << 32

@@ -209,7 +209,7 @@ REFUSED = {
     "GET /v1/local-names": Case([READ_ALL]),
     "POST /v1/local-names": Case([SETTINGS], {"names": [{"name": "nas", "value": "10.0.0.9"}]}),
     "DELETE /v1/local-names/{name}": Case([SETTINGS]),
-    "PUT /v1/local-names/{name}": Case([SETTINGS]),
+    "PUT /v1/local-names/{name}": Case([SETTINGS], {"name": "nas", "value": "10.0.0.9"}),
     "GET /v1/devices": Case([READ_ALL]),
     "PUT /v1/devices/{device}": Case([SETTINGS], {"name": "Radio"}),
     "DELETE /v1/devices/{device}": Case([SETTINGS]),

@@ -57,7 +57,7 @@ def test_undo_of_an_earlier_change_keeps_the_names_that_were_added_since(node):
     [
         ("LOCAL remove a.lan", "LOCAL add A.lan 10.0.0.1"),
         ("LOCAL remove a.lan", "LOCAL add b.lan a.lan"),
-        ("VIEW rename kids teens", "LOCAL add tv.lan 10.0.0.1 view=teens"),
+        ("LOCAL set a.lan c.lan", "LOCAL set a.lan d.lan"),
     ],
 )
 def test_undo_is_refused_if_it_conflicts_with_a_later_name(node, earlier, later):
@@ -65,6 +65,12 @@ def test_undo_is_refused_if_it_conflicts_with_a_later_name(node, earlier, later)
     before, revision = stored(node), node.store.shared_snapshot().revision() - 1
     assert ask(session_at(node), f"UNDO {revision}").exit_status == 1
     assert stored(node) == before
+
+
+def test_a_later_name_follows_its_view_when_the_renaming_is_undone(node):
+    do(node, KIDS, f"{ADD} view=kids", "VIEW rename kids teens", "LOCAL add tv.lan ::2 view=teens")
+    do(node, f"UNDO {node.store.shared_snapshot().revision() - 1}")
+    assert [each["view"] for each in stored(node)] == ["kids", "kids"]
 
 
 def test_mistakes_are_refused(node):
