@@ -23,6 +23,7 @@ HEAD = """\
 use serde::Deserialize;
 
 use crate::access::Networks;
+use crate::device_rules::DeviceRules;
 use crate::devices::Devices;
 use crate::views::Views;
 """

@@ -32,6 +32,8 @@ ITEM_NAMES = {
     "views.N.schedule": "period",
     "views.N.routes": "route",
     "devices": "device",
+    "device_rules": "device",
+    "device_rules.N.schedule": "period",
     "local_names": "record",
     "recursion.routes": "route",
     "recursion.policy.zones": "zone",

@@ -1,16 +1,30 @@
 """The values of the settings that name lists, services, and blocked or allowed names."""
 
 import re
+from collections.abc import Iterable
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Final
 
 from dns_node.config.list_passwords import has_password, hide_password
 from dns_node.config.spellings import name_hint
-from dns_node.config.typed_values import UNREADABLE, ParseContext, Shape, shown_json, web_address
+from dns_node.config.typed_values import (
+    UNREADABLE,
+    ParseContext,
+    Shape,
+    plain_name,
+    shown_json,
+    web_address,
+)
+from dns_node.config.upstream import domain_name
 from dns_node.diagnostics.messages import Hint
 from dns_node.wire.names import NAME_OCTETS_MAX, ParseError, name_text, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
+
+LAYERS_SINCE: Final = 11
+"""The first store schema whose releases all follow the rules of single devices."""
+KEEP_OWN_RULES: Final = "keep-own-rules"
+"""The last word of an exception that leaves the rules of higher layers in force."""
 
 _ZONE: Final = re.compile(r"(?:[a-z0-9_-]{1,63}\.)+[a-z0-9_-]{1,63}\.?", re.IGNORECASE)
 _NAME_IN_LINE: Final = re.compile(
@@ -87,6 +101,11 @@ def service_id() -> Shape:
     return Shape(expected, read)
 
 
+def whole_domain() -> Shape:
+    """Return the parser for a name that includes all names below it."""
+    return plain_name(domain_name(), "It includes all names below it.")
+
+
 def _read_url(value: Any, path: str, reading: ParseContext, expected: str, hint: str | Hint) -> Any:
     """Return the URL *value* of a list with its password hidden, or refuse it."""
     if isinstance(value, str):
@@ -131,13 +150,27 @@ def is_zone(entry: str) -> bool:
     return "://" not in entry
 
 
+def is_same_list(one: str, other: str) -> bool:
+    """Return whether two entries name the same zone, or the same URL with any password."""
+    if is_zone(one):
+        return one.lower().rstrip(".") == other.lower().rstrip(".")
+    return hide_password(one) == hide_password(other)
+
+
+def has_list(entries: Iterable[str], entry: str) -> bool:
+    """Return whether one of *entries* names the same list as *entry*."""
+    return any(is_same_list(entry, each) for each in entries)
+
+
 def allowed_name() -> Shape:
     """Return the parser for a name that is exempt from blocking, optionally with an expiry time."""
     expected = 'a name like "ads.example" or "ads.example until 2027-01-31T18:00Z"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         text = value if isinstance(value, str) else ""
-        hint = _allowed_name_hint(text)
+        if keeps_own_rules(text):
+            reading.require_schema(LAYERS_SINCE)
+        hint = _allowed_name_hint(text.removesuffix(f" {KEEP_OWN_RULES}"))
         try:
             parse_allowed_name(text)
         except ValueError as error:
@@ -157,6 +190,8 @@ def blocked_name() -> Shape:
     inner = allowed_name()
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if isinstance(value, str) and keeps_own_rules(value):
+            return reading.refuse(path, f"only an allowed name can have {KEEP_OWN_RULES}.")
         trial = ParseContext(reading.base_dir, reading.problems)
         found = inner.read(value, path, trial)
         for warning in trial.warnings:
@@ -180,10 +215,15 @@ def _allowed_name_hint(text: str) -> str:
     return "" if text == "*" else name_hint(text.removeprefix("*."))
 
 
+def keeps_own_rules(entry: str) -> bool:
+    """Return whether the *entry* of `allowed_names` leaves the rules of higher layers in force."""
+    return entry.endswith(f" {KEEP_OWN_RULES}")
+
+
 def parse_allowed_name(text: str) -> tuple[WireName, float]:
-    """Parse ``NAME [until TIME]`` into the name and its expiry (Unix time; infinity if there is
-    none). Raises ValueError."""
-    words = text.split()
+    """Parse ``NAME [until TIME] [keep-own-rules]`` into the name and its expiry (Unix time;
+    infinity if there is none). Raises ValueError."""
+    words = text.removesuffix(f" {KEEP_OWN_RULES}").split()
     if not words or len(words) not in (1, 3) or (len(words) == 3 and words[1].lower() != "until"):
         raise ValueError("the format is NAME, or NAME until TIME")
     try:

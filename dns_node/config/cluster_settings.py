@@ -34,6 +34,7 @@ LARGE = {
     "devices": 7,
     "reverse_records": 9,
     "local_names": 9,
+    "device_rules": 11,
 }
 """The settings that may be large, each with the first store schema that allows it."""
 LARGE_OCTETS_MAX = 1 << 20

@@ -69,7 +69,8 @@ def _parse_name(text: str) -> str:
     return name if is_text and not parse_address(name) and not parse_mac(name) else ""
 
 
-def _parse_reference(text: str) -> str:
+def parse_reference(text: str) -> str:
+    """Return the address, MAC address, name or id *text* in canonical form; '' if it is invalid."""
     return parse_address(text) or parse_mac(text) or _parse_name(text)
 
 
@@ -86,7 +87,7 @@ def _shape(parse: Callable[[str], str], expected: str) -> Shape:
 
 def device_reference() -> Shape:
     """Return the parser for an item of `views[].devices`."""
-    return _shape(_parse_reference, "the name, id, MAC address or IP address of a device")
+    return _shape(parse_reference, "the name, id, MAC address or IP address of a device")
 
 
 def is_network(text: str) -> bool:
@@ -99,7 +100,7 @@ def network_or_device() -> Shape:
     and not taken for a name."""
     network = client_network()
     expected = "an address, a network, or the name, id or MAC address of a device"
-    device = _shape(_parse_reference, expected)
+    device = _shape(parse_reference, expected)
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         shape = network if isinstance(value, str) and is_network(value) else device
@@ -247,7 +248,7 @@ class Devices:
 
     def named(self, text: str) -> DeviceSection | None:
         """Return the device whose name, address, MAC address or id is *text*, in any spelling."""
-        key = _parse_reference(text).lower()
+        key = parse_reference(text).lower()
         return self._by_name.get(key) or self._by_identifier.get(key)
 
     def identifiers_of(self, reference: str) -> tuple[str, ...]:

@@ -19,7 +19,9 @@ from dns_node.config.shared_settings import LIVE, in_force, is_in_file
 from dns_node.config.typed_values import ParseContext
 from dns_node.diagnostics.errors import Problem
 
-_CHECKED_TOGETHER: Final = frozenset(("access", "devices", "logging", "recursion", "views"))
+_CHECKED_TOGETHER: Final = frozenset(
+    ("access", "devices", "device_rules", "logging", "recursion", "views")
+)
 """The sections that `Settings.find_ineffective` compares with each other."""
 
 

@@ -7,12 +7,14 @@ from dataclasses import dataclass
 from typing import Any
 
 from dns_node.config.block_lists import (
+    LAYERS_SINCE,
     allow_list,
     allowed_name,
     block_list,
     blocked_name,
     service_id,
     services_source,
+    whole_domain,
 )
 from dns_node.config.schedules import instant, time_zone
 from dns_node.config.section import read_section, section_shape
@@ -35,7 +37,6 @@ from dns_node.config.typed_values import (
 from dns_node.config.upstream import Upstream, domain_name, server_address
 from dns_node.diagnostics.errors import Problem
 
-_INCLUDES_BELOW = "It includes all names below it."
 _PREFIX_LENGTHS = (32, 40, 48, 56, 64, 96)
 PRIVATE_NETWORKS = [
     "0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16",
@@ -167,7 +168,7 @@ class PolicySection:
         is_live=True,
     )
     resolved_special_names: tuple[str, ...] = setting(
-        list_of(plain_name(domain_name(), _INCLUDES_BELOW)),
+        list_of(whole_domain()),
         "These names and all names below them are resolved even if they are special.",
         [],
         is_live=True,
@@ -183,7 +184,7 @@ class PolicySection:
         list_of(network()), "The internal networks.", PRIVATE_NETWORKS, is_live=True
     )
     private_names: tuple[str, ...] = setting(
-        list_of(plain_name(domain_name(), _INCLUDES_BELOW)),
+        list_of(whole_domain()),
         "Answers for these names and all names below them may contain internal addresses. Answers "
         "for names with a route always may.",
         [],
@@ -216,7 +217,8 @@ class PolicySection:
     )
     allowed_names: tuple[str, ...] = setting(
         list_of(allowed_name()),
-        "Names that are never blocked, with all names below them.",
+        "Names that are never blocked, with all names below them. An entry that ends in "
+        "`keep-own-rules` leaves the rules of views and devices in force.",
         [],
         is_live=True,
     )
@@ -279,6 +281,27 @@ class PolicySection:
         is_live=True,
         since=6,
     )
+    pause_keeps_own_rules: bool = setting(
+        boolean(),
+        "Whether the pause leaves the rules of views and devices in force.",
+        False,
+        is_live=True,
+        since=LAYERS_SINCE,
+    )
+    filter_aaaa: bool = setting(
+        boolean(),
+        "Whether AAAA records are removed from all resolved answers.",
+        False,
+        is_live=True,
+        since=LAYERS_SINCE,
+    )
+    filter_aaaa_names: tuple[str, ...] = setting(
+        list_of(whole_domain()),
+        "Domains whose AAAA records are removed from resolved answers.",
+        [],
+        is_live=True,
+        since=LAYERS_SINCE,
+    )
     safe_search: bool = setting(
         boolean(),
         "Whether search engines and YouTube are made to hide adult content.",
@@ -303,7 +326,7 @@ class PolicySection:
     )
     time_zone: str | None = setting(
         optional(time_zone()),
-        "The time zone of the schedules of views; null: UTC.",
+        "The time zone of all schedules; null: UTC.",
         None,
         is_live=True,
         since=6,

@@ -13,7 +13,9 @@ from dns_node.config.acme_section import AcmeSection
 from dns_node.config.alarms_section import AlarmsSection
 from dns_node.config.backends_section import BackendsSection
 from dns_node.config.backups_section import BackupsSection
+from dns_node.config.block_lists import LAYERS_SINCE
 from dns_node.config.cluster_section import Cluster
+from dns_node.config.device_rules import DeviceRules, find_unmatched_rules
 from dns_node.config.devices_section import DeviceSection, device_list
 from dns_node.config.directadmin_section import DirectAdminSection
 from dns_node.config.encrypted_dns_section import EncryptedDns
@@ -49,7 +51,7 @@ from dns_node.config.unserved_clients import (
     find_unserved_clients,
 )
 from dns_node.config.view_checks import view_list
-from dns_node.config.views_section import ViewSection, is_resolving
+from dns_node.config.views_section import Group, ViewSection, is_resolving
 from dns_node.config.worker_settings import Access, Identity, Logging
 from dns_node.config.zone_checks_section import ZoneChecksSection
 from dns_node.diagnostics.errors import Problem
@@ -217,6 +219,13 @@ class General:
         is_live=True,
         since=7,
     )
+    device_rules: tuple[DeviceRules, ...] = setting(
+        list_of(section_shape(DeviceRules)),
+        "Blocking rules for single devices, in addition to those of their views.",
+        [],
+        is_live=True,
+        since=LAYERS_SINCE,
+    )
     local_names: tuple[LocalNameSection, ...] = setting(
         local_name_list(),
         "Records that the resolver answers itself, without a zone.",
@@ -310,6 +319,11 @@ class Settings(General):
     written: dict[str, Any] = field(default_factory=dict, compare=False, repr=False)
 
     @property
+    def groups(self) -> tuple[Group, ...]:
+        """The views, and the rules of single devices."""
+        return (*self.views, *self.device_rules)
+
+    @property
     def is_resolving(self) -> bool:
         """Whether recursion is enabled for any client."""
         return is_resolving(self.access.recursion, self.views)
@@ -319,6 +333,7 @@ class Settings(General):
         routes that can't work."""
         yield from find_unserved_clients(self.access, self.views)
         yield from find_unmatched_devices(self.access, self.devices, self.views)
+        yield from find_unmatched_rules(self.device_rules, self.devices)
         yield from find_unknown_ignored_clients(self.logging, self.devices, self.views)
         yield from check_recursion(self.recursion, self.views, self.nodes, self.given)
 

@@ -6,13 +6,16 @@ from dataclasses import dataclass
 from typing import Any
 
 from dns_node.config.block_lists import (
+    LAYERS_SINCE,
     allow_list,
     allowed_name,
     block_list,
     blocked_name,
     service_id,
+    whole_domain,
 )
 from dns_node.config.countries import country
+from dns_node.config.device_rules import DeviceRules
 from dns_node.config.devices_section import device_reference
 from dns_node.config.network_ranges import plain_span
 from dns_node.config.recursion import RecursionSection, RouteSection, route_list
@@ -161,6 +164,13 @@ class ViewSection:
         is_live=True,
         since=9,
     )
+    exempt_services: tuple[str, ...] = setting(
+        list_of(service_id()),
+        "Services in `recursion.policy.blocked_services` that are not blocked in this view.",
+        [],
+        is_live=True,
+        since=LAYERS_SINCE,
+    )
     disabled_lists: tuple[str, ...] = setting(
         list_of(block_list()),
         "Block lists and allow lists that are switched off in this view.",
@@ -181,6 +191,13 @@ class ViewSection:
         None,
         is_live=True,
         since=6,
+    )
+    pause_keeps_own_rules: bool = setting(
+        boolean(),
+        "Whether the pause leaves the rules of single devices in force.",
+        False,
+        is_live=True,
+        since=LAYERS_SINCE,
     )
     bedtime_lifted_until: str | None = setting(
         optional(instant()),
@@ -203,6 +220,21 @@ class ViewSection:
         is_live=True,
         since=9,
     )
+    filter_aaaa: bool | None = setting(
+        optional(boolean()),
+        "Whether AAAA records are removed from all resolved answers; null: as for the cluster. "
+        "With false, the cluster's `filter_aaaa_names` don't apply either.",
+        None,
+        is_live=True,
+        since=LAYERS_SINCE,
+    )
+    filter_aaaa_names: tuple[str, ...] = setting(
+        list_of(whole_domain()),
+        "Further domains whose AAAA records are removed.",
+        [],
+        is_live=True,
+        since=LAYERS_SINCE,
+    )
     routes: tuple[RouteSection, ...] | None = setting(
         optional(route_list()),
         "The view's routes; null: `recursion.routes` applies.",
@@ -224,8 +256,14 @@ class ViewSection:
         keys = (
             "block_lists", "allowed_names", "allow_lists", "routes", "upstreams",
             "extra_block_lists", "blocked_names", "schedule", "safe_search", "blocked_services",
+            "filter_aaaa", "filter_aaaa_names",
         )  # fmt: skip
         return [key for key in keys if getattr(self, key)]
+
+    @property
+    def path(self) -> str:
+        """The place of the view in the settings, for messages."""
+        return f"views.{self.name}"
 
     @property
     def block_lists_by_key(self) -> dict[str, tuple[str, ...]]:
@@ -237,22 +275,26 @@ class ViewSection:
         }
 
 
+Group = ViewSection | DeviceRules
+"""The blocking rules of some clients, which add to those in `recursion.policy`."""
+
+
 def is_resolving(clients: Networks, views: Iterable[ViewSection]) -> bool:
     """Return whether recursion is enabled for anybody: for *clients*, or for one of *views*."""
     return bool(clients) or any(view.recursion for view in views)
 
 
-def all_block_lists(recursion: RecursionSection, views: Iterable[ViewSection]) -> list[str]:
-    """Return the block lists of *recursion* and of all *views*, each once."""
-    of_views = (
-        entry for view in views for lists in view.block_lists_by_key.values() for entry in lists
+def all_block_lists(recursion: RecursionSection, groups: Iterable[Group]) -> list[str]:
+    """Return the block lists of *recursion* and of all *groups*, each once."""
+    own = (
+        entry for each in groups for lists in each.block_lists_by_key.values() for entry in lists
     )
-    return list(dict.fromkeys((*recursion.policy.block_lists, *of_views)))
+    return list(dict.fromkeys((*recursion.policy.block_lists, *own)))
 
 
-def all_services(recursion: RecursionSection, views: Iterable[ViewSection]) -> list[str]:
-    """Return the ids of the services that *recursion* or any of *views* blocks at any time."""
+def all_services(recursion: RecursionSection, groups: Iterable[Group]) -> list[str]:
+    """Return the ids of the services that *recursion* or any of *groups* blocks at any time."""
     found = set(recursion.policy.blocked_services)
-    for view in views:
-        found.update(view.blocked_services, *(each.blocked_services for each in view.schedule))
+    for group in groups:
+        found.update(group.blocked_services, *(each.blocked_services for each in group.schedule))
     return sorted(found)

@@ -8,6 +8,7 @@ writes.
 from dataclasses import dataclass, field
 from typing import Annotated, Any, NewType
 
+from dns_node.config.device_rules import DeviceRules
 from dns_node.config.devices_section import DeviceSection, network_or_device, parse_mac
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.limits_section import ResourceLimits
@@ -32,7 +33,7 @@ from dns_node.config.typed_values import (
     whole,
 )
 from dns_node.config.upstream import domain_name
-from dns_node.config.views_section import ViewSection
+from dns_node.config.views_section import Group, ViewSection
 
 
 def _client() -> Shape:
@@ -236,6 +237,7 @@ class WorkerSettings:
     identity: Identity = field(default_factory=Identity)
     views: Annotated[tuple[ViewSection, ...], "Views"] = ()
     devices: Annotated[tuple[DeviceSection, ...], "Devices"] = ()
+    device_rules: Annotated[tuple[DeviceRules, ...], "DeviceRules"] = ()
     local_names: tuple[LocalNameSection, ...] = ()
     round_robin: bool = False
     geo_database: str | None = None
@@ -243,8 +245,14 @@ class WorkerSettings:
     ports: dict[str, tuple[tuple[str, int], ...]] = field(default_factory=dict)
 
     @property
+    def groups(self) -> tuple[Group, ...]:
+        """The views, and the rules of single devices."""
+        return (*self.views, *self.device_rules)
+
+    @property
     def has_macs(self) -> bool:
         """Whether any client is listed by its MAC address."""
         items = [item for view in self.views for item in view.devices]
+        items += [each.device for each in self.device_rules]
         items += self.logging.ignored_clients
         return any(each.macs for each in self.devices) or any(map(parse_mac, items))

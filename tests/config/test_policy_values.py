@@ -10,7 +10,7 @@ from dns_node.config.recursion import RecursionSection
 from dns_node.config.recursion_policy import policy_shape
 from dns_node.config.shared_settings import LIVE
 from dns_node.config.typed_values import ParseContext
-from dns_node.resolver.feeds.policy_settings import make_policy
+from dns_node.resolver.feeds.policy_builder import make_policy
 from tests.resolver.policy.outcomes import positive
 from tests.resolver.policy.policy_zones import play, shown, zone_of
 

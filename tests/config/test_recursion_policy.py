@@ -6,7 +6,8 @@ import pytest
 from dns_node.config.load import parse_settings
 from dns_node.config.recursion import RecursionSection
 from dns_node.diagnostics.errors import InputError
-from dns_node.resolver.feeds.policy_settings import feed_zones, make_policy, policy_settings
+from dns_node.resolver.feeds.policy_builder import make_policy, policy_settings
+from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.resolver.policy.policy import PolicySettings, no_name_servers
 from dns_node.resolver.policy.rebinding import PRIVATE
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind

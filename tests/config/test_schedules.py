@@ -7,8 +7,9 @@ import pytest
 
 from dns_node.config.load import parse_settings
 from dns_node.diagnostics.errors import InputError
-from dns_node.resolver.feeds.blocking_times import blocking_state
-from dns_node.resolver.feeds.policy_settings import feed_zones, make_policy
+from dns_node.resolver.feeds.layers import Layers
+from dns_node.resolver.feeds.policy_builder import make_policy
+from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.resolver.pipeline.view_settings import own_rules, section_for
 from dns_node.resolver.policy.policy import no_name_servers
 from dns_node.wire.names import name_text, parse_name
@@ -84,8 +85,8 @@ def blocked(policy, names):
 )
 def test_a_period_begins_on_its_day_in_local_time_and_passes_midnight(time, is_bedtime, until):
     settings = settings_of({"schedule": [BEDTIME]}, time_zone="Europe/Oslo")
-    state = blocking_state(settings.recursion.policy, settings.views[0], at(time))
-    assert (state.is_bedtime, state.until_s) == (is_bedtime, at(until))
+    state = Layers(settings.recursion.policy, settings.views[0], None, at(time))
+    assert (state.periods[0].is_active, state.until_s) == (is_bedtime, at(until))
 
 
 @pytest.mark.parametrize(
@@ -97,8 +98,8 @@ def test_a_period_begins_on_its_day_in_local_time_and_passes_midnight(time, is_b
 )
 def test_a_night_in_which_the_clock_changes_ends_by_the_clock(time, until):
     settings = settings_of({"schedule": [BEDTIME | {"days": ["sat"]}]}, time_zone="Europe/Oslo")
-    state = blocking_state(settings.recursion.policy, settings.views[0], at(time))
-    assert (state.is_bedtime, state.until_s) == (True, at(until))
+    state = Layers(settings.recursion.policy, settings.views[0], None, at(time))
+    assert (state.periods[0].is_active, state.until_s) == (True, at(until))
 
 
 @pytest.mark.parametrize(
@@ -126,7 +127,7 @@ def test_additional_and_scheduled_lists_add_to_those_of_the_cluster():
     assert blocked(policy_at(NOON, view, block_lists=["ads.rpz"]), names) == names.split()[:2]
     assert blocked(policy_at(NIGHT, view, block_lists=["ads.rpz"]), names) == names.split()
     settings = settings_of(view)
-    loaded = {zone["name"] for zone in feed_zones(settings.recursion, views=settings.views)}
+    loaded = {zone["name"] for zone in feed_zones(settings.recursion, groups=settings.groups)}
     assert loaded == {"games.rpz.", "malware.rpz."}
 
 

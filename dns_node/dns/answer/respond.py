@@ -244,7 +244,7 @@ def answer_settings(
         routes=frozenset(parse_name(route.suffix) for route in config.recursion.routes),
         designated=build_designation(config.encrypted_dns.name, config.ports),
         dns64=tuple(map(Prefix, config.recursion.policy.dns64)),
-        views=Views(config.views, find_place, Devices(config.devices)),
+        views=Views(config.views, find_place, Devices(config.devices), config.device_rules),
         client_subnet=Networks(config.access.client_subnet),
         routers=Networks(config.access.routers),
     )
@@ -608,6 +608,7 @@ class _Exchange:
         if (
             settings.views
             or settings.views.devices
+            or settings.views.device_rules
             or settings.routers.texts
             or settings.neighbours
         ):

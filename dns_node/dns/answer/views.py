@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.config.device_rules import DeviceRules, index_rules
 from dns_node.config.devices_section import Devices, Sender, parse_address
 from dns_node.config.network_ranges import BITS, first_owners
 from dns_node.config.views_section import ViewSection
@@ -50,12 +51,15 @@ class Views(ZoneVisibility):
         sections: Sequence[ViewSection] = (),
         find_place: FindPlace = unknown_place,
         devices: Devices | None = None,
+        device_rules: Sequence[DeviceRules] = (),
     ):
         super().__init__(sections)
         self.devices = devices or Devices()
         listed = () if devices is None else sections
         self.by_identifier = self.devices.assign((each.name, each.devices) for each in listed)
         """The view of each address, MAC address and id that belongs to a device in a view."""
+        self.device_rules = device_rules
+        self._rule_numbers = index_rules(device_rules, self.devices)
         self.sections, self.find_place = tuple(sections), find_place
         self._names = (*(each.name for each in sections), "")
         self._ranges = first_owners([each.networks for each in sections])
@@ -91,9 +95,19 @@ class Views(ZoneVisibility):
         return self.name_of_key(key_name) or of_device or self.find(address_octets(address))[0]
 
     def has_id(self, device_id: str) -> bool:
-        """Return whether a view or a device lists the id *device_id*."""
+        """Return whether a view, a device or its rules list the id *device_id*."""
         sender = Sender("", device_id=device_id)
-        return device_id in self.by_identifier or self.devices.find(sender) is not None
+        is_listed = device_id in self.by_identifier or device_id in self._rule_numbers
+        return is_listed or self.devices.find(sender) is not None
+
+    def find_rules(self, sender: Sender) -> int | None:
+        """Return the index in `device_rules` for the id of *sender*, else for its MAC address, else
+        for its address; None if it has no rules of its own."""
+        if self._rule_numbers:
+            for identifier in (sender.device_id, sender.mac, parse_address(sender.address)):
+                if identifier in self._rule_numbers:
+                    return self._rule_numbers[identifier]
+        return None
 
     def name_of_key(self, key_name: WireName | None) -> str:
         """Return the view that lists the key *key_name*."""

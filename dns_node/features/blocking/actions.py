@@ -14,15 +14,16 @@ from dns_node.cluster.operations.conditions import Precondition, SettingIs, Zone
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import parse_setting, shown_value
+from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import find_setting, in_force, is_in_file
+from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import BlockList, belonging, is_upload, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.features.blocking.device_views import PlacedDevice, give_view, locate_device
-from dns_node.features.blocking.draft import current_settings, read_view_name
+from dns_node.features.blocking.draft import Draft, read_view_name
+from dns_node.features.blocking.requests import ClientOptions
 from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.resolver.feeds.list_sources import ListTooLargeError, temporary_file, unpacked
@@ -35,7 +36,6 @@ from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call, Upload
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
-from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.service.changes.compose import serial_floor
 from dns_node.service.changes.name_servers import choose_name_servers
 from dns_node.service.changes.request import Edits
@@ -55,10 +55,11 @@ _log = logging.getLogger("dns_node.policy")
 
 class ListOptions(ChangeOptions, kw_only=True):
     """The common options for a change, and the *view* or *device* to which the block list applies
-    (default: all clients)."""
+    (default: all clients). With *alone*, it is not for the whole view that lists the device."""
 
     view: str | None = None
     device: str | None = None
+    alone: bool = False
 
 
 def _to_put_list(call: Call) -> list[Need]:
@@ -84,7 +85,7 @@ class BlockLists:
         """Upload a file of names to block on every node, up to 64 MiB, gzipped or not.
 
         The names become the policy zone given in the path, replacing an earlier upload.  The zone
-        is added to `recursion.policy.block_lists`, or to the `block_lists` of the *view*.  The
+        is added to `recursion.policy.block_lists`, or to the lists of the *view* or *device*. The
         request is refused if the zone exists and is not a block list.
         """
         apex = call.name("zone")
@@ -97,14 +98,11 @@ class BlockLists:
         apex: WireName,
         conditions: tuple[Precondition, ...],
     ) -> Changed:
-        settings, view_name, device = call.api.settings, _view_name(call), None
-        if call.query.device is not None:
-            may_read = call.read_filter().may_read_all
-            device = locate_device(current_settings(call), call.query.device, may_read=may_read)
+        settings, view_name = call.api.settings, _view_name(call)
         if view_name is not None and is_in_file(settings, VIEWS):
             _require_in_file(settings, apex, view_name)
         with call.api.store.snapshot() as snapshot:
-            _plan(snapshot, apex, call, device)  # Refuse it before a large file is read.
+            _plan(snapshot, apex, call)  # Refuse it before a large file is read.
             chosen = choose_name_servers(
                 snapshot, apex, settings, call.api.store.host, may_ask=False
             )
@@ -115,29 +113,12 @@ class BlockLists:
         with temporary_file(directory) as zone_file:
             zone_file.write(start.encode())
             await deferToThread(_write_rules, call.body, zone_file, directory, apex, left_out)
-            made = await self._load(call, apex, zone_file, conditions, device)
+            made = await self._load(call, apex, zone_file, conditions)
         if left_out.count:
             note = f"{counted(left_out.count, 'name')} left out, such as {left_out.example}"
             made.add(Message.warning("names_left_out", "{text:public}", text=note))
             _log.warning("the block list %s: %s", name_text(apex), note)
-        if device is not None:
-            return made
-        is_first = any(one.name == view_name and one.block_lists is None for one in settings.views)
-        if is_first and settings.recursion.policy.block_lists:
-            made.add(
-                Message.note(
-                    "view_has_lists",
-                    "The view {view:word} has block lists of its own now: a copy of",
-                    Hint(
-                        f"{SETTING}, and this one. Later changes to that setting don't affect the "
-                        "view.",
-                        page="the common lists, and this one. It won't follow later changes of "
-                        "those.",
-                    ),
-                    view=view_name or "",
-                )
-            )
-        if view_name is None and is_in_file(settings, SETTING):
+        if view_name is None and call.query.device is None and is_in_file(settings, SETTING):
             why = f"the configuration file of this node has {SETTING}"
             made.add(
                 Message.warning(
@@ -154,14 +135,13 @@ class BlockLists:
         apex: WireName,
         zone_file: BinaryIO,
         conditions: tuple[Precondition, ...],
-        device: PlacedDevice | None,
     ) -> Changed:
         """Create the policy zone and enable it in a single change, provided that *conditions*
         hold."""
-        key = SETTING if call.query.view is None and device is None else VIEWS
+        keys = SETTING, VIEWS, DEVICE_RULES
         for tries_left in reversed(range(TRIES_MAX)):
             with call.api.store.snapshot() as snapshot:
-                beside, before = _plan(snapshot, apex, call, device), snapshot.setting(key)
+                beside, before = _plan(snapshot, apex, call), [*map(snapshot.setting, keys)]
                 beside = replace(beside, preconditions=(*beside.preconditions, *conditions))
                 zone = snapshot.zone(apex)
             version = None if zone is None else (zone.zone_id, zone.serial)
@@ -173,7 +153,7 @@ class BlockLists:
                 )
             except ActionError:
                 with call.api.store.snapshot() as snapshot:
-                    is_same = snapshot.setting(key) == before
+                    is_same = [*map(snapshot.setting, keys)] == before
                 if is_same or not tries_left:
                     raise
             else:
@@ -196,9 +176,7 @@ def _require_in_file(settings: Settings, apex: WireName, view_name: str) -> None
         raise ActionError.of(Code.CONFLICT, what, hint)
 
 
-def _plan(
-    snapshot: LmdbReader, apex: WireName, call: Call[ListOptions], device: PlacedDevice | None
-) -> Edits:
+def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edits:
     """Return the edits that enable the policy zone *apex*, with the preconditions for replacing
     that zone.  Raises ActionError if the name belongs to another kind of zone."""
     name = name_text(apex).rstrip(".")
@@ -206,15 +184,15 @@ def _plan(
     if above is not None and above[0] != apex:
         what = f"{name} belongs to your zone {name_text(above[0])}, whose records it would hide."
         raise ActionError.of(Code.CONFLICT, what, "Choose a name of its own, such as blocked.rpz.")
-    if device is not None:
-        return _plan_for_device(snapshot, apex, call, device)
+    if call.query.device is not None or call.query.alone:
+        return _plan_for_device(snapshot, apex, call)
     settings, view_name = call.api.settings, _view_name(call)
     if view_name is not None and is_in_file(settings, VIEWS):
         return Edits((), (_condition(snapshot.zone(apex), apex, is_listed=True),))
     key = SETTING if view_name is None else VIEWS
     setting, stored = find_setting(key), snapshot.setting(key)
     value = json.loads(shown_value(setting, stored))
-    lists = value if view_name is None else _lists_of(value, view_name, settings)
+    lists = value if view_name is None else _lists_of(value, view_name)
     is_listed = _is_among(apex, lists)
     condition = _condition(snapshot.zone(apex), apex, is_listed=is_listed)
     if is_listed:
@@ -224,44 +202,34 @@ def _plan(
     return Edits((PutSetting(key, text),), (condition, SettingIs(key, stored)))
 
 
-def _plan_for_device(
-    snapshot: LmdbReader, apex: WireName, call: Call[ListOptions], device: PlacedDevice
-) -> Edits:
-    """Like `_plan`, for a list that *device* gets in addition to those that it has."""
-    draft = SettingsDraft(snapshot, in_force(call.api.settings, dict(snapshot.settings())))
-    may_read = call.read_filter().may_read_all
-    view_name, records = give_view(draft, device, _view_name(call), may_read=may_read)
-    views = draft[VIEWS]
-    lists = next(one for one in views if one["name"] == view_name).setdefault(
-        "extra_block_lists", []
+def _plan_for_device(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edits:
+    """Like `_plan`, for a list that a device gets in addition to those that it has."""
+    query = call.query
+    draft = Draft(
+        call, snapshot, ClientOptions(view=query.view, device=query.device, alone=query.alone)
     )
+    lists = draft.get("extra_block_lists") or []
     if not (is_listed := _is_among(apex, lists)):
-        lists.append(name_text(apex).rstrip("."))
-        draft[VIEWS] = views
+        draft.set("extra_block_lists", [*lists, name_text(apex).rstrip(".")])
     edits, condition = draft.edits(), _condition(snapshot.zone(apex), apex, is_listed=is_listed)
-    return replace(
-        edits,
-        operations=(*edits.operations, *records),
-        preconditions=(condition, *edits.preconditions),
-    )
+    return replace(edits, preconditions=(condition, *edits.preconditions))
 
 
 def _view_name(call: Call[ListOptions, Any]) -> str | None:
     return call.query.view and read_view_name(call.query.view)
 
 
-def _lists_of(views: list[dict[str, Any]], view_name: str, settings: Settings) -> list[str]:
-    """Return the mutable `block_lists` of the view *view_name* in the JSON value *views*. If the
-    view has no lists of its own, it is first given a copy of the global lists. Raises ActionError
-    if there is no such view."""
+def _lists_of(views: list[dict[str, Any]], view_name: str) -> list[str]:
+    """Return the mutable lists of the view *view_name* in the JSON *views*: its `block_lists`,
+    or if it follows the common lists, its additional ones. Raises ActionError for an unknown view.
+    """
     found = next((one for one in views if one["name"] == view_name), None)
     if found is None:
         names = ", ".join(one["name"] for one in views) or "none"
         what = f"There is no view {view_name[:63]!r}."
         raise ActionError.of(Code.INVALID, what, f"The setting views has {names}.")
-    if found.get("block_lists") is None:
-        found["block_lists"] = list(settings.recursion.policy.block_lists)
-    lists: list[str] = found["block_lists"]
+    key = "extra_block_lists" if found.get("block_lists") is None else "block_lists"
+    lists: list[str] = found.setdefault(key, [])
     return lists
 
 

@@ -9,6 +9,7 @@ from dns_node.config.durations import parse_duration
 from dns_node.config.schedules import DAYS
 from dns_node.config.views_section import all_block_lists
 from dns_node.features.blocking.catalog import CATALOG, list_entry, list_label
+from dns_node.features.blocking.name_checks import check_name
 from dns_node.features.blocking.requests import DURATION_S_MAX
 from dns_node.features.devices.verbs import device_names
 from dns_node.resolver.feeds.policy_settings import allow_lists, services_source
@@ -16,7 +17,7 @@ from dns_node.resolver.feeds.policy_tables import policy_directory
 from dns_node.resolver.feeds.services import stored_services
 from dns_node.service.actions.grammar import Completing, Kind
 from dns_node.service.actions.options import bad_line
-from dns_node.wire.names import parse_name, reverse_name
+from dns_node.wire.names import parse_name
 
 ALL: Final = "all"
 _TIMES: Final = re.compile(r"([0-9:]+)-([0-9:]+)")
@@ -25,42 +26,12 @@ _DAYS: Final = re.compile(rf"{_DAY}(?:-{_DAY})?(?:,{_DAY}(?:-{_DAY})?)*", re.IGN
 
 
 def _read_names(text: str) -> list[str]:
-    """Return the names in *text*, which commas may separate. Each needs a dot, so that a mistyped
-    word of the command is not taken for a top-level domain."""
+    """Return the names in *text*, which commas may separate. The action checks them too, but the
+    parser must already tell a name from a mistyped word."""
     names = text.replace(",", " ").split()
     for name in names:
-        if re.match(r"\w+://[^/]*/.", name):
-            hint = "For a site, write only its domain. For a list of names, write: LIST add URL"
-            raise bad_line("a URL is not a domain name.", hint)
-        if reverse_name(name.partition("/")[0]):
-            hint = "This verb takes only domains. For who may ask, see: HELP access.recursion"
-            if name in ("0.0.0.0", "::"):
-                hint = "From a line of a hosts file, write only the names."
-            raise bad_line(f'"{name[:50]}" is not a domain name.', hint)
-        if "." not in name or "=" in name or name.endswith(";"):
-            raise bad_line(f'"{name[:40]}" is not a domain name.', _hint_for(name[:40].lower()))
+        check_name(name)
     return names
-
-
-def _hint_for(word: str) -> str:
-    if parse_duration(word) is not None:
-        return f"For a time, write: for {word}"
-    if word[0].isdigit() or word == "until":
-        return "A time is written like: for 2h"
-    if word in ("add", "remove", "delete", "show"):
-        return f"Write {word} before the names."
-    if word in ("pause", "resume", "on", "off"):
-        return "BLOCKING pause lifts blocking for a while, and BLOCKING resume ends the pause."
-    if word in ("transfer", "update", "notify", "query", "recursion"):
-        return "For the rights of clients, see HELP ACCOUNT, and SETTINGS access or transfers."
-    if any(word == known.id for known in CATALOG):
-        return f"To use the block list, write: LIST add {word}"
-    if word in ("view", "in", "for") or not word.replace("-", "").isalnum():
-        return ""
-    return (
-        'A domain has a dot, like example.com or the TLD "zip.". To choose the clients, add '
-        "device=NAME or view=NAME. See also HELP SERVICE and HELP BLOCKING."
-    )
 
 
 def _read_duration(text: str) -> int:
@@ -106,7 +77,7 @@ def _stored_names(key: str) -> Kind:
 
     def complete(context: Completing) -> Iterator[str]:
         settings = context.api.settings
-        for section in (settings.recursion.policy, *settings.views):
+        for section in (settings.recursion.policy, *settings.groups):
             names = (entry.split()[0] for entry in getattr(section, key))
             yield from (name if "." in name else f"{name}." for name in names)
 
@@ -118,7 +89,7 @@ def _known_lists(context: Completing) -> list[str]:
 
 
 def _used_lists(context: Completing) -> Iterator[str]:
-    sections = context.api.settings.recursion, context.api.settings.views
+    sections = context.api.settings.recursion, context.api.settings.groups
     return map(list_label, (*all_block_lists(*sections), *allow_lists(*sections).values()))
 
 

@@ -6,13 +6,14 @@ from typing import Any
 from msgspec import Struct
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS, PutSetting
+from dns_node.config.block_lists import LAYERS_SINCE
 from dns_node.config.list_passwords import hide_password
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.blocking import edits, requests
+from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import CATALOG, KnownList, list_entry, list_label
-from dns_node.features.blocking.device_views import locate_device
 from dns_node.features.blocking.draft import POLICY, change_blocking, current_settings
+from dns_node.features.blocking.edits import lists, names, pauses, schedules, switches
 from dns_node.features.blocking.overview import BlockingOverview, describe_blocking
 from dns_node.features.blocking.policy_feeds import update_row
 from dns_node.features.blocking.requests import ClientOptions
@@ -39,13 +40,12 @@ class KnownLists(Struct):
 
 @action("GET /v1/blocking", BlockingOverview, right=Need("read"), query=requests.DeviceFilter)
 async def show_blocking(call: Call[requests.DeviceFilter]) -> BlockingOverview:
-    """Show the pauses, lists, names and schedules, for all clients and for each view."""
-    settings = current_settings(call)
-    found = describe_blocking(settings, call.api.store.now_ms() / 1000)
-    if call.query.device is not None:
-        view = locate_device(settings, call.query.device, may_read=True).view
-        found.views = [each for each in found.views if view and each.view == view.name]
-    return found
+    """Show the pauses, lists, names and schedules of all clients, each view and each device."""
+    store, settings = call.api.store, current_settings(call)
+    has_layers = store.shared_snapshot().meta().schema >= LAYERS_SINCE
+    return describe_blocking(
+        settings, store.now_ms() / 1000, has_layers=has_layers, device=call.query.device
+    )
 
 
 @action("GET /v1/blocking/catalog", KnownLists, right=Need("read"), may_lag=True)
@@ -57,55 +57,67 @@ async def show_catalog(call: Call) -> KnownLists:
 @action("POST /v1/blocking/pause", Changed, body=requests.BlockingPause, **_CHANGE)
 async def pause_blocking(call: Call[ClientOptions, requests.BlockingPause]) -> Answer:
     """Lift block lists and blocked names for a while. A pause of a view also lifts its schedule."""
-    return await change_blocking(call, edits.pause)
+    return await change_blocking(call, pauses.pause)
 
 
 @action("POST /v1/blocking/resume", Changed, **_CHANGE)
 async def resume_blocking(call: Call[ClientOptions, None]) -> Answer:
     """End a pause, and the extra time before a bedtime, now."""
-    return await change_blocking(call, edits.resume)
+    return await change_blocking(call, pauses.resume)
 
 
 @action("POST /v1/blocking/block", Changed, body=requests.NameRule, **_CHANGE)
 async def block_names(call: Call[ClientOptions, requests.NameRule]) -> Answer:
-    """Block names, and remove the exceptions for the same names."""
-    return await change_blocking(call, edits.block)
+    """Block names. An exception for the same name is removed, unless it outlasts the block."""
+    return await change_blocking(call, names.block)
 
 
 @action("POST /v1/blocking/allow", Changed, body=requests.NameRule, **_CHANGE)
 async def allow_names(call: Call[ClientOptions, requests.NameRule]) -> Answer:
     """Exempt names from blocking."""
-    return await change_blocking(call, edits.allow)
+    return await change_blocking(call, names.allow)
 
 
 @action("POST /v1/blocking/remove", Changed, body=requests.NameRemoval, **_CHANGE)
 async def remove_names(call: Call[ClientOptions, requests.NameRemoval]) -> Answer:
     """Remove blocked or allowed names, so that the lists decide about them again."""
-    return await change_blocking(call, edits.remove_names)
+    return await change_blocking(call, names.remove_names)
 
 
 @action("POST /v1/blocking/lists", Changed, body=requests.ListChange, **_CHANGE)
 async def change_lists(call: Call[ClientOptions, requests.ListChange]) -> Answer:
     """Add, remove or switch block lists or allow lists. Those of a view are additional."""
-    return await change_blocking(call, edits.change_lists)
+    return await change_blocking(call, lists.change_lists)
 
 
 @action("POST /v1/blocking/schedule", Changed, body=requests.ScheduleChange, **_CHANGE)
 async def change_schedule(call: Call[ClientOptions, requests.ScheduleChange]) -> Answer:
-    """Add or remove periods in the schedule of a view, such as a bedtime."""
-    return await change_blocking(call, edits.change_schedule)
+    """Add or remove periods in the schedule of a view or a device, such as a bedtime."""
+    return await change_blocking(call, schedules.change_schedule)
+
+
+@action(right=Need("settings"))
+async def move_period(call: Call[ClientOptions, requests.PeriodMove]) -> Answer:
+    """Change the hours or the days of a period."""
+    return await change_blocking(call, schedules.move_period)
+
+
+@action("POST /v1/blocking/filter-aaaa", Changed, body=requests.AaaaFilter, **_CHANGE)
+async def set_aaaa_filter(call: Call[ClientOptions, requests.AaaaFilter]) -> Answer:
+    """Remove AAAA records from resolved answers, for all names or for some domains."""
+    return await change_blocking(call, switches.set_aaaa_filter)
 
 
 @action("POST /v1/blocking/safe-search", Changed, body=requests.SafeSearch, **_CHANGE)
 async def set_safe_search(call: Call[ClientOptions, requests.SafeSearch]) -> Answer:
     """Turn safe search on or off."""
-    return await change_blocking(call, edits.set_safe_search)
+    return await change_blocking(call, switches.set_safe_search)
 
 
 @action("POST /v1/blocking/more-time", Changed, body=requests.MoreTime, **_CHANGE)
 async def give_more_time(call: Call[ClientOptions, requests.MoreTime]) -> Answer:
     """Put off the current or the next bedtime. All other blocking stays in force."""
-    return await change_blocking(call, edits.give_more_time)
+    return await change_blocking(call, pauses.give_more_time)
 
 
 @action(
@@ -153,7 +165,7 @@ async def update_some_lists(call: Call[ChangeOptions, requests.ListUpdate]) -> A
 
     async def plan() -> Edits:
         settings = current_settings(call)
-        feeds = feed_zones(settings.recursion, views=settings.views)
+        feeds = feed_zones(settings.recursion, groups=settings.groups)
         used = {each["url"] for each in feeds if "url" in each}
         if unknown := urls - used:
             what = f"{list_label(min(unknown))[:200]} is not among the lists that are downloaded."

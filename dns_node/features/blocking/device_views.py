@@ -1,4 +1,4 @@
-"""Finds the view of a device, and makes one when the device gets its first rule."""
+"""Finds the view and the own rules of a device, and puts a device into a view."""
 
 import re
 import unicodedata
@@ -6,12 +6,14 @@ from collections.abc import Iterator
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
+from functools import cache
 from itertools import chain, count
 from typing import Any, Final
 
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.config.devices_section import Devices, parse_address, parse_mac
+from dns_node.config.device_rules import DeviceRules
+from dns_node.config.devices_section import Devices, Sender, parse_address, parse_mac
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import ViewSection
@@ -31,48 +33,73 @@ _CLIENT_KEYS: Final = ("devices", "networks", "countries", "continents", "keys")
 @dataclass(frozen=True, slots=True)
 class PlacedDevice:
     """A device and its *view*, which either lists it (*is_listed*) or has its network. Unless
-    *is_certain*, the device may also be in another view, depending on its address."""
+    *is_certain*, the device may also be in another view, depending on its address. *rules* is its
+    item of `device_rules`."""
 
     name: str
     identifiers: frozenset[str]
     view: ViewSection | None
     is_listed: bool
-    is_certain: bool = True
+    is_certain: bool
+    rules: DeviceRules | None
 
 
-def locate_device(settings: Settings, text: str, *, may_read: bool) -> PlacedDevice:
-    """Return the device with the name, address or id *text*. Raises ActionError, whose hint names
-    other devices only if the caller *may_read* the settings."""
-    devices = Devices(settings.devices)
-    views, known = Views(settings.views, devices=devices), devices.named(text)
-    name = known.name if known else parse_address(text) or parse_mac(text)
-    if not name and (name := text.lower()) not in views.by_identifier:
-        near = did_you_mean(text, [each.name for each in devices.sections if may_read])
-        hint = near or Hint(
-            "Give its address, or name it first with DEVICE add NAME ADDRESS.",
-            page="Give its address, or name it first.",
+class DeviceLocator:
+    """Finds devices in *settings*."""
+
+    def __init__(self, settings: Settings):
+        self._devices = Devices(settings.devices)
+        self._views = Views(
+            settings.views, devices=self._devices, device_rules=settings.device_rules
         )
-        raise ActionError.of(Code.NOT_FOUND, f"There is no device {text[:64]}.", hint)
-    identifiers = devices.identifiers_of(name)
-    if listing := next(filter(None, map(views.by_identifier.get, identifiers)), None):
-        return PlacedDevice(name, frozenset(identifiers), views.section(listing), True)
-    has_networks = any(view.networks for view in settings.views)
-    names = list(map(views.name_of, _addresses(identifiers))) if has_networks else [""]
-    catch_all = (view.name for view in settings.views if "any" in view.networks)
-    view = views.section(next(filter(None, names or catch_all), ""))
-    is_by_place = any(each.countries or each.continents for each in settings.views)
-    is_certain = bool(names) and len(set(names) - {""}) < 2 and not is_by_place
-    return PlacedDevice(name, frozenset(identifiers), view, False, is_certain)
+        self._neighbours = cache(lambda: list(read_neighbours()))
 
+    def locate(self, text: str, *, may_read: bool = True) -> PlacedDevice:
+        """Return the device with the name, address or id *text*. Raises ActionError, whose hint
+        names other devices only if the caller *may_read* the settings."""
+        name = self.name_of(text)
+        if name == text and not self._devices.named(name) and self._views.has_id(text.lower()):
+            name = text.lower()
+        elif not (self._devices.named(name) or parse_address(name) or parse_mac(name)):
+            near = did_you_mean(text, [each.name for each in self._devices.sections if may_read])
+            hint = near or Hint(
+                "Give its address, or name it first with DEVICE add NAME ADDRESS.",
+                page="Give its address, or name it first.",
+            )
+            raise ActionError.of(Code.NOT_FOUND, f"There is no device {text[:64]}.", hint)
+        return self.place(name)
 
-def _addresses(identifiers: tuple[str, ...]) -> list[str]:
-    """Return the IP addresses among *identifiers*, or else those of its MAC addresses."""
-    addresses = list(filter(parse_address, identifiers))
-    if not addresses and any(map(parse_mac, identifiers)):
-        with suppress(OSError):
-            neighbours = read_neighbours()
-            return sorted(each.address for each in neighbours if each.mac in identifiers)
-    return addresses
+    def name_of(self, text: str) -> str:
+        """Return the name of the device that *text* refers to, or else *text* in canonical form."""
+        known = self._devices.named(text)
+        return known.name if known else parse_address(text) or parse_mac(text) or text
+
+    def place(self, name: str) -> PlacedDevice:
+        """Like `locate`, for a reference that is stored in the settings. Never raises."""
+        views, identifiers = self._views, self._devices.identifiers_of(name)
+        number = views.find_rules(Sender.parse(identifiers[0])) if identifiers else None
+        rules = None if number is None else views.device_rules[number]
+        if listing := next(filter(None, map(views.by_identifier.get, identifiers)), None):
+            return PlacedDevice(
+                name, frozenset(identifiers), views.section(listing), True, True, rules
+            )
+        has_networks = any(view.networks for view in views.sections)
+        names = list(map(views.name_of, self._addresses(identifiers))) if has_networks else [""]
+        catch_all = (view.name for view in views.sections if "any" in view.networks)
+        view = views.section(next(filter(None, names or catch_all), ""))
+        is_by_place = any(each.countries or each.continents for each in views.sections)
+        is_certain = bool(names) and len(set(names) - {""}) < 2 and not is_by_place
+        return PlacedDevice(name, frozenset(identifiers), view, False, is_certain, rules)
+
+    def _addresses(self, identifiers: tuple[str, ...]) -> list[str]:
+        """Return the IP addresses among *identifiers*, or else those of its MAC addresses."""
+        addresses = list(filter(parse_address, identifiers))
+        if not addresses and any(map(parse_mac, identifiers)):
+            with suppress(OSError):
+                return sorted(
+                    each.address for each in self._neighbours() if each.mac in identifiers
+                )
+        return addresses
 
 
 def view_name_for(label: str) -> str:
@@ -113,6 +140,7 @@ def give_view(
             Message.warning(
                 "view_shared",
                 "the view {view:word} is shared, so this also applies to {clients}",
+                Hint(". For this device only, UNDO this and add the word alone", page="."),
                 view=name,
                 clients=whom,
             )

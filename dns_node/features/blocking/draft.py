@@ -1,21 +1,31 @@
 """Edits of the blocking settings, which are decided on their current values."""
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
+from dns_node.cluster.operations.overlays import PutInOverlay
+from dns_node.config.block_lists import LAYERS_SINCE
 from dns_node.config.cluster_settings import VIEWS, parse_setting
-from dns_node.config.devices_section import DEVICES
+from dns_node.config.device_rules import DEVICE_RULES, DeviceRules
+from dns_node.config.devices_section import DEVICES, parse_reference
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import LIVE, find_setting, in_force, read_shared
-from dns_node.config.views_section import ViewSection
+from dns_node.config.views_section import Group, ViewSection
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.blocking.device_views import give_view, locate_device, view_name_for
+from dns_node.features.blocking.device_views import (
+    DeviceLocator,
+    give_view,
+    view_name_for,
+)
+from dns_node.features.blocking.own_rules import concerns_own_rules
 from dns_node.features.blocking.requests import ClientOptions
+from dns_node.resolver.feeds.layers import Layers, Section
 from dns_node.resolver.feeds.policy_tables import policy_directory
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -29,101 +39,176 @@ from dns_node.store.rows import StoreSnapshot
 Body = TypeVar("Body")
 
 POLICY: Final = "recursion.policy"
+GROUPS_NOTED: Final = 20
 _RESOURCES: Final = tuple(
     Resource.setting(name)
     for name in LIVE
-    if name in (VIEWS, DEVICES, LOCAL_NAMES) or name.startswith(f"{POLICY}.")
+    if name in (VIEWS, DEVICES, DEVICE_RULES, LOCAL_NAMES) or name.startswith(f"{POLICY}.")
 )
 
 
 class Draft(SettingsDraft):
-    """The blocking settings of *snapshot* while they are being edited at the Unix time *now_s*.
+    """The blocking settings of *snapshot* while *call* edits them for the *clients* that it names.
 
-    A key belongs to a view, or with the view name None, to `recursion.policy`. The attributes
-    `policy` and `views` hold the values in force before the edit. The reply shows `notes`.
-    Hints name other entries only if the caller *may_read* the settings. *directory* has this
-    node's downloads.
+    `target` is the layer that is edited, and `layers` has it with those below it. These attributes
+    and `policy` hold the values in force before the edit. The reply shows `notes`. Hints name other
+    entries only if the caller `may_read` the settings. Raises ActionError for unknown clients.
     """
 
-    def __init__(
-        self,
-        snapshot: StoreSnapshot,
-        settings: Settings,
-        now_s: float,
-        directory: Path,
-        *,
-        may_read: bool,
-    ):
-        super().__init__(snapshot, in_force(settings, dict(snapshot.settings())))
-        self.now_s, self.may_read = now_s, may_read
-        self.directory = directory
+    def __init__(self, call: Call[Any, Any], snapshot: StoreSnapshot, clients: ClientOptions):
+        super().__init__(snapshot, in_force(call.api.settings, dict(snapshot.settings())))
+        self.now_s = call.api.store.now_ms() / 1000
+        self.may_read = call.read_filter().may_read_all
+        self.directory = policy_directory(Path(call.api.launch.node.data_dir))
+        """The directory with this node's downloads."""
+        self.has_layers = snapshot.meta().schema >= LAYERS_SINCE
         self.policy: PolicySection = self.settings.recursion.policy
-        self.views: tuple[ViewSection, ...] = self.settings.views
+        self._records: list[PutInOverlay] = []
+        self.is_changed = False
+        self.is_first_rule = False
+        """Whether the target is a device that had neither rules nor a view that lists it."""
+        view, device = self._select(clients, call.body)
+        self.layers = Layers(self.policy, view, device, self.now_s)
+        self.target: Section = device or view or self.policy
 
-    def view(self, view_name: str) -> ViewSection:
-        """Return the view *view_name* as it was before the edit. Raises ActionError."""
-        for view in self.views:
-            if view.name == view_name:
-                return view
-        names = ", ".join(view.name for view in self.views) or "none"
-        what = f"There is no view {view_name[:63]}."
-        raise ActionError.of(Code.NOT_FOUND, what, f"The setting views has {names}.")
+    def _select(
+        self, clients: ClientOptions, body: object
+    ) -> tuple[ViewSection | None, DeviceRules | None]:
+        view_name = clients.view and read_view_name(clients.view)
+        if clients.alone and (view_name or clients.device is None):
+            raise ActionError.of(Code.INVALID, "The option alone needs a device, and no view.")
+        if clients.device is None:
+            return (_find_view(self.settings.views, view_name) if view_name else None), None
+        device = self.locator.locate(clients.device, may_read=self.may_read)
+        self.is_first_rule = not (device.is_listed or device.rules or view_name)
+        rules = device.rules or DeviceRules(device.name)
+        is_own = not device.is_listed or concerns_own_rules(body, rules, device.view, self.now_s)
+        if clients.alone or (is_own and self.has_layers and not view_name):
+            return device.view, rules
+        view_name, self._records = give_view(self, device, view_name, may_read=self.may_read)
+        views = read_shared(VIEWS, parse_setting(find_setting(VIEWS), json.dumps(self[VIEWS])))
+        return _find_view(views, view_name), None
 
-    def get(self, view_name: str | None, key: str) -> Any:
-        """Return the JSON value of *key*; None if the view does not set it. Raises ActionError."""
-        if view_name is None:
+    @cached_property
+    def locator(self) -> DeviceLocator:
+        """Finds the devices as they were before the edit."""
+        return DeviceLocator(self.settings)
+
+    @property
+    def is_common(self) -> bool:
+        """Whether the edit is for all clients."""
+        return self.target is self.policy
+
+    @cached_property
+    def higher(self) -> Sequence[Group]:
+        """The views and devices whose rules may lie on top of those of the target."""
+        if not isinstance(self.target, ViewSection):
+            return self.settings.groups if self.is_common else ()
+        found = []
+        for rules in self.settings.device_rules:
+            device = self.locator.place(rules.device)
+            is_inside = device.view is not None and device.view.name == self.target.name
+            if is_inside or (self.target.networks and not device.is_certain):
+                found.append(rules)
+        return found
+
+    def get(self, key: str, section: Section | None = None) -> Any:
+        """Return the JSON value of *key* in *section*, by default the target; None if a view or a
+        device does not set it. Raises ActionError."""
+        section = section or self.target
+        if isinstance(section, PolicySection):
             return self._value(f"{POLICY}.{key}")
-        return self._stored_view(view_name).get(key)
+        return self._item(section).get(key)
 
-    def set(self, view_name: str | None, key: str, value: Any) -> None:
+    def set(self, key: str, value: Any, section: Section | None = None) -> None:
         """Set *key* to the JSON *value*; None restores its default. Raises ActionError."""
-        if view_name is None:
-            self._value(name := f"{POLICY}.{key}")
+        section = section or self.target
+        self.is_changed |= self.get(key, section) != value
+        name = setting_of(section, key)
+        if isinstance(section, PolicySection):
             self[name] = find_setting(name).default if value is None else value
             return
-        view = self._stored_view(view_name)
+        item = self._item(section)
         if value is None:
-            view.pop(key, None)
+            item.pop(key, None)
         else:
-            view[key] = value
-        self[VIEWS] = self[VIEWS]  # The view was changed in place.
+            item[key] = value
+        self[name] = self[name]  # The item was changed in place.
 
-    def _stored_view(self, view_name: str) -> dict[str, Any]:
-        self.view(view_name)
-        found: dict[str, Any] = next(one for one in self._value(VIEWS) if one["name"] == view_name)
-        return found
+    def _item(self, group: Group) -> dict[str, Any]:
+        items: list[dict[str, Any]] = self._value(setting_of(group))
+        if isinstance(group, ViewSection):
+            return next(each for each in items if each["name"] == group.name)
+        for each in items:
+            if parse_reference(each["device"]) == group.device:
+                return each
+        items.append({"device": group.device})
+        return items[-1]
 
     def _value(self, name: str) -> Any:
         self.require_stored(name)
         return self[name]
 
+    def edits(self) -> Edits:
+        """Return the change. A device whose last rule is removed loses its item."""
+        if DEVICE_RULES in self._written:
+            self[DEVICE_RULES] = [each for each in self[DEVICE_RULES] if len(each) > 1]
+        edits = super().edits()
+        return replace(edits, operations=(*edits.operations, *self._records))
+
+    def label(self, section: Section | None = None) -> str:
+        """Return words for the clients of *section*, by default the target."""
+        section = section or self.target
+        if isinstance(section, DeviceRules):
+            return f"the device {self.locator.name_of(section.device)}"
+        return f"the view {section.name}" if isinstance(section, ViewSection) else "all clients"
+
+    def labels(self, groups: Iterable[Group]) -> str:
+        """Return words for *groups* that also name the devices of views; '' if there are none."""
+        words = []
+        for group in groups:
+            if isinstance(group, ViewSection) and group.devices:
+                devices = _first_of([self.locator.name_of(each) for each in group.devices])
+                words.append(f"{self.label(group)} ({devices})")
+            else:
+                words.append(self.label(group))
+        return _first_of(words)
+
+
+def _first_of(words: Sequence[str]) -> str:
+    shown = ", ".join(words[:GROUPS_NOTED])
+    return f"{shown} and {len(words) - GROUPS_NOTED} more" if len(words) > GROUPS_NOTED else shown
+
+
+def _find_view(views: Sequence[ViewSection], name: str) -> ViewSection:
+    for view in views:
+        if view.name == name:
+            return view
+    hint = f"The setting views has {', '.join(view.name for view in views) or 'none'}."
+    raise ActionError.of(Code.NOT_FOUND, f"There is no view {name[:63]}.", hint)
+
+
+def setting_of(section: Section, key: str = "") -> str:
+    """Return the name of the setting that holds *key* of *section*."""
+    if isinstance(section, PolicySection):
+        return f"{POLICY}.{key}"
+    return VIEWS if isinstance(section, ViewSection) else DEVICE_RULES
+
 
 async def change_blocking(
-    call: Call[ClientOptions, Body], edit: Callable[[Draft, str | None, Body], None]
+    call: Call[ClientOptions, Body], edit: Callable[[Draft, Body], None]
 ) -> Answer:
     """Make the change that *edit* drafts for the clients and body of *call*. It runs after this
-    node has caught up, with the settings locked."""
+    node has caught up, with the settings locked. It raises InputError for an invalid value, and
+    ActionError if the change can't be made."""
     store = call.api.store
-    may_read = call.read_filter().may_read_all
-    directory = policy_directory(Path(call.api.launch.node.data_dir))
 
     async def plan() -> Edits:
-        view_name, device = call.query.view and read_view_name(call.query.view), None
-        if call.query.device is not None:
-            device = locate_device(current_settings(call), call.query.device, may_read=may_read)
-        snapshot, now_s = store.shared_snapshot(), store.now_ms() / 1000
-        draft = Draft(snapshot, call.api.settings, now_s, directory, may_read=may_read)
-        if device is None:
-            edit(draft, view_name, call.body)
-            return draft.edits()
-        view_name, records = give_view(draft, device, view_name, may_read=may_read)
-        before = json.dumps(draft[VIEWS])
-        draft.views = read_shared(VIEWS, parse_setting(find_setting(VIEWS), before))
-        edit(draft, view_name, call.body)
-        if not (device.is_listed or call.query.view) and json.dumps(draft[VIEWS]) == before:
-            raise ActionError.of(Code.CONFLICT, f"This changes nothing for {device.name}.")
-        edits = draft.edits()
-        return replace(edits, operations=(*edits.operations, *records))
+        draft = Draft(call, store.shared_snapshot(), call.query)
+        edit(draft, call.body)
+        if draft.is_first_rule and not draft.is_changed:
+            raise ActionError.of(Code.CONFLICT, f"This changes nothing for {call.query.device}.")
+        return draft.edits()
 
     return await store.change_as_planned(call.actor, _RESOURCES, plan, options_of(call, call.query))
 

@@ -1,6 +1,14 @@
 """Declares the components of the blocking feature."""
 
-from dns_node.features.blocking import controls, list_verbs, name_verbs, services, verbs, warnings
+from dns_node.features.blocking import (
+    controls,
+    device_report,
+    list_verbs,
+    name_verbs,
+    services,
+    verbs,
+    warnings,
+)
 from dns_node.features.blocking.actions import BlockLists
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.blocking.policy_wait import PolicyWait
@@ -11,6 +19,7 @@ FEATURE = Feature(
     (
         BlockLists,
         controls,
+        device_report,
         verbs,
         name_verbs,
         list_verbs,

@@ -4,11 +4,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
+from dns_node.config.block_lists import has_list, is_same_list
 from dns_node.config.shared_settings import in_force
 from dns_node.config.views_section import all_block_lists
+from dns_node.diagnostics.printable import counted
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.catalog import list_entry, list_label
-from dns_node.features.blocking.edits import is_same_list
 from dns_node.features.blocking.overview import BlockingGroup, BlockingOverview
 from dns_node.features.blocking.verbs import BLOCKING, change, groups_for
 from dns_node.features.resolver.actions import PolicyReport, show_policy, update_lists
@@ -81,9 +82,15 @@ def add_lists(
     allow: bool = False,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
     return change(
-        "LIST add", controls.change_lists, view, device, requests.NewLists([*list_], [], allow)
+        "LIST add",
+        controls.change_lists,
+        view,
+        device,
+        alone,
+        requests.NewLists([*list_], [], allow),
     )
 
 
@@ -101,9 +108,10 @@ def remove_lists(
     allow: bool = False,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
     wanted = requests.ListChange([], [*list_], allow)
-    return change("LIST remove", controls.change_lists, view, device, wanted)
+    return change("LIST remove", controls.change_lists, view, device, alone, wanted)
 
 
 @form(BLOCKING, "add [allow-list] LIST...", also=("remove [allow-list] LIST...",), writes=NAMES)
@@ -114,11 +122,12 @@ def change_lists(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
     added, removed = ([*list_], []) if add else ([], [*list_])
     wanted = requests.ListChange(added, removed, allow_list)
     return change(
-        f"BLOCKING {'add' if add else 'remove'}", controls.change_lists, view, device, wanted
+        f"BLOCKING {'add' if add else 'remove'}", controls.change_lists, view, device, alone, wanted
     )
 
 
@@ -149,10 +158,16 @@ def switch_lists(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
     on, off = ([*list_], []) if enable else ([], [*list_])
     return change(
-        "LIST", controls.change_lists, view, device, requests.ListChange(enable=on, disable=off)
+        "LIST",
+        controls.change_lists,
+        view,
+        device,
+        alone,
+        requests.ListChange(enable=on, disable=off),
     )
 
 
@@ -160,7 +175,7 @@ def _render_update(answer: Answer, call: Call) -> VerbReply:
     reply = reply_to(answer, "LIST update", options_of(call))
     with call.api.store.snapshot() as snapshot:
         settings = in_force(call.api.settings, dict(snapshot.settings()))
-    if not isinstance(answer, Done) or all_block_lists(settings.recursion, settings.views):
+    if not isinstance(answer, Done) or all_block_lists(settings.recursion, settings.groups):
         return reply
     note = Detail("note: there are no block lists yet; LIST catalog shows some to add")
     return VerbReply((*reply.lines[:-1], note, reply.lines[-1]))
@@ -209,8 +224,8 @@ def _render_lists(view: str | None, found: BlockingOverview, call: Call) -> Iter
     for label, group in groups:
         if group.view and not group.follows_lists:
             yield f"{label} does not use the block lists of all clients"
-        for entry, _ in _lists_of(found.everybody) if group.view else ():
-            if _is_off(entry, group):
+        for entry in group.disabled_lists if group is not found.everybody else ():
+            if not has_list((each for each, _ in _lists_of(group)), entry):
                 yield f"{label} has switched off {list_label(entry)}"
 
 
@@ -261,4 +276,6 @@ def _users(row: Mapping[str, Any]) -> str:
     if "views" not in row:
         return ""
     users = ["clients in no view"] * row["is_default"] + [f"view {name}" for name in row["views"]]
+    if row.get("devices"):
+        users.append(counted(row["devices"], "device"))
     return f"; for {', '.join(users)}" if users else "; not in use now"

@@ -7,8 +7,8 @@ from typing import Final, Literal
 
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.overview import BlockingOverview, NameEntry
-from dns_node.features.blocking.verbs import change, groups_for
-from dns_node.resolver.feeds.generated_zones import without_wildcard
+from dns_node.features.blocking.verbs import LAYER_OPTIONS, change, groups_for, with_reach
+from dns_node.resolver.feeds.name_entries import covering_names
 from dns_node.service.actions.arguments import View, read_name
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import form
@@ -16,11 +16,11 @@ from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.replies import REFUSED, VerbReply
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.wire.names import ancestors, parse_name
+from dns_node.wire.names import parse_name
 
 _DETAILS: Final = (
     "An entry covers a name and all names below it. It is for all clients, unless it names a view "
-    "or a device. A time is like 30m or 2h.\n\n"
+    f"or a device. A time is like 30m or 2h. {LAYER_OPTIONS}\n\n"
     "LIST subscribes to whole lists of names. WHY says whether a name is blocked, and by what."
 )
 BLOCK: Final = Verb("BLOCK", "block single domains", _DETAILS, rank=322, topic=Topic.BLOCKING)
@@ -71,9 +71,18 @@ def add_blocked(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
+    keep_own_rules: bool = False,
 ) -> Invocation:
     rule = requests.NewNames if add else requests.NameRule
-    return change("BLOCK", controls.block_names, view, device, rule(_joined(name), time))
+    return change(
+        "BLOCK",
+        controls.block_names,
+        view,
+        device,
+        alone,
+        rule(_joined(name), time, keep_own_rules),
+    )
 
 
 @form(
@@ -89,9 +98,15 @@ def remove_blocked(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
     return change(
-        "BLOCK", controls.remove_names, view, device, requests.NameRemoval(blocked=_joined(name))
+        "BLOCK",
+        controls.remove_names,
+        view,
+        device,
+        alone,
+        requests.NameRemoval(blocked=_joined(name)),
     )
 
 
@@ -137,9 +152,18 @@ def add_allowed(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
+    keep_own_rules: bool = False,
 ) -> Invocation:
     rule = requests.NewNames if add else requests.NameRule
-    return change("ALLOW", controls.allow_names, view, device, rule(_joined(name), time))
+    return change(
+        "ALLOW",
+        controls.allow_names,
+        view,
+        device,
+        alone,
+        rule(_joined(name), time, keep_own_rules),
+    )
 
 
 @form(
@@ -155,9 +179,15 @@ def remove_allowed(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
     return change(
-        "ALLOW", controls.remove_names, view, device, requests.NameRemoval(allowed=_joined(name))
+        "ALLOW",
+        controls.remove_names,
+        view,
+        device,
+        alone,
+        requests.NameRemoval(allowed=_joined(name)),
     )
 
 
@@ -176,7 +206,7 @@ def _render(
 ) -> Iterable[str] | VerbReply:
     """Show the entries of one *kind*; if there are *names*, only those that cover one of them."""
     rows = [
-        (entry.name, label, entry.until or "no end")
+        (entry.name, with_reach(label, entry), entry.until or "no end")
         for label, group in groups_for(found, view)
         for entry in (group.blocked_names if kind == "blocked" else group.allowed_names)
         if not names or any(_covers(entry, name) for name in names)
@@ -190,5 +220,4 @@ def _render(
 
 
 def _covers(entry: NameEntry, text: str) -> bool:
-    own, name = parse_name(entry.name), read_name(text)
-    return own == name or without_wildcard(own) in set(ancestors(name)) - {name}
+    return parse_name(entry.name) in covering_names(read_name(text))

@@ -1,27 +1,25 @@
-"""The API's report of the blocking settings, for all clients and for each view."""
+"""The API's report of the blocking settings, for all clients, each view and each device."""
 
 from math import inf
 
 from msgspec import Struct
 
-from dns_node.config.recursion_policy import PolicySection
-from dns_node.config.schedules import compose_instant
+from dns_node.config.device_rules import DeviceRules
+from dns_node.config.schedules import Period, compose_instant
 from dns_node.config.schema import Settings
-from dns_node.config.views_section import ViewSection
+from dns_node.features.blocking.device_views import DeviceLocator
 from dns_node.features.blocking.requests import SchedulePeriod
-from dns_node.resolver.feeds.blocking_times import (
-    bedtime_lifted_until_s,
-    blocking_state,
-    pause_end_s,
-)
-from dns_node.resolver.feeds.generated_zones import parse_entries
+from dns_node.resolver.feeds.layers import Layers, pause_keeps_own_rules
+from dns_node.resolver.feeds.name_entries import current_entries
 
 
 class NameEntry(Struct):
-    """A blocked or allowed *name*, and the time *until* which the entry lasts (null: no end)."""
+    """A blocked or allowed *name*, and the time *until* which the entry lasts (null: no end).
+    An exception with *keep_own_rules* leaves the rules of higher layers in force."""
 
     name: str
     until: str | None
+    keep_own_rules: bool
 
 
 class ScheduledPeriod(Struct):
@@ -32,8 +30,8 @@ class ScheduledPeriod(Struct):
 
 
 class BlockingGroup(Struct):
-    """The settings of one *view*, or of all clients if that is null. Pauses and names that have
-    ended are left out.
+    """The settings of one *view* or one *device*, or of all clients if both are null. Pauses and
+    names that have ended are left out.
 
     *block_lists* are the group's own; a view also uses those of the cluster if it *follows_lists*.
     *safe_search* and *safe_search_youtube* are null if the view follows the cluster. The
@@ -56,12 +54,18 @@ class BlockingGroup(Struct):
     disabled_lists: list[str]
     safe_search_youtube: bool | None
     bedtime_lifted_until: str | None
+    device: str | None
+    exempt_services: list[str]
+    pause_keeps_own_rules: bool
+    filter_aaaa: bool | None
+    filter_aaaa_names: list[str]
 
 
 class BlockingOverview(Struct):
     """The state of blocking at the node's time *now*: the settings of *everybody*, and of each of
     the *views*. It next changes by itself at *changes_at*. Schedules follow *time_zone* (null:
-    UTC)."""
+    UTC). *devices* have rules of their own, which is possible once the cluster *has_layers*: when
+    no member runs an older release."""
 
     now: str
     changes_at: str | None
@@ -71,68 +75,83 @@ class BlockingOverview(Struct):
     views: list[BlockingGroup]
     blocking_mode: str
     blocking_addresses: list[str]
+    devices: list[BlockingGroup]
+    has_layers: bool
 
 
-def describe_blocking(settings: Settings, now_s: float) -> BlockingOverview:
-    """Return the state of blocking under *settings* at the Unix time *now_s*."""
-    policy, views = settings.recursion.policy, settings.views
-    changes_s = min(blocking_state(policy, view, now_s).until_s for view in (None, *views))
+def describe_blocking(
+    settings: Settings, now_s: float, *, has_layers: bool, device: str | None = None
+) -> BlockingOverview:
+    """Return the state of blocking under *settings* at the Unix time *now_s*, for all layers or
+    those of one *device*. Raises ActionError if there is no such device."""
+    policy, views, rules = settings.recursion.policy, settings.views, settings.device_rules
+    locator = DeviceLocator(settings)
+    if device is not None:
+        placed = locator.locate(device)
+        views = (placed.view,) if placed.view else ()
+        rules = (placed.rules,) if placed.rules else ()
+    common = Layers(policy, None, None, now_s)
+    of_views = [Layers(policy, each, None, now_s) for each in views]
+    of_devices = [Layers(policy, None, each, now_s) for each in rules]
     return BlockingOverview(
         compose_instant(now_s),
-        _instant(changes_s),
+        optional_instant(min(each.until_s for each in (common, *of_views, *of_devices))),
         policy.time_zone,
         policy.canary_domains,
-        _group(policy, None, now_s),
-        [_group(policy, view, now_s) for view in views],
+        _group(common, locator),
+        [_group(each, locator) for each in of_views],
         policy.blocking_mode,
         list(policy.blocking_addresses),
+        [_group(each, locator) for each in of_devices],
+        has_layers,
     )
 
 
-def _group(policy: PolicySection, view: ViewSection | None, now_s: float) -> BlockingGroup:
-    section, active = view or policy, blocking_state(policy, view, now_s).periods
-    schedule = [
-        ScheduledPeriod(
-            SchedulePeriod(
-                one.start,
-                one.end,
-                list(one.days),
-                one.block_all,
-                [*one.block_lists],
-                [*one.blocked_names],
-                [*one.blocked_services],
-            ),
-            one in active,
-        )
-        for one in (view.schedule if view else ())
-    ]
+def _group(layers: Layers, locator: DeviceLocator) -> BlockingGroup:
+    """Return the settings of the highest of the *layers*."""
+    layer, view = max(layers.sections), layers.view
+    section, group = layers.sections[layer], layers.groups.get(layer)
+    chosen = None if isinstance(section, DeviceRules) else section.block_lists
     return BlockingGroup(
         view=view.name if view else None,
-        paused_until=_instant(pause_end_s(section, now_s)),
-        block_lists=[*(section.block_lists or ()), *(view.extra_block_lists if view else ())],
-        follows_lists=section.block_lists is None,
+        paused_until=optional_instant(layers.pauses.get(layer)),
+        block_lists=[*(chosen or ()), *(group.extra_block_lists if group else ())],
+        follows_lists=chosen is None,
         allow_lists=list(section.allow_lists),
-        blocked_names=_names(section.blocked_names, now_s),
-        allowed_names=_names(section.allowed_names, now_s),
+        blocked_names=_names(section.blocked_names, layers.now_s),
+        allowed_names=_names(section.allowed_names, layers.now_s),
         safe_search=section.safe_search,
-        schedule=schedule,
+        schedule=[
+            ScheduledPeriod(describe_period(each.value), each.is_active) for each in layers.periods
+        ],
         devices=list(view.devices) if view else [],
         has_only_devices=view is not None
         and not (view.networks or view.countries or view.continents or view.keys),
         blocked_services=list(section.blocked_services),
         disabled_lists=list(section.disabled_lists),
         safe_search_youtube=section.safe_search_youtube,
-        bedtime_lifted_until=_instant(bedtime_lifted_until_s(view, now_s)) if view else None,
+        bedtime_lifted_until=optional_instant(layers.more_time.get(layer)),
+        device=locator.name_of(section.device) if isinstance(section, DeviceRules) else None,
+        exempt_services=list(group.exempt_services) if group else [],
+        pause_keeps_own_rules=pause_keeps_own_rules(section),
+        filter_aaaa=section.filter_aaaa,
+        filter_aaaa_names=[each.removesuffix(".") or "." for each in section.filter_aaaa_names],
     )
 
 
-def _names(entries: tuple[str, ...], now_s: float) -> list[NameEntry]:
+def describe_period(one: Period) -> SchedulePeriod:
+    """Return a period in the form that requests have."""
+    lists, names, services = map(list, (one.block_lists, one.blocked_names, one.blocked_services))
+    return SchedulePeriod(one.start, one.end, list(one.days), one.block_all, lists, names, services)
+
+
+def _names(texts: tuple[str, ...], now_s: float) -> list[NameEntry]:
     return [
-        NameEntry(entry.split()[0], _instant(until_s))
-        for entry, (_, until_s) in zip(entries, parse_entries(entries), strict=True)
-        if until_s > now_s
+        NameEntry(each.label, optional_instant(each.until_s), each.keeps_own_rules)
+        for each in current_entries(texts, now_s)
     ]
 
 
-def _instant(at_s: float | None) -> str | None:
+def optional_instant(at_s: float | None) -> str | None:
+    """Return the Unix time *at_s* as in RFC 3339; None for None or infinity."""
     return None if at_s is None or at_s == inf else compose_instant(at_s)

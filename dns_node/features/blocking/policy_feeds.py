@@ -43,7 +43,7 @@ class PolicyFeeds:
     def feed(self) -> None:
         """Send the currently configured policy zones to the process."""
         settings = self._api.settings
-        zones = feed_zones(settings.recursion, settings.limits.mass_delete_percent, settings.views)
+        zones = feed_zones(settings.recursion, settings.limits.mass_delete_percent, settings.groups)
         lists = [zone for zone in zones if "url" in zone]
         for zone in lists:
             zone["mirror"] = mirror_of(zone["url"])

@@ -28,7 +28,7 @@ POLL_S: Final = 0.2
 WORKERS_TIMEOUT_S: Final = 1.0
 """Shorter than the time for which another member waits for the answer."""
 
-_SETTINGS: Final = ("recursion.policy", "views")
+_SETTINGS: Final = ("recursion.policy", "views", "device_rules")
 """Prefixes of the settings that can put a policy zone in force."""
 
 Serials = dict[str, int]
@@ -64,7 +64,7 @@ class PolicyWait:
         settings = self._api.settings
         return {
             parse_name(feed["name"])
-            for feed in feed_zones(settings.recursion, views=settings.views)
+            for feed in feed_zones(settings.recursion, groups=settings.groups)
             if feed.get("primaries") == [] and not feed.get("file")
         }
 

@@ -21,18 +21,26 @@ Mode = Literal["nxdomain", "nodata", "null", "refused", "address"]
 class ClientOptions(ChangeOptions, kw_only=True):
     """Options for a change, which is for all clients unless it names a *view* or a *device*.
 
-    A device stands for the view that lists it; if there is none, one is made. With both, the device
-    is put into that view, which is made if it is new.
+    A device gets rules of its own. But if a view lists the device, the change is for that whole
+    view, unless you set *alone* or the change concerns one of the device's own rules. With both
+    *view* and *device*, the device is put into that view, which is made if it is new.
     """
 
     view: Label | None = None
     device: Label | None = None
+    alone: bool = False
 
 
 class DeviceFilter(Struct, forbid_unknown_fields=True):
-    """With *device*, only the view that this device is in is shown."""
+    """With *device*, only its own rules and those of its view are shown."""
 
     device: Label | None = None
+
+
+class DeviceChoice(Struct, forbid_unknown_fields=True):
+    """The name, IP address, MAC address or id of a *device*."""
+
+    device: Label
 
 
 class MoreTime(Struct, forbid_unknown_fields=True):
@@ -42,17 +50,26 @@ class MoreTime(Struct, forbid_unknown_fields=True):
 
 
 class BlockingPause(Struct, forbid_unknown_fields=True):
-    """The length of a pause."""
+    """The length of a pause. With *keep_own_rules*, a pause for all clients leaves the rules of
+    views and devices in force, and a pause for a view those of its devices."""
 
     duration_s: Duration = PAUSE_S
+    keep_own_rules: bool = False
 
 
 class NameRule(Struct, forbid_unknown_fields=True):
     """The *names* to block or allow, each with all names below it: for *duration_s*, or
-    permanently if that is null."""
+    permanently if that is null. With *keep_own_rules*, the rules of higher layers stay in force.
+
+    To edit an entry, give its name in *replaces*. If the name has several entries, *replaces_until*
+    selects one by its end, which is a time or `never`.
+    """
 
     names: Names
     duration_s: Duration | None = None
+    keep_own_rules: bool = False
+    replaces: str | None = None
+    replaces_until: str | None = None
 
 
 class NewNames(NameRule):
@@ -60,10 +77,12 @@ class NewNames(NameRule):
 
 
 class NameRemoval(Struct, forbid_unknown_fields=True):
-    """The names to take off the *blocked* names, and off the *allowed* names."""
+    """The names to take off the *blocked* names, and off the *allowed* names. With *until*,
+    which is a time or `never`, only the entries with that end are removed."""
 
     blocked: Annotated[list[str], Meta(max_length=5000)] = []
     allowed: Annotated[list[str], Meta(max_length=5000)] = []
+    until: str | None = None
 
 
 class ListChange(Struct, forbid_unknown_fields=True):
@@ -111,6 +130,23 @@ class ScheduleChange(Struct, forbid_unknown_fields=True):
     time_zone: str | None = None
 
 
+class PeriodMove(Struct):
+    """New hours for the one period that matches *old*, and new *days* if any are given."""
+
+    old: SchedulePeriod
+    start: str
+    end: str
+    days: list[str]
+
+
+class AaaaFilter(Struct, forbid_unknown_fields=True):
+    """Whether the removal of AAAA records is *enabled*: for the domains in *names*, or else for
+    all. With null, a view or a device follows the layer below it."""
+
+    enabled: bool | None
+    names: Annotated[list[str], Meta(max_length=500)] = []
+
+
 class SafeSearch(Struct, forbid_unknown_fields=True):
     """Whether safe search is *enabled*. With null, a view follows the cluster. *youtube* says
     whether it includes YouTube's restricted mode; null leaves that as it is."""
@@ -127,7 +163,8 @@ class BlockingMode(Struct, forbid_unknown_fields=True):
 
 
 class ServiceChange(Struct, forbid_unknown_fields=True):
-    """The ids of the services to *add* to the blocked ones, and to *remove* from them."""
+    """The ids of the services to *add* to the blocked ones, and to *remove* from them. Removing
+    an inherited service exempts the view or the device from it."""
 
     add: Services = []
     remove: Services = []

@@ -8,8 +8,9 @@ from typing import Final
 from msgspec import Struct
 
 from dns_node.diagnostics.messages import warning_line
-from dns_node.features.blocking import arguments, controls, edits, requests
+from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.draft import change_blocking, current_settings
+from dns_node.features.blocking.edits import services as edits
 from dns_node.features.blocking.overview import BlockingOverview
 from dns_node.features.blocking.verbs import change, groups_for
 from dns_node.resolver.feeds.policy_settings import service_feeds, services_source
@@ -56,7 +57,7 @@ async def show_services(call: Call) -> KnownServices:
     stored = stored_services(directory, apex)
     return KnownServices(
         url,
-        bool(service_feeds(settings.recursion, settings.views)),
+        bool(service_feeds(settings.recursion, settings.groups)),
         *read_state(directory, apex)[1:],
         [KnownService(key, stored[key].name or key) for key in sorted(stored)],
     )
@@ -129,14 +130,15 @@ def block_services(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
-    return change("SERVICE", change_services, view, device, requests.ServiceChange([*id_]))
+    return change("SERVICE", change_services, view, device, alone, requests.ServiceChange([*id_]))
 
 
 @form(
     SERVICE,
     "remove ID...",
-    "stop blocking services",
+    "stop blocking services, or exempt a view or a device",
     example="SERVICE remove tiktok device=Tablet",
     also=("unblock|delete|del|rm ID...",),
     writes=NAMES,
@@ -146,8 +148,11 @@ def unblock_services(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
-    return change("SERVICE", change_services, view, device, requests.ServiceChange(remove=[*id_]))
+    return change(
+        "SERVICE", change_services, view, device, alone, requests.ServiceChange(remove=[*id_])
+    )
 
 
 @form(SERVICE, "catalog", "list the services that can be blocked", example="SERVICE catalog")
@@ -172,6 +177,7 @@ def _render_blocked(
     rows = []
     for label, group in groups_for(found, view):
         rows += [(each, label, "always") for each in group.blocked_services]
+        rows += [(each, label, "exempt") for each in group.exempt_services]
         for period in (each.period for each in group.schedule):
             when = f"{period.start}-{period.end} {','.join(period.days)}"
             rows += [(each, label, when) for each in period.blocked_services]

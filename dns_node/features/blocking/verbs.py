@@ -5,6 +5,7 @@ from functools import partial
 from itertools import chain
 from typing import Final, Literal
 
+from dns_node.config.block_lists import KEEP_OWN_RULES
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.catalog import list_label
@@ -16,13 +17,17 @@ from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 
 NAMES_SHOWN: Final = 20
+LAYER_OPTIONS: Final = (
+    "If a view lists the device, the change is for that whole view, unless you add the word alone. "
+    "With keep-own-rules, the rules of single views and devices stay in force."
+)
 _SWITCHES: Final = {"on": True, "off": False, "default": None}
 
 BLOCKING: Final = Verb(
     "BLOCKING",
     "pause blocking, or set schedules and safe search",
-    "A change is for all clients, unless it names a view or a device. A device that no view lists "
-    "gets a view of its own. In a schedule, such as a bedtime, HOURS are like "
+    "A change is for all clients, unless it names a view or a device. "
+    f"{LAYER_OPTIONS}\n\nIn a schedule, such as a bedtime, HOURS are like "
     "21:00-07:00, and DAYS like sun-thu or sat,sun. A period takes lists, name= and service=, "
     "or all, which blocks every name.\n\n"
     "BLOCK and ALLOW are for single names, LIST for lists, and SERVICE for whole services.",
@@ -36,28 +41,34 @@ def change(
     action: Callable[..., Awaitable[object]],
     view: str | None,
     device: str | None,
+    alone: bool,
     body: object = None,
 ) -> Invocation:
     """Return the invocation of *action* for *view* or *device*, or else for all clients."""
     return Invocation(
-        action, query=requests.ClientOptions(view=view, device=device), body=body, subject=subject
+        action,
+        query=requests.ClientOptions(view=view, device=device, alone=alone),
+        body=body,
+        subject=subject,
     )
 
 
 def groups_for(found: BlockingOverview, view: str | None) -> Iterator[tuple[str, BlockingGroup]]:
-    """Yield the labelled groups of all clients and of *view*, or of every view if that is None.
+    """Yield the labelled groups of all clients and of *view*, or else of all views and devices.
     Raises InputError for an unknown view."""
     if view and not any(group.view == view for group in found.views):
         near = did_you_mean(view, (group.view or "" for group in found.views))
         raise bad_line(f"There is no view {view}.", near or "VIEW list shows them.")
     yield "all clients", found.everybody
     yield from ((f"view {each.view}", each) for each in found.views if view in (None, each.view))
+    if view is None:
+        yield from ((f"device {each.device}", each) for each in found.devices)
 
 
 @form(
     BLOCKING,
     "",
-    "show all that is set, for all clients and for each view",
+    "show all that is set, for all clients, views and devices",
     example="BLOCKING",
     also=("show|list|status", "schedule [list]"),
 )
@@ -82,9 +93,16 @@ def pause(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
+    keep_own_rules: bool = False,
 ) -> Invocation:
     return change(
-        "BLOCKING pause", controls.pause_blocking, view, device, requests.BlockingPause(time)
+        "BLOCKING pause",
+        controls.pause_blocking,
+        view,
+        device,
+        alone,
+        requests.BlockingPause(time, keep_own_rules),
     )
 
 
@@ -101,9 +119,10 @@ def give_more_time(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
     wanted = requests.MoreTime(time)
-    return change("BLOCKING more-time", controls.give_more_time, view, device, wanted)
+    return change("BLOCKING more-time", controls.give_more_time, view, device, alone, wanted)
 
 
 @form(
@@ -121,8 +140,10 @@ def set_mode(answer: requests.Mode, address: Sequence[arguments.Address] = ()) -
 @form(
     BLOCKING, "resume", "end the pause or the extra time", example="BLOCKING resume", writes=NAMES
 )
-def resume(*, view: View | None = None, device: arguments.Device | None = None) -> Invocation:
-    return change("BLOCKING resume", controls.resume_blocking, view, device)
+def resume(
+    *, view: View | None = None, device: arguments.Device | None = None, alone: bool = False
+) -> Invocation:
+    return change("BLOCKING resume", controls.resume_blocking, view, device, alone)
 
 
 @form(
@@ -138,9 +159,51 @@ def set_safe_search(
     youtube: Literal["on", "off"] | None = None,
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
     wanted = requests.SafeSearch(_SWITCHES[switch], _SWITCHES[youtube or "default"])
-    return change("BLOCKING safe-search", controls.set_safe_search, view, device, wanted)
+    return change("BLOCKING safe-search", controls.set_safe_search, view, device, alone, wanted)
+
+
+@form(
+    BLOCKING,
+    "filter-aaaa SWITCH [NAME...]",
+    "remove IPv6 addresses from answers, for all names or some domains",
+    example=("BLOCKING filter-aaaa on", "BLOCKING filter-aaaa on video.example device=Tablet"),
+    writes=NAMES,
+)
+def set_aaaa_filter(
+    switch: Literal["on", "off", "default"],
+    name: Sequence[arguments.Names] = (),
+    *,
+    view: View | None = None,
+    device: arguments.Device | None = None,
+    alone: bool = False,
+) -> Invocation:
+    wanted = requests.AaaaFilter(_SWITCHES[switch], list(chain(*name)))
+    return change("BLOCKING filter-aaaa", controls.set_aaaa_filter, view, device, alone, wanted)
+
+
+@form(
+    BLOCKING,
+    "schedule set HOURS [DAYS...] to NEW",
+    "change the hours of a period, or with on=, its days",
+    example="BLOCKING schedule set 21:00-07:00 to 20:30-07:00 view=kids",
+    writes=NAMES,
+)
+def move_period(
+    hours: arguments.Hours,
+    new: arguments.Hours,
+    days: Sequence[arguments.Days] = (),
+    *,
+    on: Sequence[arguments.Days] = (),
+    view: View | None = None,
+    device: arguments.Device | None = None,
+    alone: bool = False,
+) -> Invocation:
+    old = requests.SchedulePeriod(*hours, list(chain(*days)))
+    wanted = requests.PeriodMove(old, *new, list(dict.fromkeys(chain(*on))))
+    return change("BLOCKING schedule", controls.move_period, view, device, alone, wanted)
 
 
 @form(
@@ -169,26 +232,30 @@ def change_schedule(
     service: Sequence[arguments.ServiceId] = (),
     view: View | None = None,
     device: arguments.Device | None = None,
+    alone: bool = False,
 ) -> Invocation:
     lists = [each for each in list_ if each != arguments.ALL]
     each_day = list(dict.fromkeys(chain(*days)))
     names, is_all = list(chain(*name)), arguments.ALL in list_
     periods = [requests.SchedulePeriod(*hours, each_day, is_all, lists, names, list(service))]
     wanted = requests.ScheduleChange(periods if add else [], [] if add else periods)
-    return change("BLOCKING schedule", controls.change_schedule, view, device, wanted)
+    return change("BLOCKING schedule", controls.change_schedule, view, device, alone, wanted)
 
 
 def _render(view: str | None, found: BlockingOverview, call: Call) -> Iterator[str]:
     for label, group in groups_for(found, view):
         yield label
         lines = list(_group_lines(group, found.time_zone or "UTC"))
-        if group.view is None and found.blocking_mode != "nxdomain":
+        if group is found.everybody and found.blocking_mode != "nxdomain":
             lines.append(" ".join(["mode:", found.blocking_mode, *found.blocking_addresses]))
         yield from (f"  {line}" for line in lines or ["nothing is set"])
 
 
 def _group_lines(group: BlockingGroup, time_zone: str) -> Iterator[str]:
-    if group.paused_until:
+    is_common = group.view is None and group.device is None
+    if group.paused_until and group.pause_keeps_own_rules:
+        yield f"paused until {group.paused_until} ({KEEP_OWN_RULES})"
+    elif group.paused_until:
         yield f"paused until {group.paused_until}"
     if group.bedtime_lifted_until:
         yield f"no bedtime until {group.bedtime_lifted_until}"
@@ -198,23 +265,36 @@ def _group_lines(group: BlockingGroup, time_zone: str) -> Iterator[str]:
     yield from (f"allow list: {entry}" for entry in group.allow_lists)
     yield from (f"switched off: {list_label(entry)}" for entry in group.disabled_lists)
     yield from (f"blocked service: {each}" for each in group.blocked_services)
+    yield from (f"exempt from the service: {each}" for each in group.exempt_services)
+    if group.filter_aaaa or (not is_common and group.filter_aaaa is not None):
+        yield f"filter AAAA: {'on' if group.filter_aaaa else 'off'}"
+    yield from (f"filter AAAA: {each}" for each in group.filter_aaaa_names)
     yield from _name_lines("blocked", group.blocked_names)
     yield from _name_lines("allowed", group.allowed_names)
-    if group.safe_search or (group.view is not None and group.safe_search is not None):
+    if group.safe_search or (not is_common and group.safe_search is not None):
         yield f"safe search: {'on' if group.safe_search else 'off'}"
-    if group.safe_search_youtube is False or (group.view and group.safe_search_youtube):
+    if group.safe_search_youtube is False or (not is_common and group.safe_search_youtube):
         yield f"safe search includes YouTube: {'yes' if group.safe_search_youtube else 'no'}"
     for each in group.schedule:
-        period = each.period
-        services = (f"service={one}" for one in period.blocked_services)
-        lists = " ".join([*map(list_label, period.block_lists), *period.blocked_names, *services])
-        state = ", in effect now" * each.is_active
-        when = f"{period.start}-{period.end} {','.join(period.days)}"
-        yield f"schedule: {when} {lists or 'all'} ({time_zone}{state})"
+        state = ", in effect now" if each.is_active else ""
+        yield f"schedule: {period_text(each.period)} ({time_zone}{state})"
+
+
+def period_text(period: requests.SchedulePeriod) -> str:
+    """Return the hours and the days of *period*, and what it blocks."""
+    services = (f"service={one}" for one in period.blocked_services)
+    lists = " ".join([*map(list_label, period.block_lists), *period.blocked_names, *services])
+    return f"{period.start}-{period.end} {','.join(period.days)} {lists or 'all'}"
+
+
+def with_reach(text: str, entry: NameEntry) -> str:
+    """Return *text*, with a remark if *entry* leaves the rules of higher layers in force."""
+    return f"{text} ({KEEP_OWN_RULES})" if entry.keep_own_rules else text
 
 
 def _name_lines(kind: str, entries: list[NameEntry]) -> Iterator[str]:
     for entry in entries[-NAMES_SHOWN:]:
-        yield f"{kind}: {entry.name}" + (f" until {entry.until}" if entry.until else "")
+        line = f"{kind}: {entry.name}" + (f" until {entry.until}" if entry.until else "")
+        yield with_reach(line, entry)
     if len(entries) > NAMES_SHOWN:
         yield f"{kind}: {len(entries) - NAMES_SHOWN} earlier names; see BLOCK list and ALLOW list"

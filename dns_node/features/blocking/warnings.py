@@ -36,9 +36,9 @@ def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[Message]:
     earlier = shared | {each.key: each.before for each in row.settings}
     before = in_force(settings, {name: text for name, text in earlier.items() if text is not None})
     after = in_force(settings, shared)
-    known = set(all_block_lists(before.recursion, before.views))
+    known = set(all_block_lists(before.recursion, before.groups))
     external = {parse_name(zone.name) for zone in after.recursion.policy.zones}
-    for entry in all_block_lists(after.recursion, after.views):
+    for entry in all_block_lists(after.recursion, after.groups):
         if entry in known or not is_zone(entry):
             continue
         if (apex := parse_name(entry)) not in external and snapshot.zone(apex) is None:
@@ -75,7 +75,7 @@ def check_view_rules(change: PendingChange) -> None:
         return
     snapshot = change.snapshot
     settings = in_force(change.settings, dict(snapshot.settings()))
-    entries = all_block_lists(settings.recursion, settings.views)
+    entries = all_block_lists(settings.recursion, settings.groups)
     lists = {parse_name(entry) for entry in entries if is_zone(entry)}
     for edit in edits:
         if (zone := edit.find_edited_zone(snapshot, set())) and zone[0] in lists:
@@ -88,5 +88,5 @@ def check_view_rules(change: PendingChange) -> None:
 
 
 def _allowed_names(settings: Settings) -> set[str]:
-    of_views = (view.allowed_names for view in settings.views)
-    return set(settings.recursion.policy.allowed_names).union(*of_views)
+    of_groups = (group.allowed_names for group in settings.groups)
+    return set(settings.recursion.policy.allowed_names).union(*of_groups)

@@ -71,17 +71,6 @@ async def show_devices(call: Call) -> DeviceList:
     ])  # fmt: skip
 
 
-@action(right=Need("read"))
-async def show_device(call: Call) -> Device:
-    """Show one device."""
-    name = call.path["device"].strip()
-    devices = (await show_devices(call)).devices
-    for device in devices:
-        if device.name.lower() == name.lower():
-            return device
-    raise _missing(name, [each.name for each in devices])
-
-
 @action(right=Need("settings"))
 async def add_device(call: Call[object, DeviceChange]) -> Answer:
     """Name a device, unless the name is taken."""

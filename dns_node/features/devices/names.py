@@ -132,7 +132,7 @@ def _policy_zones(settings: Settings) -> set[str]:
     policy = settings.recursion.policy
     names = [
         *(zone.name for zone in policy.zones),
-        *all_block_lists(settings.recursion, settings.views),
+        *all_block_lists(settings.recursion, settings.groups),
     ]
     return {name.lower().removesuffix(".") for name in names}
 

@@ -48,14 +48,7 @@ DEVICE: Final = Verb(
 
 @form(DEVICE, "list", "list the devices", example="DEVICE list", also=("", "ls"))
 def list_devices() -> Invocation:
-    return Invocation(actions.show_devices, render=lambda found, call: _table(found.devices))
-
-
-@form(DEVICE, "show NAME", "show one device", example="DEVICE show Tablet")
-def show_device(name: DeviceName) -> Invocation:
-    return Invocation(
-        actions.show_device, {"device": name}, render=lambda found, call: _table([found])
-    )
+    return Invocation(actions.show_devices, render=lambda found, call: device_table(found.devices))
 
 
 @form(
@@ -119,7 +112,8 @@ def _known_by(addresses: Sequence[str], ids: Sequence[str]) -> actions.DeviceCha
     return actions.DeviceChange(None, list(filter(parse_address, addresses)), macs, list(ids))
 
 
-def _table(devices: Iterable[actions.Device]) -> Iterable[str]:
+def device_table(devices: Iterable[actions.Device]) -> Iterable[str]:
+    """Return the lines that list *devices*."""
     rows = [(each.name, each.view or "-", _items_text(each)) for each in devices]
     if not rows:
         return ["no devices; name one with DEVICE add NAME ADDRESS"]

@@ -67,13 +67,15 @@ class ZoneMove:
 
 @dataclass(frozen=True, slots=True)
 class ChangedNames:
-    """The *moves* of a change, and the names that are *gone* after it."""
+    """The *moves* of a change, and the names that are *gone* after it. It *has_devices* if it
+    changes that setting."""
 
     moves: Sequence[ZoneMove]
     gone: Mapping[NameKind, Renames]
+    has_devices: bool = False
 
     def __bool__(self) -> bool:
-        return bool(self.moves) or any(self.gone.values())
+        return bool(self.moves) or self.has_devices or any(self.gone.values())
 
 
 def find_changed_names(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> ChangedNames:
@@ -102,7 +104,7 @@ def find_changed_names(snapshot: StoreSnapshot, operations: Sequence[Operation])
         NameKind.VIEW: _gone_views(snapshot, settings[VIEWS]) if VIEWS in settings else {},
         NameKind.DEVICE: _gone_devices(snapshot, settings[DEVICES]) if DEVICES in settings else {},
     }
-    return ChangedNames(moves, gone)
+    return ChangedNames(moves, gone, DEVICES in settings)
 
 
 def find_moves_into_existing(snapshot: StoreSnapshot, edits: Edits) -> Iterator[ZoneMove]:

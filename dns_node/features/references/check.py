@@ -15,6 +15,7 @@ from dns_node.features.references.changed_names import (
     find_changed_names,
     find_moves_into_existing,
 )
+from dns_node.features.references.device_rules import follow_in_device_rules
 from dns_node.features.references.draft import ReferenceDraft
 from dns_node.features.references.in_settings import find_exposed_records, follow_in_settings
 from dns_node.features.references.list_rules import follow_in_lists
@@ -30,7 +31,7 @@ def follow_references(change: PendingChange) -> Edits:
     if not (changed := _find_unchecked(change)):
         return change.edits
     draft = ReferenceDraft(change)
-    for follow in (follow_in_rules, follow_in_settings, follow_in_lists):
+    for follow in (follow_in_rules, follow_in_device_rules, follow_in_settings, follow_in_lists):
         follow(draft, changed)
     return draft.edits()
 

@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.local_names import LOCAL_NAMES, with_renamed_views
 from dns_node.config.patterns import matches
 from dns_node.config.secondary_servers import SecondaryServer, parse_secondary
@@ -29,6 +30,7 @@ def _server(entry: str) -> SecondaryServer:
 _REFERENCES: Final[tuple[tuple[NameKind, str, Callable[[Any], Iterable[str]]], ...]] = (
     (NameKind.ZONE, VIEWS, lambda view: (*view.zones, *view.allow_lists)),
     (NameKind.ZONE, VIEWS, lambda view: sum(view.block_lists_by_key.values(), ())),
+    (NameKind.ZONE, DEVICE_RULES, lambda rules: sum(rules.block_lists_by_key.values(), ())),
     (NameKind.ZONE, "recursion.policy.block_lists", lambda entry: [entry]),
     (NameKind.ZONE, "recursion.policy.allow_lists", lambda entry: [entry]),
     (NameKind.ZONE, _NOTIFY, lambda entry: [_server(entry).zones]),
@@ -38,6 +40,7 @@ _REFERENCES: Final[tuple[tuple[NameKind, str, Callable[[Any], Iterable[str]]], .
     (NameKind.ACCOUNT, "transfers.secondaries", lambda zone: [zone.key or ""]),
     (NameKind.ACCOUNT, "directadmin.servers", lambda server: [server.account]),
     (NameKind.DEVICE, VIEWS, lambda view: view.devices),
+    (NameKind.DEVICE, DEVICE_RULES, lambda rules: [rules.device]),
     (NameKind.DEVICE, _IGNORED, lambda entry: [entry]),
 )
 """Each row has a kind of name, a setting that is a list, and the names in one of its items."""

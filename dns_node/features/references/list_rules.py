@@ -43,7 +43,7 @@ def follow_in_lists(draft: ReferenceDraft, changed: ChangedNames) -> None:
         for owner, ttl_s, line in _search_filters(draft, apex, header):
             if owner not in undone:
                 _follow_rule(draft, changed, (apex, header), (owner, ttl_s, line))
-    lists = all_block_lists(change.settings.recursion, change.settings.views)
+    lists = all_block_lists(change.settings.recursion, change.settings.groups)
     if any(new_names) and not all(map(is_zone, lists)):
         draft.tell(READ_SETTINGS, "lists from files and URLs were not searched for the old name")
 

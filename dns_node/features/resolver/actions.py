@@ -159,7 +159,8 @@ class PolicyZone(Struct):
     *url* is the list that it was built from, if any; *is_allow_list* tells its kind.
     *left_out* counts skipped rules, and
     *example* shows one of them with the reason. The zone applies to clients of the listed *views*
-    and, if *is_default*, to clients in no view. *loaded* is when this node last loaded it (Unix
+    and, if *is_default*, to clients in no view. *devices* counts those whose own rules use it.
+    *loaded* is when this node last loaded it (Unix
     time); *problem* explains why updates are failing, and *problem_summary* does so without the URL
     and the keys of settings.
     """
@@ -173,6 +174,7 @@ class PolicyZone(Struct):
     example: str | None = None
     views: list[str] = []
     is_default: bool = True
+    devices: int = 0
     loaded: float | None = None
     problem: str | None = None
     problem_summary: str | None = None
@@ -276,6 +278,7 @@ class PolicyReport(Result):
                 row.get("example") or None,
                 row.get("views", []),
                 row.get("is_default", True),
+                row.get("devices", 0),
                 *read_state(self.directory, parse_name(row["name"])),
                 row["name"] in self.allow_lists,
                 row.get("entries", sum(row["rules"].values())),
@@ -406,9 +409,9 @@ async def show_policy(call: Call) -> PolicyReport:
     """List the policy zones with their rule counts and hit counts."""
     replies = await _ask(call, ListPolicyZones())
     settings = call.api.settings
-    lists = {list_name(url): url for url in all_block_lists(settings.recursion, settings.views)}
+    lists = {list_name(url): url for url in all_block_lists(settings.recursion, settings.groups)}
     directory = policy_directory(Path(call.api.launch.node.data_dir))
-    allowing = allow_lists(settings.recursion, settings.views)
+    allowing = allow_lists(settings.recursion, settings.groups)
     return PolicyReport(list(_merge_policy_zones(replies)), lists | allowing, directory, allowing)
 
 

@@ -6,6 +6,7 @@ from typing import Annotated, Any, Final
 
 from msgspec import Meta, Struct
 
+from dns_node.config.block_lists import is_same_list
 from dns_node.config.launch import Launch
 from dns_node.config.list_passwords import hide_password
 from dns_node.config.network_ranges import CONNECTED
@@ -14,7 +15,6 @@ from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking.catalog import list_entry, list_label
-from dns_node.features.blocking.edits import is_same_list
 from dns_node.features.setup.instructions import describe_override
 from dns_node.features.setup.networks import LINK_LOCAL, Lan, is_private
 from dns_node.service.actions.errors import ActionError

@@ -281,7 +281,7 @@ class QueryActions:
         ]
         names = await self._names.find(call, senders)
         may_see_all = call.read_filter().may_read_all and call.may(Need("resolver"))
-        urls = all_block_lists(settings.recursion, settings.views) if may_see_all else ()
+        urls = all_block_lists(settings.recursion, settings.groups) if may_see_all else ()
         lists = {list_name(url): url for url in urls}
         return [
             Query(

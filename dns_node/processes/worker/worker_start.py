@@ -57,6 +57,7 @@ def _needs_lan(settings: dict[str, Any]) -> bool:
     The parsers of the settings would take too long to import."""
     items = [item for view in settings.get("views", ()) for item in view.get("devices", ())]
     items += [mac for device in settings.get("devices", ()) for mac in device.get("macs", ())]
+    items += [rules["device"] for rules in settings.get("device_rules", ())]
     clients = *settings["access"].get("query", ()), *settings["access"]["recursion"]
     return "connected" in clients or any(item[2::3] == ":::::" for item in items)
 

@@ -1,14 +1,14 @@
 """The policy zones that are made from settings: allowed and blocked names, bedtimes, the canary
 domains, and safe search."""
 
-from collections.abc import Iterable, Iterator, Mapping
-from functools import lru_cache
+from collections.abc import Iterable
 from typing import Final
 
-from dns_node.config.block_lists import parse_allowed_name
-from dns_node.config.recursion_policy import PolicySection
+from dns_node.config.device_rules import DeviceRules
 from dns_node.config.schedules import Period
 from dns_node.config.views_section import ViewSection
+from dns_node.resolver.feeds.layers import Section
+from dns_node.resolver.feeds.name_entries import current_entries, deciding_entries, without_wildcard
 from dns_node.resolver.feeds.services import SERVICE_SUFFIX
 from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, keys_for
 from dns_node.resolver.policy.name_lists import exempt, make_soa
@@ -17,12 +17,13 @@ from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.safe_search import safe_search_aliases
 from dns_node.resolver.policy.table_writer import make_table
-from dns_node.wire.names import ROOT, ancestors, is_wildcard, name_text, parent, parse_name
+from dns_node.wire.names import ROOT, ancestors, is_wildcard, name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CNAME
 
 ALLOWED: Final = parse_name("allowed-names.")
 BLOCKED: Final = parse_name("blocked-names.")
+LIMITED: Final = parse_name("limited-exceptions.")
 SCHEDULED: Final = parse_name("scheduled-names.")
 BEDTIME: Final = parse_name("bedtime.")
 CANARY: Final = parse_name("canary-domains.")
@@ -38,7 +39,9 @@ two don't, Apple's devices tell the user that iCloud Private Relay is not availa
 
 _DESCRIPTIONS: Final = {
     BLOCKED: "an entry in blocked_names",
-    BEDTIME: "the bedtime in the view's schedule",
+    parse_name("device-blocked-names."): "one of the device's blocked names",
+    parse_name("device-scheduled-names."): "a name in the device's schedule",
+    BEDTIME: "the bedtime in the schedule",
     CANARY: "the setting canary_domains, which keeps browsers from bypassing the block lists",
     SAFE_SEARCH: "safe search",
 }
@@ -57,46 +60,42 @@ def describe_zone(name: str) -> str | None:
     return next((words for apex, words in _DESCRIPTIONS.items() if name_text(apex) == name), None)
 
 
-@lru_cache(maxsize=8)
-def parse_entries(entries: tuple[str, ...]) -> tuple[tuple[WireName, float], ...]:
-    """Return the name and the expiry of each entry of `allowed_names` or `blocked_names`."""
-    return tuple(map(parse_allowed_name, entries))
+def apex_for(section: Section, kind: WireName) -> WireName:
+    """Return the name of the generated zone of *kind* for *section*. All devices use the same
+    names, so that those with equal rules get equal replies, and can share them."""
+    if isinstance(section, ViewSection):
+        return parse_name(section.name)[:-1] + kind
+    if isinstance(section, DeviceRules):
+        return parse_name(f"device-{name_text(kind)}")
+    return kind
 
 
-def without_wildcard(name: WireName) -> WireName:
-    """Return *name* without a leading ``*`` label."""
-    return parent(name) if is_wildcard(name) else name
+def zones_of_names(section: Section, now_s: float) -> dict[WireName, PolicyZone]:
+    """Return the zones for the entries of *section* that have not ended at *now_s*, by their kind
+    and in the order of their precedence. The closest entry decides for a name."""
+    allowed = current_entries(section.allowed_names, now_s)
+    limited = [each.name for each in allowed if each.keeps_own_rules]
+    unlimited = [each.name for each in allowed if not each.keeps_own_rules]
+    zones = {}
+    if blocked := current_entries(section.blocked_names, now_s):
+        decided = deciding_entries(blocked, allowed)
+        exceptions = [each.name for each in allowed if not decided[each.name]]
+        rules = _blocking_rules([each.name for each in blocked], exceptions)
+        zones[BLOCKED] = _zone(apex_for(section, BLOCKED), rules)
+        # The next two zones say how far each of the repeated exceptions reaches.
+        zones[BLOCKED].keeps_higher_layers = bool(limited)
+    if unlimited:
+        zones[ALLOWED] = _zone(apex_for(section, ALLOWED), exempt(unlimited))
+    if limited:
+        zones[LIMITED] = _zone(apex_for(section, LIMITED), exempt(limited))
+        zones[LIMITED].keeps_higher_layers = True
+    return zones
 
 
-def zones_of_names(
-    section: PolicySection | ViewSection,
-    now_s: float,
-    is_paused: bool,
-    known: Mapping[WireName, PolicyZone],
-) -> Iterator[PolicyZone]:
-    """Yield the zones for the allowed and blocked names of *section* that have not expired at
-    *now_s*; those in *known* are not built again. The closest entry decides for a name. If a name
-    has both kinds, it is allowed."""
-    prefix = parse_name(section.name)[:-1] if isinstance(section, ViewSection) else b""
-    allowed = _current(section.allowed_names, now_s)
-    if not is_paused and (blocked := _current(section.blocked_names, now_s)):
-        apex = prefix + BLOCKED
-        yield known.get(apex) or _zone(apex, _blocking_rules(blocked, allowed))
-    if allowed:
-        apex = prefix + ALLOWED
-        yield known.get(apex) or _zone(apex, exempt(allowed))
-
-
-def zones_of_periods(
-    view: ViewSection, periods: Iterable[Period], now_s: float
-) -> Iterator[PolicyZone]:
-    """Yield the zone for the single names that the *periods* of *view* block, if there are any."""
-    if names := [name for each in periods for name in _current(each.blocked_names, now_s)]:
-        yield _zone(parse_name(view.name)[:-1] + SCHEDULED, _blocking_rules(names, []))
-
-
-def _current(entries: tuple[str, ...], now_s: float) -> list[WireName]:
-    return [name for name, until_s in parse_entries(entries) if until_s > now_s]
+def zone_of_periods(section: Section, periods: Iterable[Period], now_s: float) -> PolicyZone | None:
+    """Return the zone for the single names that the *periods* of *section* block, if any."""
+    names = [one.name for each in periods for one in current_entries(each.blocked_names, now_s)]
+    return _zone(apex_for(section, SCHEDULED), _blocking_rules(names, [])) if names else None
 
 
 def _blocking_rules(

@@ -11,6 +11,7 @@ import msgspec
 
 from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.feeds.generated_zones import CANARY
+from dns_node.resolver.feeds.policy_builder import devices_by_zone
 from dns_node.resolver.feeds.policy_tables import zone_row
 from dns_node.resolver.from_config import wire_name
 from dns_node.resolver.pipeline.existing_names import check_existence
@@ -190,6 +191,7 @@ def _list_lost_servers(resolving: Resolving, pipelines: Pipelines) -> dict[str, 
 
 def _list_policy_zones(resolving: Resolving, pipelines: Pipelines) -> dict[str, Any]:
     rows, counts = [], pipelines.first.policy_counts
+    devices = devices_by_zone(resolving.answering.settings.config.device_rules)
     for tag, uses in enumerate(pipelines.first.messages.take_uses()):
         counts.add(tag, uses)
     for zone in sorted(resolving.policy_zones.values(), key=lambda zone: zone.apex == CANARY):
@@ -204,6 +206,7 @@ def _list_policy_zones(resolving: Resolving, pipelines: Pipelines) -> dict[str, 
                 if zone in (*one.policy.zones, one.policy.safe_search)
             ]
             row |= {"views": list(filter(None, users)), "is_default": "" in users}
+            row["devices"] = devices[row["name"]]
     return {"zones": rows}
 
 

@@ -17,11 +17,11 @@ from dns_node.config.schedules import compose_instant
 from dns_node.config.views_section import all_block_lists
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.diagnostics.messages import Kind, Message
-from dns_node.dns.answer.respond import Recurse, Reply, respond
+from dns_node.dns.answer.respond import AnswerSettings, Recurse, Reply, respond
 from dns_node.dns.answer.sections import ANSWER
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.resolver.feeds.blocking_times import blocking_state
 from dns_node.resolver.feeds.generated_zones import SAFE_SEARCH, describe_zone
+from dns_node.resolver.feeds.layers import Layers, pause_keeps_own_rules
 from dns_node.resolver.feeds.policy_settings import allow_lists, list_name
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.pipeline.explain_views import (
@@ -113,10 +113,18 @@ def explain(
         return
     assert resolving.pipelines is not None, "the client may have names resolved"
     pipeline, question = resolving.pipelines.by_view[client.view_name], Question(ours.name, qtype)
+    pipeline = resolving.pipelines.devices.for_sender(asking.sender, pipeline)
     if local_lines := list(_local_lines(pipeline, question, settings.config, client.view_name)):
         lines += local_lines
         about["is_local"] = True
-    _Explanation(pipeline, question, asking, lines, used, request.is_fresh, on_done).begin()
+    lines += _time_lines(settings, asking)
+    checked = PolicyRequest(
+        question, client, is_in_own_zone=pipeline.zones.answers, is_alias=ours.name != qname
+    )
+    if pipeline.policy.may_filter_aaaa(checked):
+        domains = ", ".join(sorted(map(name_text, pipeline.policy.settings.without_aaaa))[:10])
+        lines.append(trace_line("AAAA records are removed at and below {domains}", domains))
+    _Explanation(pipeline, checked, asking, lines, used, request.is_fresh, on_done).begin()
 
 
 def _local_lines(
@@ -210,7 +218,7 @@ class _Explanation:
     def __init__(
         self,
         pipeline: Pipeline,
-        question: Question,
+        request: PolicyRequest,
         asking: SimulatedClient,
         lines: list[Message],
         used: set[tuple[bytes, int]],
@@ -218,9 +226,8 @@ class _Explanation:
         on_done: Callable[[str | None, _Failure | None], None],
     ):
         self._pipeline = pipeline
-        self._question = question
+        self._question = request.question
         self._asking = asking
-        request = PolicyRequest(question, asking.client, is_in_own_zone=pipeline.zones.answers)
         self._policy_check = pipeline.policy.check(request)
         self._lines, self._used = lines, used
         self._is_fresh = is_fresh
@@ -244,7 +251,6 @@ class _Explanation:
                     "recursion.policy.resolved_special_names"
                 ),
             )
-        self._lines += _time_lines(self._asking)
         self.follow(step)
 
     def follow(self, step: Resolve | Decision) -> None:
@@ -318,21 +324,22 @@ class _Explanation:
         return replace(lost, view=view.name)
 
 
-def _time_lines(asking: SimulatedClient) -> Iterator[Message]:
-    """Yield a line for the pause and for each scheduled period that is in effect for the client."""
-    policy = asking.settings.config.recursion.policy
-    view = asking.settings.views.section(asking.client.view_name)
-    state = blocking_state(policy, view, time.time())
-    if state.paused_until_s is not None:
-        yield trace_line(
-            "blocking is paused until {time:public}", compose_instant(state.paused_until_s)
-        )
-    for period in state.periods:
-        what = "all names" if period.block_all else "further lists"
-        times = f"from {period.start} to {period.end} ({policy.time_zone or 'UTC'})"
-        yield trace_line(
-            "the view's schedule blocks {what:public} now, {times:public}", what, times
-        )
+def _time_lines(settings: AnswerSettings, asking: SimulatedClient) -> Iterator[Message]:
+    """Yield a line for each pause and each scheduled period that is in effect for the client."""
+    policy, views = settings.config.recursion.policy, settings.views
+    number = views.find_rules(asking.sender)
+    device = None if number is None else views.device_rules[number]
+    layers = Layers(policy, views.section(asking.client.view_name), device, time.time())
+    for layer, end_s in layers.pauses.items():
+        text = "blocking is paused until {time:public}"
+        if layer < max(layers.sections) and pause_keeps_own_rules(layers.sections[layer]):
+            text += ", except for the client's own rules"
+        yield trace_line(text, compose_instant(end_s))
+    for rule in (each for each in layers.periods if each.is_active):
+        what = "all names" if rule.value.block_all else "further lists"
+        times = f"from {rule.value.start} to {rule.value.end} ({policy.time_zone or 'UTC'})"
+        text = "the {layer:word}'s schedule blocks {what:public} now, {times:public}"
+        yield trace_line(text, rule.layer.name.lower(), what, times)
 
 
 def _find_list(verdict: Decision, config: WorkerSettings) -> str | None:
@@ -345,13 +352,13 @@ def _find_list(verdict: Decision, config: WorkerSettings) -> str | None:
         name = next(map(name_text, soas), None)
     else:
         return None
-    lists = all_block_lists(config.recursion, config.views)
+    lists = all_block_lists(config.recursion, config.groups)
     return next((entry for entry in lists if list_name(entry) == name), name)
 
 
 def _allow_list_lines(verdict: Decision, config: WorkerSettings) -> Iterator[Message]:
     """Yield a line with the URL of the allow list whose rule decided, if there is one."""
-    for name, url in allow_lists(config.recursion, config.views).items():
+    for name, url in allow_lists(config.recursion, config.groups).items():
         if verdict.rule.endswith(f".{name}"):
             yield trace_line("allowed by {url}", url)
 
@@ -377,9 +384,9 @@ def describe_rule(rule: str, urls: Mapping[str, str]) -> str:
 
 
 def _list_urls(config: WorkerSettings) -> dict[str, str]:
-    entries = all_block_lists(config.recursion, config.views)
+    entries = all_block_lists(config.recursion, config.groups)
     blocking = {list_name(entry): entry for entry in entries if not is_zone(entry)}
-    return blocking | allow_lists(config.recursion, config.views)
+    return blocking | allow_lists(config.recursion, config.groups)
 
 
 def _verdict_lines(verdict: Decision, config: WorkerSettings) -> Iterator[Message]:

@@ -28,11 +28,12 @@ _LOCAL = "127.0.0.1"
 
 class SimulatedClient(msgspec.Struct, frozen=True):
     """The *client* that WHY simulates, the *reason* why it is in its view (or in none), and the
-    *settings* used to answer it."""
+    *settings* used to answer it. *sender* selects the rules of its device."""
 
     client: Client
     reason: str
     settings: AnswerSettings
+    sender: Sender = Sender("")
 
 
 def simulate_client_at(settings: AnswerSettings, address: str) -> SimulatedClient:
@@ -46,17 +47,18 @@ def simulate_client_at(settings: AnswerSettings, address: str) -> SimulatedClien
         name = views.name_of(address)
         reason = _reason(views, name, address)
     client = Client(address, 53, view_name=name, mac=mac, device=device.name if device else "")
-    return SimulatedClient(client, reason, settings)
+    return SimulatedClient(client, reason, settings, client.sender)
 
 
 def simulate_device(settings: AnswerSettings, reference: str) -> SimulatedClient | None:
     """Return a simulated client for the device with the name or the identifier *reference*; None if
-    neither the setting `devices` nor a view lists it."""
+    no setting lists it."""
     views = settings.views
     device = views.devices.named(reference)
     identifiers = device.identifiers if device else Sender.parse(reference)
     view_name = next(filter(None, map(views.by_identifier.get, identifiers)), "")
-    if device is None and not view_name:
+    sender = Sender.parse(next(filter(None, identifiers), ""))
+    if device is None and not view_name and views.find_rules(sender) is None:
         return None
     if address := next(filter(None, map(parse_address, identifiers)), ""):
         # Another device may have that address at the moment.
@@ -68,9 +70,11 @@ def simulate_device(settings: AnswerSettings, reference: str) -> SimulatedClient
     asking, name = simulate_client_in(settings, view_name), device.name if device else ""
     reason = f"it lists the device {name or reference}"
     if not view_name:
-        reason = f"no view lists the device {name}; its address may still put it into one"
+        reason = (
+            f"no view lists the device {name or reference}; its address may still put it into one"
+        )
     return SimulatedClient(
-        msgspec.structs.replace(asking.client, device=name), reason, asking.settings
+        msgspec.structs.replace(asking.client, device=name), reason, asking.settings, sender
     )
 
 

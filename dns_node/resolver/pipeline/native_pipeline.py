@@ -17,6 +17,7 @@ from zope.interface import implementer
 from dns_node.resolver.cache.message_cache import MessageKey
 from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.pipeline.native_policy import native_policy
+from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.shared_questions import count_event
 from dns_node.resolver.pipeline.view_pipelines import Pipelines
 from dns_node.resolver.question import Event, Replied
@@ -41,6 +42,7 @@ class NativePipeline:
         self._answering = answering
         self._pipelines = pipelines
         self._asks = asks
+        self._scopes: list[tuple[Any, Any]] = []
 
     def start(self, reactor: Any) -> None:
         """Register with *reactor*. The core resolves nothing before `configure`."""
@@ -57,6 +59,7 @@ class NativePipeline:
     def configure(self) -> None:
         """Give the core the current resolver and policy of each scope."""
         self._core.configure([])  # After an exception, no outdated rules may stay in force.
+        self._scopes = []
         scopes = []
         for _, pipeline in sorted({each.scope: each for each in self._pipelines}.items()):
             assert pipeline.resolver.core is not None, "resolvers are made for the core"
@@ -64,6 +67,16 @@ class NativePipeline:
             policy = native_policy(self._native, pipeline.policy, pipeline.policy_counts)
             scopes.append((pipeline.resolver.core, policy))
         self._core.configure(scopes)
+        self._scopes = scopes
+
+    def add_device(self, pipeline: Pipeline, view: Pipeline) -> None:
+        """Give the core the new *pipeline* of a device in *view*."""
+        if pipeline.scope != len(self._scopes):
+            return  # An earlier call has failed. The core falls back for the scopes that it lacks.
+        resolver, shared = self._scopes[view.scope]
+        policy = native_policy(self._native, pipeline.policy, pipeline.policy_counts, shared)
+        self._core.add_scope(resolver, policy)
+        self._scopes.append((resolver, policy))
 
     def refresh(self, key: MessageKey, questions_max: int) -> bool:
         """Prefetch the reply under *key*, unless the core is resolving *questions_max* questions;

@@ -1,8 +1,8 @@
-"""Passes the policy of a view to the native core, which reads the same rule tables as Python."""
+"""Passes the policy of a client to the native core, which reads the same rule tables as Python."""
 
 import ipaddress
 import logging
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from itertools import product
 from typing import Any, Final
@@ -27,26 +27,29 @@ _native_tables: Final[WeakKeyDictionary[Table, Any]] = WeakKeyDictionary()
 _log = logging.getLogger("dns_node.policy")
 
 
-def native_policy(native: Any, policy: Policy, counts: PolicyCounts) -> Any:
+def native_policy(native: Any, policy: Policy, counts: PolicyCounts, view: Any = None) -> Any:
     """Return an immutable snapshot of *policy* for the core in the module *native*, with the tags
-    of *counts*. Tables and their compiled patterns are shared with all other snapshots."""
+    of *counts*. Tables and their compiled patterns are shared with all other snapshots. For
+    a device, *view* is the snapshot of its view, whose local and special names it shares."""
     safe_search = () if policy.safe_search is None else (policy.safe_search,)
     networks = list(map(_network, policy.settings.private_networks))
     settings = {
-        "zones": _loaded_zones(policy.zones),
-        "safe_search": _loaded_zones(safe_search),
+        "zones": _loaded_zones(policy.zones, policy.layers),
+        "safe_search": _loaded_zones(safe_search, {}),
         "without_safe_search": policy.settings.without_safe_search,
         "breaks_dnssec": policy.settings.rpz_breaks_dnssec,
-        "local": (policy.local_names.names, policy.local_names.domains),
-        "special": _special_zones(policy),
+        "without_aaaa": policy.settings.without_aaaa,
         "dns64": list(map(_dns64_prefix, policy.settings.dns64_prefixes)),
         "rebinding": policy.rebinding and (networks, policy.rebinding.allowed),
         "expiry_s": policy.expiry and policy.expiry.at_s,
         "tags": {tuple(sorted(each)): counts.tag(each) for each in _common_matches(policy)},
     }
+    if view is None:
+        settings["local"] = policy.local_names.names, policy.local_names.domains
+        settings["special"] = _special_zones(policy)
     zones = (*policy.zones, *safe_search)
     tables = [_native_table(native, zone.table) for zone in zones if zone.table is not None]
-    return native.Policy(msgspec.msgpack.encode(settings), tables)
+    return native.Policy(msgspec.msgpack.encode(settings), tables, view)
 
 
 def _native_table(native: Any, table: Table) -> Any:
@@ -64,9 +67,18 @@ def _native_table(native: Any, table: Table) -> Any:
     return _native_tables[table]
 
 
-def _loaded_zones(zones: tuple[PolicyZone, ...]) -> list[object]:
+def _loaded_zones(zones: tuple[PolicyZone, ...], layers: Mapping[PolicyZone, int]) -> list[object]:
     return [
-        (zone.apex, zone.override, zone.is_applied, zone.ttl_max_s, zone.blocked_answer)
+        (
+            zone.apex,
+            zone.override,
+            zone.is_applied,
+            zone.ttl_max_s,
+            zone.blocked_answer,
+            zone.is_question_only,
+            zone.keeps_higher_layers,
+            layers.get(zone, 0),
+        )
         for zone in zones
         if zone.table is not None
     ]

@@ -257,6 +257,7 @@ class Pipeline:
             is_cd,
             is_exempt,
             is_in_own_zone=self.zones.answers,
+            is_alias=recurse.name != query.qname,
         )
         pending.policy_check, pending.matches = self.policy.check(request), request.matches
         step = pending.policy_check.begin()

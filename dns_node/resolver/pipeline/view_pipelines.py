@@ -1,4 +1,5 @@
-"""The pipelines of a worker: one for each view, and one for the clients in no view.
+"""The pipelines of a worker: one for each view, one for the clients in no view, and those of
+devices with rules of their own.
 
 Views share a resolver and its caches if they use the same servers and see the same data in our own
 zones. If they also have the same policy, they share cached replies: they have the same *scope*.
@@ -10,6 +11,7 @@ from msgspec.structs import replace
 
 from dns_node.dns.answer.respond import AnswerSettings, Recurse
 from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.pipeline.device_pipelines import DevicePipelines
 from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.view_settings import CachePartition
 from dns_node.resolver.settings import ResolverSettings
@@ -25,12 +27,13 @@ class Pipelines:
     """A worker's pipelines by view name; implements `transports.answering.Recursion`. *first* is
     the pipeline for clients in no view, whose name is ''."""
 
-    def __init__(self, first: Pipeline):
+    def __init__(self, first: Pipeline, devices: DevicePipelines):
+        self.devices = devices
         self.first = first
         self.by_view = {"": first}
 
     def __iter__(self) -> Iterator[Pipeline]:
-        return iter(self.by_view.values())
+        return iter((*self.by_view.values(), *self.devices))
 
     @property
     def resolvers(self) -> list[Resolver]:
@@ -43,12 +46,14 @@ class Pipelines:
         return {pipeline.resolver: pipeline.zones.partition for pipeline in self}
 
     def take(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
-        """Pass the question to the pipeline of the client's view; see `Recursion.take`."""
+        """Pass the question to the client's pipeline; see `Recursion.take`."""
         pipeline = self.by_view.get(recurse.client.view_name)
         if pipeline is None:  # The view has just been removed: the client will ask again.
             send(None)
         else:
-            pipeline.take(recurse, octets, local, send)
+            self.devices.for_sender(recurse.client.sender, pipeline).take(
+                recurse, octets, local, send
+            )
 
     def of_scope(self, scope: int) -> Pipeline | None:
         """Return a pipeline that uses the message cache partition *scope*, or None."""
@@ -103,6 +108,9 @@ class Pipelines:
             pipeline = self.by_view[name] = before.get(name) or self.first.for_view(name)
             is_changed |= pipeline.resolver is not known[basis]
             pipeline.use_resolver(known[basis], basis[1])
+        for pipeline in self.devices:  # Their pending questions must notice a new partition too.
+            if view := self.by_view.get(pipeline.zones.view_name):
+                pipeline.use_resolver(view.resolver, view.zones.partition)
         return is_changed
 
     def number_scopes(self, rules: Mapping[str, object]) -> None:
@@ -112,3 +120,4 @@ class Pipelines:
         scopes: dict[object, int] = {}
         for name, pipeline in self.by_view.items():
             pipeline.scope = scopes.setdefault((pipeline.resolver, rules.get(name)), len(scopes))
+        self.devices.first_scope = len(scopes)

@@ -1,7 +1,7 @@
 """The resolver settings of each view, and which views may share a cache."""
 
 from collections.abc import Collection
-from dataclasses import replace
+from dataclasses import fields, replace
 from typing import Final
 
 import msgspec
@@ -31,6 +31,11 @@ class CachePartition(msgspec.Struct, frozen=True):
 
 
 DEFAULT_PARTITION: Final = CachePartition()
+_OTHER_KEYS: Final = (
+    "name", "networks", "countries", "continents", "keys", "devices", "zones", "recursion",
+    "routes", "upstreams",
+)  # fmt: skip
+"""The keys of a view that are not blocking rules."""
 
 
 def partition_of(views: Views, view_name: str, with_records: Collection[str]) -> CachePartition:
@@ -44,33 +49,15 @@ def partition_of(views: Views, view_name: str, with_records: Collection[str]) ->
 def own_rules(view: ViewSection | None) -> object:
     """Return the settings of *view* that affect its policy beyond `section_for`. Views with equal
     values and equal sections give the same replies."""
-    if view is None:
-        return None
+    view = view or ViewSection("")
     # A reply names the zone that blocked it, and zones of blocked names are named after their view.
     has_names = view.blocked_names or any(period.blocked_names for period in view.schedule)
-    blocked = has_names and (view.name, view.blocked_names)
-    times = (view.schedule, view.paused_until, view.bedtime_lifted_until)
-    rules = (view.allowed_names, blocked, *times)
-    return rules if any(rules) else None
+    keys = (each.name for each in fields(view) if each.name not in _OTHER_KEYS)
+    return view.name if has_names else "", *(getattr(view, key) for key in keys)
 
 
 def section_for(section: RecursionSection, view: ViewSection) -> RecursionSection:
-    """Return *section* with the lists, safe search, routes and upstreams of *view* in place of its
-    own."""
-    policy = section.policy
-    lists = policy.block_lists if view.block_lists is None else view.block_lists
-    safe_search = policy.safe_search if view.safe_search is None else view.safe_search
-    youtube = view.safe_search_youtube
-    policy = replace(
-        policy,
-        block_lists=lists + view.extra_block_lists,
-        allow_lists=policy.allow_lists + view.allow_lists,
-        disabled_lists=policy.disabled_lists + view.disabled_lists,
-        blocked_services=policy.blocked_services + view.blocked_services,
-        safe_search=safe_search,
-        safe_search_youtube=policy.safe_search_youtube if youtube is None else youtube,
-    )
-    section = replace(section, policy=policy)
+    """Return *section* with the routes and upstreams of *view* in place of its own."""
     if view.routes is not None:
         section = replace(section, routes=view.routes)
     if view.upstreams is not None:

@@ -9,6 +9,7 @@ from math import inf
 from pathlib import Path
 from typing import Any, Final
 
+from dns_node.config.device_rules import DeviceRules
 from dns_node.config.local_names import entries_for
 from dns_node.config.recursion import QuestionLimitsSection as LimitsSection
 from dns_node.config.recursion import RecursionSection as Section
@@ -20,7 +21,7 @@ from dns_node.native_module import loaded_module
 from dns_node.resolver.cache.cached_replies import Messages, PythonMessages
 from dns_node.resolver.cache.message_cache import PREFETCH, Prefetch
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache
-from dns_node.resolver.feeds.policy_settings import make_policy
+from dns_node.resolver.feeds.policy_builder import ZonePool, make_policy
 from dns_node.resolver.feeds.policy_tables import PolicyTables, policy_directory
 from dns_node.resolver.from_config import bootstrap_settings, resolver_settings
 from dns_node.resolver.iterator.anchor_refresh import refresh_trust_anchors
@@ -34,6 +35,7 @@ from dns_node.resolver.iterator.root_probe import (
 from dns_node.resolver.pipeline.admission import Admission
 from dns_node.resolver.pipeline.bootstrap import Bootstrap
 from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
+from dns_node.resolver.pipeline.device_pipelines import DevicePipelines
 from dns_node.resolver.pipeline.housekeeping import Housekeeper
 from dns_node.resolver.pipeline.local_zones import ZoneWatch
 from dns_node.resolver.pipeline.native_pipeline import NativePipeline
@@ -110,8 +112,8 @@ class Resolving:
         self._count_waiting = count_waiting
         self._rules: dict[str, object] = {}
         """The rules from which the policy of each view was built."""
-        self.policy_zones: dict[WireName, PolicyZone] = {}
-        """The policy zones of all views, each once."""
+        self._device_rules: tuple[DeviceRules, ...] = ()
+        self._pool = ZonePool(Section())
         self._watch = ZoneWatch(answering)
         self._with_records: set[str] = set()
         self._tables: PolicyTables | None = None
@@ -146,6 +148,11 @@ class Resolving:
         """The pipeline for clients in no view; None until the resolver is first needed."""
         return None if self.pipelines is None else self.pipelines.first
 
+    @property
+    def policy_zones(self) -> dict[WireName, PolicyZone]:
+        """The policy zones of all clients, each once."""
+        return self._pool.zones
+
     def apply(self, clients: Networks, section: Section) -> None:
         """Apply new settings: the *clients* that may use recursion, and the `recursion` *section*
         with the overrides of the worker's current views."""
@@ -155,10 +162,10 @@ class Resolving:
         views = self.answering.settings.views.sections
         sections = {"": section} | {view.name: section_for(section, view) for view in views}
         settings = {name: resolver_settings(each) for name, each in sections.items()}
-        own = {view.name: own_rules(view) for view in views}
+        own = {"": own_rules(None)} | {view.name: own_rules(view) for view in views}
         local_names = self.answering.settings.config.local_names
         rules: dict[str, object] = {
-            name: (each.policy, each.routes, own.get(name), entries_for(local_names, name))
+            name: (each.policy, each.routes, own[name], entries_for(local_names, name))
             for name, each in sections.items()
         }
         try:
@@ -167,9 +174,12 @@ class Resolving:
                 self._bootstrap.configure(bootstrap_settings(section))
             if self._time_servers is not None:
                 self._time_servers.configure(section.time_servers)
-            if self.pipelines is not None and rules != self._rules:
+            device_rules = self.answering.settings.config.device_rules
+            is_same = rules == self._rules and device_rules == self._device_rules
+            if self.pipelines is not None and not is_same:
                 self._use_policy(self.pipelines, section)
                 self._rules = rules
+                self._device_rules = device_rules
         finally:  # Even after a failure, no view may get the replies of another.
             self._assign_scopes()
         if self.sharing is not None:
@@ -211,7 +221,7 @@ class Resolving:
             has_newer_cache = self.others.note_start()
             if self.is_persistent and not has_newer_cache:
                 self.load()
-        self.answering.recursion = (self.pipelines if views else self.pipeline) if is_on else None
+        self.answering.recursion = self.pipelines if is_on else None
 
     def _assign_resolvers(self, pipelines: Pipelines) -> None:
         """Give each view a resolver that matches its settings and its cache partition."""
@@ -232,6 +242,7 @@ class Resolving:
         pipelines, core = self.pipelines, self.answering.native
         if pipelines is None:
             return
+        pipelines.devices.clear()
         pipelines.number_scopes(self._rules)
         if core is not None:
             names = (*(view.name for view in self.answering.settings.views.sections), "")
@@ -366,7 +377,9 @@ class Resolving:
             self.check_zone_changes,
             self._time_servers,
         )
-        self.pipelines = Pipelines(first)
+        self.pipelines = Pipelines(
+            first, DevicePipelines(answering, self._equip, self._assign_scopes)
+        )
         if link is not None:
             self.sharing = Sharing(link, counters)
         self._housekeeper = Housekeeper(
@@ -408,25 +421,18 @@ class Resolving:
 
     def _use_policy(self, pipelines: Pipelines, section: Section) -> None:
         """Rebuild the policy of every pipeline from *section* and the views' overrides."""
-
-        def name_servers(pipeline: Pipeline, name: WireName) -> tuple[ZoneServers, ...]:
-            return find_name_servers(pipeline.resolver, name, self._clock.seconds())
-
-        began_s, views = time.time(), self.answering.settings.views
-        zones: dict[WireName, PolicyZone] = {}
+        began_s, config = time.time(), self.answering.settings.config
+        self._pool = ZonePool(section)
         policies = {}
         for name, pipeline in pipelines.by_view.items():
-            view = views.section(name)
-            own = section if view is None else section_for(section, view)
-            policy = policies[pipeline] = make_policy(
-                own, partial(name_servers, pipeline), time.time, view, zones
-            )
-            entries = entries_for(self.answering.settings.config.local_names, name)
+            policy = policies[pipeline] = self._make_policy(pipeline)
+            entries = entries_for(config.local_names, name)
             policy.local_names = build_local_names(entries, policy.settings.routes)
+        self._pool.reserve(config.groups)
         ends_s = (policy.expiry.at_s for policy in policies.values() if policy.expiry)
         self._policy_section = section
         self._policy_span_s = began_s - CLOCK_STEP_S, min(ends_s, default=inf)
-        self.policy_zones, self._tables = zones, None
+        zones, self._tables = self._pool.zones, None
         if zones and self._directory is not None:
             directory = policy_directory(self._directory)
             self._tables = PolicyTables(directory, tuple(zones.values()), self._on_rules_changed)
@@ -435,9 +441,26 @@ class Resolving:
         for pipeline, policy in policies.items():
             pipeline.policy = policy
 
+    def _make_policy(self, pipeline: Pipeline, device: DeviceRules | None = None) -> Policy:
+        def name_servers(name: WireName) -> tuple[ZoneServers, ...]:
+            return find_name_servers(pipeline.resolver, name, self._clock.seconds())
+
+        view = self.answering.settings.views.section(pipeline.zones.view_name)
+        section = self._section if view is None else section_for(self._section, view)
+        return make_policy(section, name_servers, time.time, view, self._pool, device)
+
+    def _equip(self, pipeline: Pipeline, view: Pipeline, device: DeviceRules) -> None:
+        """Give the new *pipeline* of a *device* in *view* its policy, and tell the native core."""
+        policy = pipeline.policy = self._make_policy(pipeline, device)
+        policy.local_names = view.policy.local_names
+        end_s = min(self._policy_span_s[1], policy.expiry.at_s if policy.expiry else inf)
+        self._policy_span_s = max(self._policy_span_s[0], time.time() - CLOCK_STEP_S), end_s
+        if self._native_pipeline is not None:
+            self._native_pipeline.add_device(pipeline, view)
+
     def _on_rules_changed(self) -> None:
         self._flush_messages()
-        self._configure_core()
+        self._assign_scopes()
 
     def _flush_messages(self) -> None:
         """Flush the message cache after a change of rules or zones; the RRset caches are kept."""
@@ -505,7 +528,7 @@ class Resolving:
         start_s, end_s = self._policy_span_s
         if self._policy_section is not None and not start_s <= time.time() < end_s:
             self._use_policy(self.pipelines, self._policy_section)
-            self._configure_core()
+            self._assign_scopes()
         resolvers = self.pipelines.resolvers
         for resolver in resolvers:
             self._check_outage(self.pipelines.first, resolver, now_s)
@@ -513,7 +536,7 @@ class Resolving:
             self._tables.check()
         if self.sharing is not None:
             self.sharing.look(now_s, resolvers)
-        for pipeline in self.pipelines:
+        for pipeline in self.pipelines.by_view.values():
             pipeline.is_asked |= pipeline.resolver.sync_core(now_s)
             local = partial(pipeline.zones.look_up, asker=ANYBODY)
             for resolution in pipeline.resolver.look_up_more_servers(now_s, local):

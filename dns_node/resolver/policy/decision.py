@@ -19,7 +19,8 @@ class PolicyRequest(msgspec.Struct, frozen=True, gc=False):
     """The input of a policy check: a question, the client, and the query's DO and CD flags.
     *client* is None when a cached answer is being refreshed. Policy zones are skipped if
     *is_exempt* is set. The check adds to *matches* the rules that it follows or watches.
-    *is_in_own_zone* tests the target of a local alias, because zones come before local names."""
+    *is_in_own_zone* tests the target of a local alias, because zones come before local names.
+    *is_alias* says that the client has asked for an alias of the name, in our own zones."""
 
     question: Question
     client: Client | None = None
@@ -28,6 +29,7 @@ class PolicyRequest(msgspec.Struct, frozen=True, gc=False):
     is_exempt: bool = False
     matches: list[Match] = []
     is_in_own_zone: Callable[[Question], bool] | None = None
+    is_alias: bool = False
 
 
 class Resolve(msgspec.Struct, frozen=True, gc=False):

@@ -5,11 +5,13 @@ requests, and passes each outcome back until the check returns a decision. Rules
 answers never turn a validation failure into an answer.
 """
 
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Mapping
+from functools import lru_cache
 from math import ceil
 
 import msgspec
 
+from dns_node.resolver.policy.aaaa_filter import filter_aaaa
 from dns_node.resolver.policy.any_type import answer_any
 from dns_node.resolver.policy.compact_denial import is_compact_nxdomain
 from dns_node.resolver.policy.decision import (
@@ -37,7 +39,8 @@ class PolicySettings(msgspec.Struct, frozen=True):
 
     *routes* are the suffixes with configured servers. External names must not resolve to
     *private_networks* (empty: no rebinding protection), except for *private_names*. DNS64 is off if
-    *dns64_prefixes* is empty. Safe search leaves the names in *without_safe_search* alone.
+    *dns64_prefixes* is empty. Safe search leaves the names in *without_safe_search* alone. Answers
+    for the domains in *without_aaaa* lose their AAAA records.
     """
 
     has_special_names: bool = True
@@ -48,6 +51,7 @@ class PolicySettings(msgspec.Struct, frozen=True):
     dns64_prefixes: tuple[str, ...] = ()
     rpz_breaks_dnssec: bool = True
     without_safe_search: tuple[WireName, ...] = ()
+    without_aaaa: frozenset[WireName] = frozenset()
 
 
 class Expiry(msgspec.Struct, frozen=True):
@@ -116,6 +120,9 @@ class PolicyCheck:
             return decision
 
 
+_shared_special_names = lru_cache(maxsize=16)(SpecialNames)
+
+
 class Policy:
     """The resolver policy of one worker.
 
@@ -131,19 +138,21 @@ class Policy:
         zones: tuple[PolicyZone, ...] = (),
         find_name_servers: FindNameServers = no_name_servers,
         *,
+        layers: Mapping[PolicyZone, int] | None = None,
         safe_search: PolicyZone | None = None,
         expiry: Expiry | None = None,
     ):
         has_dns64 = bool(settings.dns64_prefixes)
         self.settings = settings
         self.zones = zones
+        self.layers = layers or {}
         self.safe_search = safe_search
         self.expiry = expiry
         self.version = 0
         self.local_names = LocalNames()
         self.special: SpecialNames | None = None
         if settings.has_special_names:
-            self.special = SpecialNames(
+            self.special = _shared_special_names(
                 without=settings.without_special_names,
                 routes=settings.routes,
                 has_dns64=has_dns64,
@@ -157,14 +166,37 @@ class Policy:
             routes = tuple(suffix for suffix in settings.routes if suffix != ROOT)
             allowed = (*settings.private_names, *routes)
             self.rebinding = RebindingProtection(settings.private_networks, allowed)
-        self._rpz = Rpz(zones, find_name_servers, breaks_dnssec=settings.rpz_breaks_dnssec)
+        self._rpz = Rpz(
+            zones, find_name_servers, breaks_dnssec=settings.rpz_breaks_dnssec, layers=layers
+        )
         self._safe_search_rpz = Rpz(
             filter(None, [safe_search]), no_name_servers, breaks_dnssec=settings.rpz_breaks_dnssec
         )
 
     def check(self, request: PolicyRequest) -> PolicyCheck:
         """Return a new policy check for *request*, not yet started."""
+        if self.may_filter_aaaa(request):
+            return PolicyCheck(self._without_aaaa(request), self)
         return PolicyCheck(self._steps(request), self)
+
+    def may_filter_aaaa(self, request: PolicyRequest) -> bool:
+        """Return whether the answer to *request* is subject to the AAAA filter."""
+        return (
+            bool(self.settings.without_aaaa)
+            and request.question.qtype in (AAAA, ANY)
+            and not request.is_exempt
+            and (self._is_local(request) or self.find_special(request.question) is None)
+        )
+
+    def _without_aaaa(self, request: PolicyRequest) -> Steps:
+        decision = yield from self._steps(request)
+        if not isinstance(decision, Answered) or not decision.outcome.answer:
+            return decision
+        nodes = self.local_names.matches(decision.outcome.answer[-1].owner)
+        if self._is_local(request) and any(AAAA in node for _, node in nodes):
+            return decision
+        outcome = filter_aaaa(decision.outcome, self.settings.without_aaaa)
+        return msgspec.structs.replace(decision, outcome=outcome)
 
     def rules_changed(self) -> None:
         """Record that the rules have changed."""

@@ -9,13 +9,16 @@ precedence is decided in this order:
 4. an exact name before the closest wildcard, then the smallest name server name;
 5. the longest address prefix, then the smallest address.
 
+An exception in a zone that `keeps_higher_layers` does not end the search. It only cancels the later
+blocks of its own layer and the lower ones.
+
 A rule that matches the question itself applies without resolving it, unless an earlier policy zone
 has rules that depend on the answer, or the client set DO and signed data is configured to pass
 unchanged.
 """
 
 import struct
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Mapping
 from typing import Final
 
 import msgspec
@@ -72,11 +75,34 @@ class _Chain(msgspec.Struct, frozen=True, gc=False):
     addresses: tuple[bytes, ...]
 
 
+class _Selection:
+    """Takes the matching rules in the order of their precedence, until one decides."""
+
+    def __init__(self, layers: Mapping[PolicyZone, int]):
+        self._layers = layers
+        self._lifted = -1
+        """The highest layer whose blocks an exception has lifted."""
+        self.exception: Hit | None = None
+        """The first such exception. It applies if no later rule decides."""
+
+    def decides(self, hit: Hit) -> bool:
+        """Return whether *hit*, the next matching rule, is the one that applies."""
+        if not hit.zone.is_applied:
+            return False
+        layer = self._layers.get(hit.zone, 0)
+        if hit.action.kind is not ActionKind.PASSTHRU:
+            return layer > self._lifted
+        if hit.zone.keeps_higher_layers:
+            self._lifted = max(self._lifted, layer)
+            self.exception = self.exception or hit
+        return not hit.zone.keeps_higher_layers
+
+
 class Rpz:
     """The policy zones of one resolver, in order.
 
     *breaks_dnssec*: signed answers are rewritten even for clients that requested signatures, which
-    may then consider them bogus.
+    may then consider them bogus. *layers* has the layer of each zone; the default is the lowest.
     """
 
     def __init__(
@@ -85,7 +111,9 @@ class Rpz:
         find_name_servers: FindNameServers,
         *,
         breaks_dnssec: bool = True,
+        layers: Mapping[PolicyZone, int] | None = None,
     ):
+        self._layers = layers or {}
         self.zones = tuple(zones)
         self._find_name_servers, self._breaks_dnssec = find_name_servers, breaks_dnssec
 
@@ -148,9 +176,10 @@ class Rpz:
         """Match rules against the question, before resolving it. Return the matching rule, if any,
         and whether it is final: no rule that depends on the answer can override it."""
         is_final = True
+        selection = _Selection(self._layers)
         for zone in self.zones:
             for hit in matches_of_question(zone, request, 0, request.question.qname):
-                if zone.is_applied:
+                if selection.decides(hit):
                     return hit, is_final
             if zone.is_applied and zone.may_need_answer():
                 is_final = False
@@ -162,6 +191,7 @@ class Rpz:
         """Return the rule that applies to the resolved alias *chain*, or None."""
         last = len(chain.names) - 1
         budget = [LOOKUPS_MAX]
+        selection = _Selection(self._layers)
         for position, name in enumerate(chain.names):
             servers: tuple[ZoneServers, ...] | None = None
             for zone in self.zones:
@@ -179,10 +209,11 @@ class Rpz:
                         servers = yield from _with_addresses(servers, budget)
                         hits += matches_of_servers(zone, servers, position)
                 for hit in hits:
-                    if zone.is_applied:
+                    if selection.decides(hit):
                         return hit
-                    _count(request, hit)
-        return None
+                    if not zone.is_applied:
+                        _count(request, hit)
+        return selection.exception
 
     def _servers_of(
         self, name: WireName, budget: list[int]
@@ -333,7 +364,7 @@ def _blocked(
     return _rewritten(hit, answer.rcode, prefix, denied=question.qname)
 
 
-def _negative_soa(name: WireName, ttl_s: int) -> OwnedRRset:
+def negative_soa(name: WireName, ttl_s: int) -> OwnedRRset:
     """Return the SOA that lets clients cache a negative answer about *name* (RFC 2308 section 5).
 
     Its owner is *name* itself. Caches discard an SOA that is not at or above the name, and one
@@ -365,7 +396,7 @@ def _rewritten(
     )
     authority = () if onward is None else onward.authority
     if denied is not None:
-        authority = (_negative_soa(denied, min(ttl_s, NEGATIVE_TTL_S)),)
+        authority = (negative_soa(denied, min(ttl_s, NEGATIVE_TTL_S)),)
     return Outcome(
         rcode,
         answer,

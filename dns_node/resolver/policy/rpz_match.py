@@ -46,6 +46,10 @@ class PolicyZone:
         self.apex, self.table, self.override = apex, table, override
         self.is_applied, self.ttl_max_s = is_applied, ttl_max_s
         self.blocked_answer: BlockedAnswer | None = None
+        self.is_question_only = False
+        """Whether the rules for names ignore the targets of aliases."""
+        self.keeps_higher_layers = False
+        """Whether an exception leaves the zones of higher layers in force."""
 
     def may_need_answer(self) -> bool:
         """Return whether the zone has response IP, NSDNAME or NSIP rules, which can only be matched
@@ -80,6 +84,8 @@ def matches_of_question(
         address = address_octets(request.client.real_address)
         if by_client := find_address(table, Trigger.CLIENT_IP, (address,)):
             yield make_hit(zone, *by_client, position)
+    if zone.is_question_only and (position or request.is_alias):
+        return
     if by_name := _find_question(table, request, position, name):
         yield make_hit(zone, *by_name, position)
 

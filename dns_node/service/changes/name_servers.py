@@ -84,7 +84,7 @@ def is_local(apex: WireName, settings: Settings) -> bool:
     """Return whether the zone at *apex* is for local use only, so that its NS records don't
     matter."""
     policy = settings.recursion.policy
-    lists = all_block_lists(settings.recursion, settings.views)
+    lists = all_block_lists(settings.recursion, settings.groups)
     names = (*(zone.name for zone in policy.zones), *lists)
     is_policy = name_text(apex)[:-1] in (name.lower().removesuffix(".") for name in names)
     return is_policy or not _LOCAL.isdisjoint(ancestors(apex))

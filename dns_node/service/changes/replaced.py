@@ -27,7 +27,7 @@ LINES_MAX: Final = 20
 LINE_CHARACTERS_MAX: Final = 300
 COMPARED_NAMES_MAX: Final = 50_000
 """A zone with more names is not compared with the contents that it replaced."""
-_ENTRY_LISTS: Final = ("views", "devices", "local_names", "recursion.policy.")
+_ENTRY_LISTS: Final = ("views", "devices", "device_rules", "local_names", "recursion.policy.")
 """The settings whose new entries the console confirms, because it has had to interpret them."""
 
 

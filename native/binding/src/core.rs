@@ -210,6 +210,12 @@ impl Core {
     /// `configure`, a node with views hands up all that is to be resolved.
     fn configure_scopes(&mut self, scopes: Vec<u16>) {
         self.server.settings.scopes = scopes;
+        self.server.settings.config.device_rules.clear_scopes();
+    }
+
+    /// Give the item *number* of `device_rules` its *scope* in a view, until `configure_scopes`.
+    fn set_device_scope(&mut self, number: usize, view_number: usize, scope: u16) {
+        self.server.settings.config.device_rules.set_scope(number, view_number, scope);
     }
 
     /// Who may have what is in the message cache, which holds at most *cache_octets_max*, and what

@@ -5,6 +5,7 @@
 use serde::Deserialize;
 
 use crate::access::Networks;
+use crate::device_rules::DeviceRules;
 use crate::devices::Devices;
 use crate::views::Views;
 
@@ -32,6 +33,8 @@ pub struct WorkerSettings {
     pub views: Views,
     /// `devices`.
     pub devices: Devices,
+    /// `device_rules`.
+    pub device_rules: DeviceRules,
     /// `round_robin`.
     pub round_robin: bool,
     /// `geo_database`.
@@ -51,6 +54,7 @@ impl Default for WorkerSettings {
             identity: Identity::default(),
             views: Views::of(&[]),
             devices: Devices::of(&[]),
+            device_rules: DeviceRules::of(&[]),
             round_robin: false,
             geo_database: None,
         }
@@ -415,6 +419,10 @@ pub struct PolicySection {
     /// Until this time, block lists and `blocked_names` block nothing, in any view. Schedules, safe
     /// search and `zones` stay in force.
     pub paused_until: Option<String>,
+    /// Whether the pause leaves the rules of views and devices in force.
+    pub pause_keeps_own_rules: bool,
+    /// Whether AAAA records are removed from all resolved answers.
+    pub filter_aaaa: bool,
     /// Whether search engines and YouTube are made to hide adult content.
     pub safe_search: bool,
     /// Whether safe search includes YouTube's restricted mode.
@@ -422,7 +430,7 @@ pub struct PolicySection {
     /// Whether clients for which names are blocked are told not to bypass the resolver with
     /// Firefox's DNS over HTTPS or with iCloud Private Relay.
     pub canary_domains: bool,
-    /// The time zone of the schedules of views; null: UTC.
+    /// The time zone of all schedules; null: UTC.
     pub time_zone: Option<String>,
     /// Whether block lists and policy zones also hold for signed answers when the client asks for
     /// signatures (DO). With false, any client can reach blocked names in signed zones.
@@ -439,6 +447,8 @@ impl Default for PolicySection {
             services_url: None,
             blocking_mode: "nxdomain".to_owned(),
             paused_until: None,
+            pause_keeps_own_rules: false,
+            filter_aaaa: false,
             safe_search: false,
             safe_search_youtube: true,
             canary_domains: true,

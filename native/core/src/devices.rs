@@ -37,6 +37,23 @@ impl Devices {
         self.is_roaming.iter().map(|(&id, &is_roaming)| (id, is_roaming))
     }
 
+    /// Return the identifiers of the numbered *references* that *parse* accepts, sorted, each with
+    /// the lowest of its numbers.
+    pub fn index<'r, T: Copy + Ord>(
+        &self,
+        references: impl Iterator<Item = (&'r String, usize)>,
+        parse: fn(&str) -> Option<T>,
+    ) -> Vec<(T, usize)> {
+        let mut index = Vec::new();
+        for (reference, number) in references {
+            let identifiers = self.identifiers_of(reference);
+            index.extend(identifiers.iter().filter_map(|text| Some((parse(text)?, number))));
+        }
+        index.sort_unstable();
+        index.dedup_by_key(|each| each.0);
+        index
+    }
+
     /// Return the identifiers that *reference*, an item of `views[].devices`, stands for.
     pub fn identifiers_of(&self, reference: &str) -> Vec<String> {
         match self.numbers.get(&reference.to_lowercase()) {

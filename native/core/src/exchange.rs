@@ -80,6 +80,8 @@ pub struct Exchange<'x> {
     pub nsid: &'x [u8],
     /// The view of the client, which decides on private zones and resolving.
     pub view: &'x View,
+    /// The number of the client's item in `device_rules`.
+    pub device_rules: Option<usize>,
     /// The name of the view whose records are answered; Client Subnet may choose another one.
     pub records_of: &'x str,
     /// The Client Subnet option of a listed resolver.
@@ -121,6 +123,7 @@ impl<'x> Exchange<'x> {
         let named = settings.neighbours.identify(forwarded, client.address);
         let Identified { view, device_id, may_recurse } = settings.identify(client, named);
         scratch.view_number = if view.name.is_empty() { 0 } else { view.number as u8 + 1 };
+        let rules = &settings.config.device_rules;
         let mut exchange = Exchange {
             query,
             client,
@@ -129,6 +132,7 @@ impl<'x> Exchange<'x> {
             may_recurse,
             nsid: settings.server_id(),
             view,
+            device_rules: rules.find(device_id, named.mac, scratch.real_address),
             records_of: &view.name,
             subnet: None,
             view_prefix: 0,

@@ -23,6 +23,7 @@ pub mod data_file;
 pub mod decision;
 pub mod denial;
 pub mod device_id;
+pub mod device_rules;
 pub mod devices;
 pub mod dns64;
 pub mod doh;

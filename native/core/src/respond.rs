@@ -224,7 +224,7 @@ impl Exchange<'_> {
         let scope = self.scope(sections.depends_on_view, sections.depends_on_location);
         let Sections { rcode, is_authoritative, subject, onward, mut entries, .. } = sections;
         if found.is_ok() && onward.is_some() {
-            let scope = self.settings.scope_of(self.view);
+            let scope = self.settings.scope_of(self.view, self.device_rules);
             scratch.is_to_resolve = entries.is_empty() && scope.is_some();
             scratch.scope = scope.unwrap_or_default();
             // Python knows the way where a route leads out of one of our zones.

@@ -376,6 +376,8 @@ impl Server {
     /// Do as *config* says from here on.
     pub fn configure(&mut self, mut config: WorkerSettings) {
         config.views.assign(&config.devices);
+        config.device_rules.assign(&config.devices);
+        config.views.list_ids(config.device_rules.ids());
         self.limiter.limits = config.rate_limit.clone();
         self.samples.asked.switch(config.logging.top_lists);
         self.samples.blocked.switch(config.logging.top_lists);

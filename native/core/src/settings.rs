@@ -38,9 +38,12 @@ impl Settings {
 
     /// The scope of the cached replies that the clients of *view* may have, if it is known.
     #[inline]
-    pub fn scope_of(&self, view: &View) -> Option<u16> {
+    pub fn scope_of(&self, view: &View, device_rules: Option<usize>) -> Option<u16> {
         if self.config.access.recursion.is_empty() && !self.config.views.has_recursion() {
             return None; // The resolver is off, even for roaming devices; Python refuses them.
+        }
+        if let Some(number) = device_rules {
+            return self.config.device_rules.scope(number, view.number);
         }
         if self.config.views.is_empty() {
             return Some(0);

@@ -123,14 +123,16 @@ impl Views {
         devices: &Devices,
         parse: fn(&str) -> Option<T>,
     ) -> Vec<(T, usize)> {
-        let mut index = Vec::new();
-        for view in &self.named {
-            let identifiers = view.devices.iter().flat_map(|item| devices.identifiers_of(item));
-            index.extend(identifiers.filter_map(|text| Some((parse(&text)?, view.number))));
+        let views = self.named.iter();
+        let items = views.flat_map(|view| view.devices.iter().map(|item| (item, view.number)));
+        devices.index(items, parse)
+    }
+
+    /// Accept the *ids* too, without giving them a view.
+    pub fn list_ids(&mut self, ids: impl Iterator<Item = DeviceId>) {
+        for id in ids {
+            self.by_id.entry(id).or_default();
         }
-        index.sort_unstable();
-        index.dedup_by_key(|each| each.0);
-        index
     }
 
     /// Say whether there is no view.

@@ -5,7 +5,7 @@ from itertools import product
 import pytest
 
 from dns_node.config.recursion import RecursionSection
-from dns_node.resolver.feeds.policy_settings import policy_settings
+from dns_node.resolver.feeds.policy_builder import policy_settings
 from dns_node.resolver.policy.decision import Answered
 from dns_node.resolver.policy.policy import Policy, PolicySettings
 from dns_node.resolver.question import Outcome, Security

@@ -45,6 +45,12 @@ impl Pipeline {
         self.with(py, |questions| questions.configure(scopes.collect()));
     }
 
+    /// Add the next scope, with *resolver* and *policy*. The other scopes stay in force.
+    fn add_scope(&self, py: Python<'_>, resolver: PyRef<'_, Resolver>, policy: PyRef<'_, Policy>) {
+        let scope = Scope { resolver: resolver.inner.clone(), policy: policy.inner.clone() };
+        self.with(py, |questions| questions.scopes.push(Rc::new(scope)));
+    }
+
     /// Return the descriptor that is readable when `resume` has work; -1 after `stop`.
     fn fileno(&self, py: Python<'_>) -> RawFd {
         self.with(py, |questions| questions.descriptor()).unwrap_or(-1)

@@ -60,10 +60,18 @@ pub struct Policy {
 #[pymethods]
 impl Policy {
     #[new]
-    fn new(settings: &[u8], tables: Vec<Option<PyRef<'_, RuleTable>>>) -> PyResult<Self> {
+    #[pyo3(signature = (settings, tables, view=None))]
+    fn new(
+        settings: &[u8],
+        tables: Vec<Option<PyRef<'_, RuleTable>>>,
+        view: Option<PyRef<'_, Policy>>,
+    ) -> PyResult<Self> {
         let tables = tables.into_iter().map(|table| Some(table?.inner.clone())).collect();
-        let policy = check::Policy::new(settings, tables)
+        let mut policy = check::Policy::new(settings, tables)
             .map_err(|error| PyValueError::new_err(error.to_string()))?;
+        if let Some(view) = view {
+            policy.share_names(&view.inner);
+        }
         Ok(Policy { inner: Rc::new(policy) })
     }
 

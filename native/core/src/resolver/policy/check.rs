@@ -1,13 +1,15 @@
 //! Applies policy to questions and their answers (`dns_node.resolver.policy.policy`).
 
 use std::cell::Cell;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::mem::take;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use serde::Deserialize;
 
 use crate::resolver::fallback::{Fallback, Result};
+use crate::resolver::policy::aaaa_filter::filter_aaaa;
 use crate::resolver::policy::compact_denial::is_compact_nxdomain;
 use crate::resolver::policy::decision::Match;
 pub use crate::resolver::policy::decision::{Answered, PolicyRequest};
@@ -30,7 +32,12 @@ struct Settings {
     #[serde(default)]
     without_safe_search: Vec<Name>,
     breaks_dnssec: bool,
+    /// The domains whose AAAA records are removed.
+    #[serde(default)]
+    without_aaaa: HashSet<Name>,
+    #[serde(default)]
     local: LocalNames,
+    #[serde(default)]
     special: SpecialNames,
     dns64: Dns64,
     rebinding: Option<RebindingProtection>,
@@ -40,10 +47,12 @@ struct Settings {
     tags: HashMap<Vec<Match>, u32>,
 }
 
-/// An immutable snapshot of the policy of one view. The default has no rules.
+/// An immutable snapshot of the policy of one view or device. The default has no rules.
 #[derive(Default)]
 pub struct Policy {
     settings: Settings,
+    local: Arc<LocalNames>,
+    special: Arc<SpecialNames>,
     rpz: Rpz,
     safe_search: Rpz,
     depends_on_client: bool,
@@ -67,7 +76,15 @@ impl Policy {
             Rpz { zones, breaks_dnssec: settings.breaks_dnssec }
         });
         let depends_on_client = rpz.depends_on_client();
-        Ok(Policy { settings, rpz, safe_search, depends_on_client, is_incomplete })
+        let local = Arc::new(take(&mut settings.local));
+        let special = Arc::new(take(&mut settings.special));
+        Ok(Policy { settings, local, special, rpz, safe_search, depends_on_client, is_incomplete })
+    }
+
+    /// Use the local and special names of *view*, so that its devices need no copies of them.
+    pub fn share_names(&mut self, view: &Policy) {
+        self.local = view.local.clone();
+        self.special = view.special.clone();
     }
 
     /// Return whether a client IP rule matches *address*. `check` is not valid for such a client.
@@ -82,7 +99,7 @@ impl Policy {
         now_s: &Cell<f64>,
         resolve: impl AsyncFn(Question) -> Result<Outcome>,
     ) -> Result<Answered> {
-        if self.is_incomplete || self.settings.local.covers(&request.question.qname) {
+        if self.is_incomplete || self.local.covers(&request.question.qname) {
             return Err(Fallback::Policy);
         }
         let mut matches = Vec::new();
@@ -92,6 +109,9 @@ impl Policy {
             let request = PolicyRequest { question, ..*request };
             let ipv4 = self.filtered(&request, now_s, &mut matches, &resolve).await?;
             decision = self.settings.dns64.answer(decision, ipv4);
+        }
+        if self.may_filter_aaaa(&request.question) {
+            filter_aaaa(&mut decision.outcome, &self.settings.without_aaaa);
         }
         if !matches.is_empty() {
             matches.sort();
@@ -110,7 +130,7 @@ impl Policy {
         matches: &mut Vec<Match>,
         resolve: &impl AsyncFn(Question) -> Result<Outcome>,
     ) -> Result<Answered> {
-        if let Some(outcome) = self.settings.special.answer(&request.question) {
+        if let Some(outcome) = self.special.answer(&request.question) {
             return Ok(Answered::new(outcome));
         }
         let mut decision = self.rpz.steps(request, matches, resolve).await?;
@@ -127,6 +147,12 @@ impl Policy {
             limit_ttls(&mut decision.outcome, (expiry_s - now_s.get()).ceil().max(1.0) as u32);
         }
         Ok(decision)
+    }
+
+    fn may_filter_aaaa(&self, question: &Question) -> bool {
+        question.qtype == AAAA
+            && !self.settings.without_aaaa.is_empty()
+            && self.special.answer(question).is_none()
     }
 
     fn needs_safe_search(&self, question: &Question) -> Result<bool> {

@@ -1,5 +1,6 @@
 //! Block lists and other rules for questions and answers (`dns_node.resolver.policy`).
 
+mod aaaa_filter;
 pub mod check;
 mod compact_denial;
 mod decision;

@@ -101,13 +101,14 @@ impl Rpz {
         }
     }
 
-    /// Return the action that each zone has for the query name, up to the first that is applied.
+    /// Return the action that each zone has for the query name, up to the first that decides.
     fn match_question(&self, question: &Question) -> Result<Vec<Option<Action>>> {
         let query = Query { name: &question.qname, qtype: question.qtype, is_alias: false };
         let mut by_qname = Vec::with_capacity(self.zones.len());
+        let mut selection = Selection::default();
         for zone in &self.zones {
             let action = find_question(&zone.table, query)?;
-            let is_last = action.is_some() && zone.settings.is_applied;
+            let is_last = action.as_ref().is_some_and(|action| selection.decides(zone, action));
             by_qname.push(action);
             if is_last {
                 break;
@@ -122,11 +123,17 @@ impl Rpz {
         question: &'h Question,
         by_qname: &[Option<Action>],
     ) -> Option<Hit<'h>> {
-        let (zone, action) = self.zones.iter().zip(by_qname).find(|(zone, action)| {
+        let mut selection = Selection::default();
+        for (zone, action) in self.zones.iter().zip(by_qname) {
+            if let Some(action) = action.as_ref().filter(|action| selection.decides(zone, action)) {
+                return Some(Hit::new(zone, action.clone(), &question.qname, &[]));
+            }
             let may_need_answer = zone.table.has(trigger::IP) || zone.table.has_servers();
-            zone.settings.is_applied && (action.is_some() || may_need_answer)
-        })?;
-        Some(Hit::new(zone, action.clone()?, &question.qname, &[]))
+            if zone.settings.is_applied && may_need_answer {
+                break;
+            }
+        }
+        None
     }
 
     /// Return the rule that applies to the alias chain in *outcome*.
@@ -138,12 +145,15 @@ impl Rpz {
         matches: &mut Vec<Match>,
     ) -> Result<Option<Hit<'h>>> {
         let chain = chain_of(question, outcome);
+        let mut selection = Selection::default();
+        let mut exception = None;
         for (position, &(name, prefix)) in chain.iter().enumerate() {
             let query = Query { name, qtype: question.qtype, is_alias: position > 0 };
             let answer = if position + 1 == chain.len() { &outcome.answer[..] } else { &[] };
             for (number, zone) in self.zones.iter().enumerate() {
                 let by_name = match position {
                     0 => by_qname[number].clone(),
+                    _ if zone.settings.is_question_only => None,
                     _ => find_question(&zone.table, query)?,
                 };
                 let by_address = find_address(&zone.table, trigger::IP, addresses_in(answer))?;
@@ -151,16 +161,52 @@ impl Rpz {
                     return Err(Fallback::Policy);
                 }
                 for action in by_name.into_iter().chain(by_address) {
+                    let decides = selection.decides(zone, &action);
                     let hit = Hit::new(zone, action, name, prefix);
-                    matches.push(hit.to_match());
-                    if zone.settings.is_applied {
+                    if decides {
+                        matches.push(hit.to_match());
                         return Ok(Some(hit));
+                    }
+                    if zone.settings.is_applied {
+                        exception.get_or_insert(hit);
+                    } else {
+                        matches.push(hit.to_match());
                     }
                 }
             }
         }
-        Ok(None)
+        matches.extend(exception.as_ref().map(Hit::to_match));
+        Ok(exception)
     }
+}
+
+/// Takes the matching rules in the order of their precedence, until one decides.
+#[derive(Default)]
+struct Selection {
+    /// The highest layer whose blocks an exception has lifted.
+    lifted: Option<u8>,
+}
+
+impl Selection {
+    fn decides(&mut self, zone: &PolicyZone, action: &Action) -> bool {
+        let settings = &zone.settings;
+        if !settings.is_applied {
+            return false;
+        }
+        if settings.r#override.as_ref().unwrap_or(action).kind != ActionKind::Passthru {
+            return Some(settings.layer) > self.lifted;
+        }
+        if settings.keeps_higher_layers {
+            self.lifted = self.lifted.max(Some(settings.layer));
+        }
+        !settings.keeps_higher_layers
+    }
+}
+
+/// Return the SOA that lets clients cache a negative answer about *name* (RFC 2308 section 5).
+pub fn negative_soa(name: &[u8], ttl_s: u32) -> OwnedRRset {
+    let numbers = [1, 3600, 1200, 604_800, ttl_s].map(u32::to_be_bytes);
+    RRset::new(SOA, ttl_s, vec![[SOA_NAMES, numbers.as_flattened()].concat()]).owned_by(name)
 }
 
 /// Return the names of the alias chain, each with the RRsets that lead to it.
@@ -272,10 +318,8 @@ impl<'h> Hit<'h> {
     /// Return a negative answer, with an SOA that lets clients cache it (RFC 2308 section 5).
     fn denied(&self, rcode: u16) -> Outcome {
         let outcome = self.rewritten([]);
-        let ttl_s = outcome.ttl_s.min(NEGATIVE_TTL_S);
-        let numbers = [1, 3600, 1200, 604_800, ttl_s].map(u32::to_be_bytes);
-        let soa = RRset::new(SOA, ttl_s, vec![[SOA_NAMES, numbers.as_flattened()].concat()]);
-        Outcome { rcode, authority: vec![soa.owned_by(self.name)], ..outcome }
+        let soa = negative_soa(self.name, outcome.ttl_s.min(NEGATIVE_TTL_S));
+        Outcome { rcode, authority: vec![soa], ..outcome }
     }
 
     /// Return the outcome in which *data* follows the aliases.

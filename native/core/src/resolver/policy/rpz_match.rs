@@ -25,6 +25,15 @@ pub struct ZoneSettings {
     /// Given in place of NXDOMAIN.
     #[serde(default)]
     pub blocked_answer: Option<BlockedAnswer>,
+    /// Whether the rules for names ignore the targets of aliases.
+    #[serde(default)]
+    pub is_question_only: bool,
+    /// Whether an exception leaves the zones of higher layers in force.
+    #[serde(default)]
+    pub keeps_higher_layers: bool,
+    /// The layer of the zone in this policy: everybody (0), the view, or the device.
+    #[serde(default)]
+    pub layer: u8,
 }
 
 /// The answer for a blocked name: the RRset of the query's type, or else an empty one with `rcode`.

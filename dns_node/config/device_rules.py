@@ -1,0 +1,139 @@
+"""`device_rules`: the blocking rules of single devices, on top of those of their views."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from dns_node.config.block_lists import (
+    allow_list,
+    allowed_name,
+    block_list,
+    blocked_name,
+    service_id,
+    whole_domain,
+)
+from dns_node.config.devices_section import Devices, DeviceSection, device_reference
+from dns_node.config.schedules import Period, instant, schedule
+from dns_node.config.typed_values import boolean, list_of, optional, setting
+from dns_node.diagnostics.errors import Problem
+
+DEVICE_RULES: Final = "device_rules"
+
+
+@dataclass(frozen=True, slots=True)
+class DeviceRules:
+    """One of `device_rules`. The rules follow the device into any view."""
+
+    device: str = setting(
+        device_reference(),
+        "A name from `devices`, an id, a MAC address or an IP address.",
+        is_live=True,
+    )
+    extra_block_lists: tuple[str, ...] = setting(
+        list_of(block_list()), "Further block lists.", [], is_live=True
+    )
+    allow_lists: tuple[str, ...] = setting(
+        list_of(allow_list()), "Further lists of names that are never blocked.", [], is_live=True
+    )
+    disabled_lists: tuple[str, ...] = setting(
+        list_of(block_list()),
+        "Block lists and allow lists that are switched off for the device.",
+        [],
+        is_live=True,
+    )
+    allowed_names: tuple[str, ...] = setting(
+        list_of(allowed_name()), "Names that are never blocked for the device.", [], is_live=True
+    )
+    blocked_names: tuple[str, ...] = setting(
+        list_of(blocked_name()),
+        "Names that are blocked. The device's allowed and blocked names go before all others.",
+        [],
+        is_live=True,
+    )
+    blocked_services: tuple[str, ...] = setting(
+        list_of(service_id()), "Further services that are blocked.", [], is_live=True
+    )
+    exempt_services: tuple[str, ...] = setting(
+        list_of(service_id()),
+        "Services that the device may use although its view or the cluster blocks them. Schedules"
+        " still apply.",
+        [],
+        is_live=True,
+    )
+    schedule: tuple[Period, ...] = setting(
+        schedule(), "Periods of the week with more blocking.", [], is_live=True
+    )
+    paused_until: str | None = setting(
+        optional(instant()),
+        "Until this time, lists, names, services and schedules block nothing for the device.",
+        None,
+        is_live=True,
+    )
+    bedtime_lifted_until: str | None = setting(
+        optional(instant()),
+        "Until this time, the device's and its view's periods with `block_all` block nothing.",
+        None,
+        is_live=True,
+    )
+    safe_search: bool | None = setting(
+        optional(boolean()),
+        "Whether the device gets safe search; null: as for its view.",
+        None,
+        is_live=True,
+    )
+    safe_search_youtube: bool | None = setting(
+        optional(boolean()),
+        "Whether its safe search includes YouTube's restricted mode; null: as for its view.",
+        None,
+        is_live=True,
+    )
+    filter_aaaa: bool | None = setting(
+        optional(boolean()),
+        "Whether AAAA records are removed from all resolved answers; null: as for its view. With "
+        "false, only its own `filter_aaaa_names` apply.",
+        None,
+        is_live=True,
+    )
+    filter_aaaa_names: tuple[str, ...] = setting(
+        list_of(whole_domain()), "Further domains whose AAAA records are removed.", [], is_live=True
+    )
+
+    @property
+    def path(self) -> str:
+        """The place of the rules in the settings, for messages."""
+        return f"{DEVICE_RULES}.{self.device}"
+
+    @property
+    def block_lists_by_key(self) -> dict[str, tuple[str, ...]]:
+        """The block lists that these rules name, by the key that names them."""
+        return {
+            "extra_block_lists": self.extra_block_lists,
+            "schedule": tuple(entry for period in self.schedule for entry in period.block_lists),
+        }
+
+
+def index_rules(rules: Sequence[DeviceRules], devices: Devices) -> dict[str, int]:
+    """Return the index in *rules* for each address, MAC address and id. The first item wins."""
+    found: dict[str, int] = {}
+    for number, each in enumerate(rules):
+        for identifier in devices.identifiers_of(each.device):
+            found.setdefault(identifier, number)
+    return found
+
+
+def find_unmatched_rules(
+    rules: Sequence[DeviceRules], sections: Sequence[DeviceSection]
+) -> Iterator[Problem]:
+    """Yield a problem for each item of *rules* that applies to no client."""
+    if not rules:
+        return
+    devices = Devices(sections)
+    numbers = index_rules(rules, devices)
+    for number, each in enumerate(rules):
+        identifiers = devices.identifiers_of(each.device)
+        if not identifiers:
+            hint = "Add it to the setting devices, or remove its rules."
+            yield Problem(DEVICE_RULES, f"there is no device {each.device}.", hint)
+        elif (first := numbers[identifiers[0]]) != number:
+            what = f"the rules for {each.device} are hidden by those for {rules[first].device}."
+            yield Problem(DEVICE_RULES, what, "Both are the same device, so join them.")

@@ -1,0 +1,1 @@
+"""How requests change the blocking settings. The functions edit the target of a `Draft`."""

@@ -1,0 +1,100 @@
+"""Tells how a pause or a single name affects the own rules of views and devices."""
+
+from collections.abc import Collection, Iterable
+from typing import Final
+
+from dns_node.config.block_lists import KEEP_OWN_RULES, has_list
+from dns_node.config.views_section import Group, ViewSection
+from dns_node.diagnostics.messages import Hint, Message
+from dns_node.features.blocking.draft import Draft
+from dns_node.features.blocking.service_domains import ServiceDomains
+from dns_node.resolver.feeds.name_entries import (
+    covering_names,
+    current_entries,
+    overlap,
+    parse_entry,
+)
+from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
+
+NAMES_NOTED: Final = 5
+
+
+def note_pause(draft: Draft, *, keeps_own_rules: bool) -> None:
+    """Name the views and devices whose rules a pause lifts, and those whose rules stay."""
+    affected = [
+        each
+        for each in draft.higher
+        if each.blocked_services
+        or _own_lists(draft, each)
+        or current_entries(each.blocked_names, draft.now_s)
+    ]
+    _note_own_rules(draft, affected, are_kept=keeps_own_rules)
+    if labels := draft.labels(each for each in draft.higher if each.schedule):
+        text = "the schedules of these clients stay in force: {views}"
+        draft.notes.append(Message.note("schedules_stay", text, views=labels))
+
+
+def note_exception(draft: Draft, names: Collection[WireName], *, keeps_own_rules: bool) -> None:
+    """Name the views and devices whose schedules, services or lists may block the *names*."""
+    domains = ServiceDomains(draft.directory, draft.policy)
+
+    def may_block(group: Group) -> bool:
+        periods = group.schedule
+        if _own_lists(draft, group) or any(each.block_all or each.block_lists for each in periods):
+            return True
+        services = set(group.blocked_services).union(*(each.blocked_services for each in periods))
+        scheduled = [parse_entry(text).name for each in periods for text in each.blocked_names]
+        return any(
+            any(domains.may_overlap(each, name) for each in services)
+            or any(overlap(each, name) for each in scheduled)
+            for name in names
+        )
+
+    _note_own_rules(draft, filter(may_block, draft.higher), are_kept=keeps_own_rules)
+
+
+def _own_lists(draft: Draft, group: Group) -> list[str]:
+    chosen = group.block_lists_by_key.get("block_lists", ())
+    own = [each for each in chosen if not has_list(draft.policy.block_lists, each)]
+    return [*own, *group.extra_block_lists]
+
+
+def _note_own_rules(draft: Draft, groups: Iterable[Group], *, are_kept: bool) -> None:
+    if not (labels := draft.labels(groups)):
+        return
+    if are_kept:
+        text = "these clients keep their own rules: {clients}"
+        message = Message.note("own_rules_kept", text, clients=labels)
+        draft.notes.append(message.replace(fallback="views and devices keep their own rules"))
+        return
+    hint = Hint(f". To keep those, repeat the command with {KEEP_OWN_RULES}", page=".")
+    text = "this also overrides the rules of {clients}"
+    message = Message.warning("own_rules_lifted", text, hint, clients=labels)
+    draft.notes.append(message.replace(fallback="this also overrides the rules of some clients"))
+
+
+def warn_of_precedence(
+    draft: Draft, group: Group, effect: str, own: set[WireName], names: Iterable[WireName]
+) -> None:
+    """Warn if the *own* names of *group*, which take precedence, cover any of *names*."""
+    covered = [
+        name_text(name)[:-1] for name in names if own and own.intersection(covering_names(name))
+    ]
+    if not covered:
+        return
+    if isinstance(group, ViewSection):
+        kind, label = "view", group.name
+    else:
+        kind, label = "device", draft.locator.name_of(group.device)
+    draft.notes.append(
+        Message.warning(
+            f"{kind}_overrides",
+            "the {kind:word} {view} still {effect:public} {names:public}, because its own names "
+            "take precedence. Repeat this for that {kind:word}.",
+            kind=kind,
+            view=label,
+            effect=effect,
+            names=", ".join(covered[:NAMES_NOTED]),
+        )
+    )

@@ -1,0 +1,213 @@
+"""The API's report of all rules that apply to one device, and where each comes from."""
+
+from collections.abc import Iterator
+from math import inf
+from typing import Any, Final, Literal
+
+from msgspec import Struct
+
+from dns_node.config.schedules import Period, compose_instant
+from dns_node.features.blocking.device_views import PlacedDevice
+from dns_node.features.blocking.overview import describe_period, optional_instant
+from dns_node.features.blocking.requests import SchedulePeriod
+from dns_node.features.blocking.service_domains import ServiceDomains
+from dns_node.resolver.feeds.layers import Layer, Layers, Rule, RuleState
+from dns_node.resolver.feeds.name_entries import (
+    Entry,
+    covering_names,
+    current_entries,
+    deciding_entries,
+    overlap,
+)
+from dns_node.wire.rrset import WireName
+
+EXCEPTIONS_SHOWN: Final = 20
+RuleKind = Literal[
+    "pause", "more_time", "allowed_name", "blocked_name", "schedule", "service", "allow_list",
+    "block_list", "policy_zone", "safe_search", "aaaa_filter",
+]  # fmt: skip
+
+
+class RuleSource(Struct):
+    """A *layer*, with the *name* of its view or device."""
+
+    layer: Literal["everybody", "view", "device"]
+    name: str | None
+
+
+class RuleException(Struct):
+    """An allowed *name*, and the layer that allows it."""
+
+    name: str
+    source: RuleSource
+
+
+class EffectiveRule(Struct):
+    """A rule from the layer *source*, which may last only *until* a time.
+
+    *value* is the name, the id of the service, the list, or the hours of the *period*. For safe
+    search it is `on` or `without-youtube`, and for the AAAA filter a domain, or empty for all.
+    *cause* is the layer that has paused, switched off or overridden the rule. *exceptions* are the
+    first 20 allowed names that lift a part of a name, a service or a period.
+    """
+
+    kind: RuleKind
+    value: str
+    period: SchedulePeriod | None
+    until: str | None
+    source: RuleSource
+    state: RuleState
+    cause: RuleSource | None
+    exceptions: list[RuleException]
+
+
+class EffectiveRules(Struct):
+    """The *rules* of a *device* in its *view* at the time *now*, in the order of their precedence.
+    Unless *is_view_certain*, the device's address may put it into another view."""
+
+    device: str
+    view: str | None
+    is_view_certain: bool
+    now: str
+    changes_at: str | None
+    time_zone: str | None
+    rules: list[EffectiveRule]
+
+
+def describe_rules(device: PlacedDevice, layers: Layers, domains: ServiceDomains) -> EffectiveRules:
+    """Return the rules of *device*, which has these *layers*."""
+    return EffectiveRules(
+        device.name,
+        device.view.name if device.view else None,
+        device.is_certain,
+        compose_instant(layers.now_s),
+        optional_instant(layers.until_s),
+        layers.policy.time_zone,
+        list(_Report(device, layers, domains).rules()),
+    )
+
+
+class _Report:
+    """Works out how the single names of *layers* affect each other and the remaining rules."""
+
+    def __init__(self, device: PlacedDevice, layers: Layers, domains: ServiceDomains):
+        self._layers = layers
+        self._domains = domains
+        self._sources = {
+            Layer.EVERYBODY: RuleSource("everybody", None),
+            Layer.VIEW: RuleSource("view", device.view.name if device.view else None),
+            Layer.DEVICE: RuleSource("device", device.name),
+        }
+        self._allowed: list[Rule[Entry]] = []
+        self._blocked: list[Rule[Entry]] = []
+        self._decided: dict[Layer, dict[WireName, bool]] = {}
+        for layer, section in reversed(layers.sections.items()):
+            allowed = current_entries(section.allowed_names, layers.now_s)
+            blocked = current_entries(section.blocked_names, layers.now_s)
+            is_paused = layers.paused_by(layer) is not None
+            self._decided[layer] = deciding_entries(() if is_paused else blocked, allowed)
+            self._allowed += (self._unless_overridden(Rule(each, layer), False) for each in allowed)
+            for each in blocked:
+                self._blocked.append(
+                    self._unless_overridden(layers.unless_paused(each, layer), True)
+                )
+
+    def _unless_overridden(self, rule: Rule[Entry], is_block: bool) -> Rule[Entry]:
+        names = covering_names(rule.value.name)
+        for layer, decided in self._decided.items():
+            for name in filter(decided.__contains__, names):
+                if rule.is_active and decided[name] != is_block:
+                    return Rule(rule.value, rule.layer, RuleState.OVERRIDDEN, layer)
+                return rule
+        return rule
+
+    def rules(self) -> Iterator[EffectiveRule]:
+        """Yield all rules, in the order of their precedence."""
+        layers = self._layers
+        for layer, end_s in layers.pauses.items():
+            yield self._row("pause", "", Rule(None, layer), end_s)
+        for layer, end_s in layers.more_time.items():
+            yield self._row("more_time", "", Rule(None, layer), end_s)
+        yield from self._names()
+        yield from map(self._period, layers.periods)
+        yield from map(self._service, layers.services)
+        yield from (self._row("allow_list", rule.value, rule) for rule in layers.allow_lists)
+        for zone in layers.policy.zones:
+            state = RuleState.OFF if zone.action == "watch" else RuleState.ACTIVE
+            yield self._row("policy_zone", zone.name, Rule(None, Layer.EVERYBODY, state))
+        yield from (self._row("block_list", rule.value, rule) for rule in layers.block_lists)
+        yield from self._safe_search()
+        for rule in layers.aaaa_domains:
+            yield self._row("aaaa_filter", rule.value.removesuffix("."), rule)
+
+    def _row(
+        self, kind: RuleKind, value: str, rule: Rule[Any], until_s: float = inf
+    ) -> EffectiveRule:
+        source = self._sources[rule.layer]
+        cause = None if rule.cause is None else self._sources[rule.cause]
+        return EffectiveRule(
+            kind, value, None, optional_instant(until_s), source, rule.state, cause, []
+        )
+
+    def _names(self) -> Iterator[EffectiveRule]:
+        below: dict[WireName, list[Rule[Entry]]] = {}
+        for rule in filter(lambda each: each.is_active, self._allowed):
+            for name in set(covering_names(rule.value.name)):
+                below.setdefault(name, []).append(rule)
+        for layer in self._decided:
+            for rule in (each for each in self._allowed if each.layer is layer):
+                yield self._row("allowed_name", rule.value.label, rule, rule.value.until_s)
+            for rule in (each for each in self._blocked if each.layer is layer):
+                row = self._row("blocked_name", rule.value.label, rule, rule.value.until_s)
+                row.exceptions = self._shown(below.get(rule.value.name, []))
+                yield row
+
+    def _reaching(self, layer: Layer) -> list[Rule[Entry]]:
+        """Return the exceptions in force that can lift the schedules and services of *layer*."""
+        active = (each for each in self._allowed if each.is_active)
+        return [each for each in active if each.layer >= layer or not each.value.keeps_own_rules]
+
+    def _shown(self, exceptions: list[Rule[Entry]]) -> list[RuleException]:
+        first = exceptions[:EXCEPTIONS_SHOWN]
+        return [RuleException(each.value.label, self._sources[each.layer]) for each in first]
+
+    def _period(self, rule: Rule[Period]) -> EffectiveRule:
+        period, layers = rule.value, self._layers
+        names = current_entries(period.blocked_names, layers.now_s)
+        lists = [layers.unless_disabled(Rule(each, rule.layer)) for each in period.block_lists]
+        if lists and not (names or period.blocked_services or any(one.is_active for one in lists)):
+            rule = Rule(period, rule.layer, RuleState.OFF, lists[0].cause)
+
+        def is_affected(name: WireName) -> bool:
+            return (
+                period.block_all
+                or any(overlap(name, each.name) for each in names)
+                or any(self._domains.may_overlap(each, name) for each in period.blocked_services)
+            )
+
+        row = self._row("schedule", f"{period.start}-{period.end}", rule)
+        row.period = describe_period(period)
+        row.exceptions = self._shown(
+            [each for each in self._reaching(rule.layer) if is_affected(each.value.name)]
+        )
+        return row
+
+    def _service(self, rule: Rule[str]) -> EffectiveRule:
+        service, reaching = rule.value, self._reaching(rule.layer)
+        found = [each for each in reaching if self._domains.may_overlap(service, each.value.name)]
+        if rule.is_active and self._domains.is_covered(service, {one.value.name for one in found}):
+            rule = Rule(service, rule.layer, RuleState.OVERRIDDEN, found[0].layer)
+        row = self._row("service", service, rule)
+        row.exceptions = self._shown(found)
+        return row
+
+    def _safe_search(self) -> Iterator[EffectiveRule]:
+        chosen = self._layers.switch("safe_search")
+        value = "on" if self._layers.switch("safe_search_youtube").value else "without-youtube"
+        wanting = [layer for layer, section in self._layers.sections.items() if section.safe_search]
+        if chosen.value:
+            yield self._row("safe_search", value, chosen)
+        elif wanting:
+            yield self._row(
+                "safe_search", value, Rule(True, wanting[-1], RuleState.OFF, chosen.layer)
+            )

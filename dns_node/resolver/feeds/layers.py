@@ -1,0 +1,230 @@
+"""The blocking rules of a client at a given time: everybody's, its view's, and its device's.
+
+Every process works this out from the settings and its own clock, so pauses and periods begin and
+end without a change in the cluster. Workers build their policies from the same `Layers` that the
+API shows.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import UTC
+from enum import IntEnum, StrEnum
+from functools import cached_property
+from math import inf
+from typing import Generic, Literal, TypeVar
+
+from dns_node.config.block_lists import has_list
+from dns_node.config.device_rules import DeviceRules
+from dns_node.config.recursion_policy import PolicySection
+from dns_node.config.schedules import Period, parse_instant
+from dns_node.config.views_section import Group, ViewSection
+from dns_node.diagnostics.logs import find_time_zone
+from dns_node.resolver.feeds.name_entries import expiries_s
+
+Value = TypeVar("Value")
+Section = PolicySection | Group
+"""The settings of one layer."""
+
+
+class Layer(IntEnum):
+    """The clients for which a rule was made."""
+
+    EVERYBODY = 0
+    VIEW = 1
+    DEVICE = 2
+
+
+class RuleState(StrEnum):
+    """Whether a rule is in force. It is `waiting` outside its hours, `off` if it is switched off or
+    the client is exempt, and `overridden` if a rule with higher precedence says the opposite."""
+
+    ACTIVE = "active"
+    WAITING = "waiting"
+    PAUSED = "paused"
+    OFF = "off"
+    OVERRIDDEN = "overridden"
+
+
+@dataclass(frozen=True, slots=True)
+class Rule(Generic[Value]):
+    """A *value* from the settings of *layer*. *cause* is the layer that has suspended it."""
+
+    value: Value
+    layer: Layer
+    state: RuleState = RuleState.ACTIVE
+    cause: Layer | None = None
+
+    @property
+    def is_active(self) -> bool:
+        """Whether the rule is in force."""
+        return self.state is RuleState.ACTIVE
+
+
+class Layers:
+    """The rules at the Unix time *now_s* for a client in *view* whose own rules are *device*."""
+
+    def __init__(
+        self,
+        policy: PolicySection,
+        view: ViewSection | None,
+        device: DeviceRules | None,
+        now_s: float,
+    ):
+        self.policy = policy
+        self.view = view
+        self.now_s = now_s
+        self.groups: dict[Layer, Group] = {}
+        if view is not None:
+            self.groups[Layer.VIEW] = view
+        if device is not None:
+            self.groups[Layer.DEVICE] = device
+        self.sections: dict[Layer, Section] = {Layer.EVERYBODY: policy, **self.groups}
+        """The settings of each layer, from the lowest to the highest."""
+        self.pauses = {
+            layer: end_s
+            for layer, section in self.sections.items()
+            if (end_s := future_s(section.paused_until, now_s))
+        }
+        """The end of each layer's pause."""
+        self.more_time = {
+            layer: end_s
+            for layer, group in self.groups.items()
+            if (end_s := future_s(group.bedtime_lifted_until, now_s))
+        }
+        """The time until which each layer puts off bedtimes."""
+        self._time_zone = find_time_zone(policy.time_zone or "UTC") or UTC
+
+    def paused_by(self, layer: Layer) -> Layer | None:
+        """Return the layer whose pause lifts the names, services and lists of *layer*, if any."""
+        for other in reversed(self.pauses):
+            if other >= layer or not pause_keeps_own_rules(self.sections[other]):
+                return other
+        return None
+
+    def unless_paused(self, value: Value, layer: Layer) -> Rule[Value]:
+        """Return the rule for a name, service or list that *layer* blocks at all hours."""
+        if (cause := self.paused_by(layer)) is not None:
+            return Rule(value, layer, RuleState.PAUSED, cause)
+        return Rule(value, layer)
+
+    @cached_property
+    def periods(self) -> list[Rule[Period]]:
+        """The periods of all schedules."""
+        groups = self.groups.items()
+        return [self._period(each, layer) for layer, group in groups for each in group.schedule]
+
+    def _period(self, period: Period, layer: Layer) -> Rule[Period]:
+        spans = period.spans_around(self.now_s, self._time_zone)
+        if not any(start_s <= self.now_s < end_s for start_s, end_s in spans):
+            return Rule(period, layer, RuleState.WAITING)
+        if suspensions := self._suspensions(period, layer):
+            return Rule(period, layer, RuleState.PAUSED, max(suspensions)[1])
+        return Rule(period, layer)
+
+    def _suspensions(self, period: Period, layer: Layer) -> list[tuple[float, Layer]]:
+        """Return the end and the layer of each pause or extra time that lifts *period* of *layer*.
+        Those of lower layers don't: a pause for everybody ends no bedtime."""
+        ends = list(self.pauses.items())
+        if period.block_all:
+            ends += self.more_time.items()
+        return [(end_s, other) for other, end_s in ends if other >= layer]
+
+    def _spans(self, rule: Rule[Period]) -> Iterator[tuple[float, float]]:
+        """Yield the coming spans of time in which the period of *rule* is in force."""
+        suspensions = self._suspensions(rule.value, rule.layer)
+        from_s = max((end_s for end_s, _ in suspensions), default=self.now_s)
+        for start_s, end_s in rule.value.spans_around(from_s, self._time_zone):
+            if end_s > from_s:
+                yield max(start_s, from_s), end_s
+
+    def next_bedtime_s(self) -> float | None:
+        """Return the first time from now on at which a bedtime is in force; None without any."""
+        bedtimes = (rule for rule in self.periods if rule.value.block_all)
+        return min((start_s for rule in bedtimes for start_s, _ in self._spans(rule)), default=None)
+
+    @cached_property
+    def until_s(self) -> float:
+        """The Unix time at which the rules next change by themselves; infinity for never."""
+        changes_s = [*self.pauses.values(), *self.more_time.values()]
+        for section in self.sections.values():
+            changes_s += (*expiries_s(section.allowed_names), *expiries_s(section.blocked_names))
+        for rule in self.periods:
+            changes_s += expiries_s(rule.value.blocked_names)
+            changes_s += (at_s for span in self._spans(rule) for at_s in span)
+        return min((at_s for at_s in changes_s if at_s > self.now_s), default=inf)
+
+    @cached_property
+    def services(self) -> list[Rule[str]]:
+        """The services that are blocked at all hours."""
+        sections = self.sections.items()
+        return [
+            self._service(one, layer) for layer, each in sections for one in each.blocked_services
+        ]
+
+    def _service(self, service: str, layer: Layer) -> Rule[str]:
+        for other, group in self.groups.items():
+            if other > layer and service in group.exempt_services:
+                return Rule(service, layer, RuleState.OFF, other)
+        return self.unless_paused(service, layer)
+
+    @cached_property
+    def block_lists(self) -> list[Rule[str]]:
+        """The block lists that apply at all hours, in the order of their precedence."""
+        common = chosen = self.policy.block_lists
+        if self.view is not None and self.view.block_lists is not None:
+            chosen = self.view.block_lists
+        # A view that picks one of the common lists does not make it a rule of its own.
+        entries = [
+            (each, Layer.EVERYBODY if has_list(common, each) else Layer.VIEW) for each in chosen
+        ]
+        for layer, group in self.groups.items():
+            entries += ((each, layer) for each in group.extra_block_lists)
+        return [self.unless_disabled(self.unless_paused(*each)) for each in entries]
+
+    @cached_property
+    def allow_lists(self) -> list[Rule[str]]:
+        """The allow lists."""
+        return [
+            self.unless_disabled(Rule(entry, layer))
+            for layer, section in self.sections.items()
+            for entry in section.allow_lists
+        ]
+
+    def unless_disabled(self, rule: Rule[str]) -> Rule[str]:
+        """Return the *rule* for a list, marked as off if the list is switched off for everybody, or
+        in the rule's layer or a higher one."""
+        for layer, section in self.sections.items():
+            may_switch = layer is Layer.EVERYBODY or layer >= rule.layer
+            if may_switch and has_list(section.disabled_lists, rule.value):
+                return Rule(rule.value, rule.layer, RuleState.OFF, layer)
+        return rule
+
+    def switch(self, key: Literal["safe_search", "safe_search_youtube"]) -> Rule[bool]:
+        """Return the value of *key* in the highest layer that sets it."""
+        rules = (Rule(getattr(each, key), layer) for layer, each in reversed(self.sections.items()))
+        return next(rule for rule in rules if rule.value is not None)
+
+    @cached_property
+    def aaaa_domains(self) -> list[Rule[str]]:
+        """The domains whose AAAA records are removed. The root stands for all."""
+        rules = []
+        cause: Layer | None = None
+        for layer, section in reversed(self.sections.items()):
+            state = RuleState.ACTIVE if cause is None else RuleState.OFF
+            rules += [Rule(each, layer, state, cause) for each in section.filter_aaaa_names]
+            if section.filter_aaaa:
+                rules.append(Rule(".", layer, state, cause))
+            elif section.filter_aaaa is False:
+                cause = layer
+        return rules
+
+
+def pause_keeps_own_rules(section: Section) -> bool:
+    """Return whether a pause of *section* leaves the rules of higher layers in force."""
+    return not isinstance(section, DeviceRules) and section.pause_keeps_own_rules
+
+
+def future_s(instant: str | None, now_s: float) -> float | None:
+    """Return the Unix time of *instant* if it is later than *now_s*, and otherwise None."""
+    at_s = parse_instant(instant) if instant else -inf
+    return at_s if at_s > now_s else None
