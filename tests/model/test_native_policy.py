@@ -107,14 +107,18 @@ def random_policy(rng, safe_search):
         dns64_prefixes=rng.choice([(), ("64:ff9b::/96",), ("2001:db8::/40", "2001:db8::/64")]),
         rpz_breaks_dnssec=rng.random() < 0.7,
         without_safe_search=rng.choice([(), (), (parse_name("www.bing.com."),)]),
+        without_aaaa=frozenset(map(parse_name, rng.choice([[], [], ["."], ["shop.com."]]))),
     )
     zones = [random_zone(rng, f"zone{number}.") for number in range(rng.randrange(4))]
     sink = BlockedAnswer(0, (owned("a. 10 A 0.0.0.0").rrset,))
     for zone in zones:
         zone.blocked_answer = rng.choice([None, None, sink, BlockedAnswer(5)])
+        zone.is_question_only = rng.random() < 0.2
+        zone.keeps_higher_layers = rng.random() < 0.4
     return Policy(
         settings,
         (PolicyZone(APEX), *zones, *[bedtime_zone()] * (rng.random() < 0.1)),
+        layers={zone: rng.randrange(3) for zone in zones},
         safe_search=rng.choice([None, safe_search]),
         expiry=rng.choice([None, Expiry(NOW_S + rng.uniform(-9, 90), lambda: NOW_S)]),
     )
@@ -167,7 +171,7 @@ def compare(policy, core, counts, request, seed):
     return found is not None
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(8))
 def test_the_core_decides_as_python_does(seed):
     rng, counts, safe_search, answered = Random(seed), PolicyCounts(), safe_search_zone(), []
     for _ in range(50):

@@ -48,6 +48,7 @@ VIEWS = [
     {"name": "kids", "devices": ["tablet", "2001:db8::7", "Phone", "console"]},
     {"name": "guests", "networks": ["10.1.0.0/16"], "devices": [MACS[3], "tv"], "recursion": False},
 ]
+WITH_RULES = ["printer", "10.0.0.7", "10.0.0.9", MACS[4], "2001:db8::7", "Watch"]
 SETTINGS = answer_settings(
     WorkerSettings(
         access=Access(
@@ -57,6 +58,7 @@ SETTINGS = answer_settings(
         ),
         views=read("views", VIEWS),
         devices=read("devices", DEVICES),
+        device_rules=read("device_rules", [{"device": each} for each in WITH_RULES]),
         logging=Logging(ignored_clients=("Ignored",)),
     )
 )
@@ -171,22 +173,27 @@ def test_an_id_has_the_same_effects_as_in_python(core, reader, seed, has_sink):
     assert fast.take_top() == python.take_top()
 
 
-def test_a_device_gets_the_cached_reply_of_its_view(core, reader):
+def test_a_device_gets_the_cached_reply_of_its_view_and_its_rules(core, reader):
     random, client, now_s = Random(0), Client(ROUTER, 4000, TCP), time.time()
     make_answering(reader, core)
     scopes = {"home": 5, "kids": 6, "guests": 7, "": 8}
     core.configure_recursion([ROUTER], 1 << 20)
     core.configure_scopes(list(scopes.values()))
-    for scope in scopes.values():
+    for number in range(len(WITH_RULES)):
+        for view_number, scope in enumerate(scopes.values()):
+            core.set_device_scope(number, view_number, scope + 10 * (number + 1))
+    for scope in range(100):
         reply = dns.message.make_response(dns.message.make_query("far.test.", "A"))
         reply.answer.append(dns.rrset.from_text("far.test.", 60, "IN", "A", f"192.0.2.{scope}"))
         core.cache().put((wire("far.test."), 1, 1, False, False, scope), reply.to_wire(), 60, now_s)
     core.renew()
     for _ in range(200):
         query = a_query(random, "far.test.")
-        view_name = identify(query, client, SETTINGS).view_name
+        found = identify(query, client, SETTINGS)
+        view_name, number = found.view_name, SETTINGS.views.find_rules(found.sender)
+        scope = scopes[view_name] + (0 if number is None else 10 * (number + 1))
         reply = dns.message.from_wire(core.respond(query, ROUTER, 4000, "tcp", now_s))
-        expected = [] if view_name == "guests" else [f"192.0.2.{scopes[view_name]}"]
+        expected = [] if view_name == "guests" else [f"192.0.2.{scope}"]
         assert [rrset[0].address for rrset in reply.answer] == expected
 
 

@@ -8,7 +8,7 @@ from dns_node.resolver.policy.rpz import negative_soa
 from dns_node.resolver.question import Outcome, Security
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA
+from dns_node.wire.rrtypes import AAAA, CNAME, DNAME
 
 TTL_MAX_S: Final = 300
 """The longest time for which a filtered answer may be cached."""
@@ -22,7 +22,7 @@ def filter_aaaa(outcome: Outcome, domains: frozenset[WireName]) -> Outcome:
         return outcome
     ttl_s = min(outcome.ttl_s, removed.rrset.ttl_s, TTL_MAX_S)
     kept = tuple(owned for owned in outcome.answer if owned.rrset.rrtype != AAAA)
-    has_other_types = any(owned.owner == removed.owner for owned in kept)
+    has_other_types = any(owned.rrset.rrtype not in (CNAME, DNAME) for owned in kept)  # For ANY.
     return replace(
         outcome,
         answer=kept,

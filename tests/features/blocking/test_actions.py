@@ -59,14 +59,14 @@ class BlockListTest(FileCase):
 
         return Deferred.fromCoroutine(story())
 
-    def test_a_list_for_a_device_makes_its_view_once(self) -> Deferred[None]:
+    def test_a_list_for_a_device_joins_its_own_rules_once(self) -> Deferred[None]:
         """The other clients don't get the list."""
 
         async def story() -> None:
             for text in ("a.example", "b.example"):
                 assert (await self.put(text, "?device=10.0.0.7"))[0] == 200
-            [view] = json.loads(self.node.store.shared_snapshot().setting("views") or "")
-            assert (view["devices"], view["extra_block_lists"]) == (["10.0.0.7"], ["office.rpz"])
+            [own] = json.loads(self.node.store.shared_snapshot().setting("device_rules") or "")
+            assert own == {"device": "10.0.0.7", "extra_block_lists": ["office.rpz"]}
             assert self.state() == (3, None)
 
         return Deferred.fromCoroutine(story())
@@ -137,10 +137,8 @@ class BlockListTest(FileCase):
             await self.node.store.change(ME, Edits((PutSetting("views", views),)))
             assert (await self.put("ads.example", "?view=kids"))[0] == 200
             with self.node.store.snapshot() as snapshot:
-                assert json.loads(snapshot.setting("views"))[0]["block_lists"] == [
-                    "a.rpz",
-                    "office.rpz",
-                ]
+                [view] = json.loads(snapshot.setting("views"))
+            assert (view.get("block_lists"), view["extra_block_lists"]) == (None, ["office.rpz"])
             assert self.state() == (3, None)
 
         return Deferred.fromCoroutine(story())

@@ -35,7 +35,7 @@ def is_refused(home: Home, line: str) -> bool:
     return ask(home.console, line).exit_status == 1 and home.stored() == before
 
 
-def test_a_first_rule_makes_a_view_that_keeps_what_the_device_had(home: Home) -> None:
+def test_a_new_view_for_a_device_keeps_what_the_device_had(home: Home) -> None:
     home.do(
         "ADD: example.com TXT here",
         "ADD: nas.example.com A 10.2.0.9 view=guests",
@@ -43,7 +43,7 @@ def test_a_first_rule_makes_a_view_that_keeps_what_the_device_had(home: Home) ->
         """DEVICE add "Zoë's iPad" 10.2.0.5""",
     )
     before = home.stored()
-    assert not home.do("BLOCK add games.example device=10.2.0.5")
+    assert not home.do("BLOCK add games.example device=10.2.0.5 view=zoes-ipad")
     own = {"devices": ["Zoë's iPad"], "blocked_names": ["games.example"]}
     assert views(home)["zoes-ipad"] == own | {"block_lists": ["guests.rpz"]}
     assert home.names("guests") == ([], [])
@@ -64,7 +64,9 @@ def test_devices_share_a_view_only_on_request_and_the_reply_says_so(home: Home) 
     assert home.client.ask("POST", path, {"names": ["c.example"]})[0] == 200
     assert "Kids" in home.do("BLOCK d.example device=Phone view=Big-Kids")[0]
     [group] = home.client.ask("GET", "/v1/blocking?device=phone")[1]["views"]
-    assert group["devices"] == ["Kids", "Phone"] and len(group["blocked_names"]) == 4
+    assert group["devices"] == ["Kids", "Phone"] and len(group["blocked_names"]) == 2
+    [own] = home.client.ask("GET", "/v1/blocking?device=kids")[1]["devices"]
+    assert len(own["blocked_names"]) == 2
 
 
 def test_a_refused_rule_makes_no_view(home: Home) -> None:
@@ -156,5 +158,5 @@ def test_removing_a_period_keeps_one_that_blocks_more_at_the_same_hours(home: Ho
     period = "15:00-17:00 name=games.example device=02:00:00:00:00:20"
     home.do(f"BLOCKING schedule add {period}", f"BLOCKING schedule add {period} service=chat")
     home.do(f"BLOCKING schedule remove {period}")
-    (kept,) = views(home)["02-00-00-00-00-20"]["schedule"]
+    (kept,) = json.loads(home.stored()["device_rules"])[0]["schedule"]
     assert kept["blocked_services"] == ["chat"]

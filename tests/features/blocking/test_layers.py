@@ -1,0 +1,193 @@
+"""Rules for everybody, a view and a device: from the commands to the answers and the report."""
+
+import json
+
+import pytest
+
+from dns_node.config.shared_settings import in_force
+from dns_node.features.blocking.device_views import DeviceLocator
+from dns_node.resolver.feeds.policy_builder import make_policy
+from dns_node.resolver.policy.policy import no_name_servers
+from dns_node.wire.names import name_text
+from tests.config.test_schedules import LISTS, blocked
+from tests.features.blocking import test_controls
+from tests.features.blocking.test_family import is_refused
+from tests.interfaces.fake_node import ask
+from tests.resolver.policy.outcomes import positive
+from tests.resolver.policy.policy_zones import play, zone_of
+
+home = test_controls.home
+BEDTIME = "BLOCKING schedule add 00:00-24:00 all"
+EVERYBODY = ["Tablet", "Phone", "Laptop"]
+
+
+@pytest.fixture(autouse=True)
+def _family(home):
+    """The tablet and the phone are in the view `young` by their network; the laptop is in none."""
+    home.do("VIEW add young 10.7.0.0/16", "DEVICE add Tablet 10.7.0.1", "DEVICE add Phone 10.7.0.2")
+    home.do("DEVICE add Laptop 10.8.0.1", "SERVICE subscribe file:///lists/services.json")
+
+
+def policy_of(home, name, later_s=0):
+    settings = in_force(home.node.settings, home.stored())
+    device, now_s = DeviceLocator(settings).locate(name), home.node.store.now_ms() / 1000 + later_s
+    made = make_policy(
+        settings.recursion, no_name_servers, lambda: now_s, device.view, device=device.rules
+    )
+    for zone in made.zones:
+        if rules := LISTS.get(apex := name_text(zone.apex)):
+            zone.table = zone_of(*rules, apex=apex).table
+    return made
+
+
+def blocked_for(home, name, later_s=0):
+    return [each for each in EVERYBODY if blocked(policy_of(home, each, later_s), name)]
+
+
+def report(home, device):
+    rules = home.client.ask("GET", f"/v1/blocking/rules?device={device}")[1]["rules"]
+    return [(each["kind"], each["source"]["layer"], each["state"]) for each in rules]
+
+
+def test_a_device_with_rules_stays_in_its_view_and_follows_its_changes(home):
+    views = home.stored()["views"]
+    home.do("BLOCK a.example device=Tablet", "BLOCKING pause for 5s device=Tablet")
+    assert home.stored()["views"] == views
+    home.do("BLOCK b.example view=young")
+    assert blocked_for(home, "b.example") == ["Phone"]
+    assert blocked_for(home, "a.example", 60) == ["Tablet"]
+    assert blocked_for(home, "b.example", 60) == ["Tablet", "Phone"]
+
+
+@pytest.mark.parametrize("lifting", ["ALLOW add video.example", "BLOCKING pause"])
+@pytest.mark.parametrize("clients", ["", "view=young"])
+def test_own_rules_are_kept_on_request_and_otherwise_the_reply_names_the_device(
+    home, lifting, clients
+):
+    home.do("BLOCK video.example for 1h", "SERVICE add video", "SERVICE add video device=Tablet")
+    outside = ["Laptop"] if clients else []
+    [warning] = home.do(f"{lifting} for 10m {clients}")
+    assert "Tablet" in warning and "Phone" not in warning
+    assert blocked_for(home, "video.example") == outside
+    assert not home.do(f"{lifting} for 20m {clients} keep-own-rules")
+    assert blocked_for(home, "video.example") == ["Tablet", *outside]
+    assert blocked_for(home, "video.example", 1800) == EVERYBODY
+
+
+def test_temporary_entries_end_one_after_the_other(home):
+    home.do("BLOCKING add ads.rpz", "ALLOW add ads.example", "BLOCK add ads.example for 2h")
+    home.do("ALLOW add ads.example for 10m")
+    assert [blocked_for(home, "ads.example", s) for s in (0, 3600, 9000)] == [[], EVERYBODY, []]
+    home.do("ALLOW add ads.example")
+    assert home.names() == ([], ["ads.example"])
+
+
+@pytest.mark.parametrize(
+    ("name", "common", "exempt", "again"),
+    [
+        ("video.example", "SERVICE add video", "SERVICE remove video", "SERVICE add video"),
+        ("ads.example", "BLOCKING add ads.rpz", "LIST disable ads.rpz", "LIST enable ads.rpz"),
+        ("ads.example", "BLOCKING add ads.rpz", "LIST remove ads.rpz", "LIST add ads.rpz"),
+    ],
+)
+def test_a_device_can_be_exempted_from_a_common_rule(home, name, common, exempt, again):
+    home.do(common)
+    before = home.stored()
+    home.do(f"{exempt} device=Tablet")
+    assert blocked_for(home, name) == ["Phone", "Laptop"]
+    assert [each[1:] for each in report(home, "Tablet")] == [("everybody", "off")]
+    home.do(f"{again} device=Tablet")
+    assert home.stored() == before
+
+
+def test_a_rule_for_a_listed_device_is_for_its_view_unless_it_is_for_the_device_alone(home):
+    home.do("DEVICE set Tablet view=young")
+    assert home.do("BLOCK a.example device=Tablet")
+    assert not home.do("BLOCK b.example device=Tablet alone")
+    assert blocked_for(home, "a.example") == ["Tablet", "Phone"]
+    assert blocked_for(home, "b.example") == ["Tablet"]
+    home.do("BLOCK remove b.example device=Tablet", "BLOCK remove a.example device=Tablet")
+    assert not report(home, "Tablet")
+    assert is_refused(home, "BLOCK c.example alone")
+
+
+def test_more_time_for_one_device_leaves_the_bedtime_of_its_view_to_the_others(home):
+    home.do(f"{BEDTIME} view=young", "BLOCKING more-time device=Phone", "BLOCKING pause")
+    assert blocked_for(home, "a.example") == ["Tablet"]
+    assert blocked_for(home, "a.example", 3600) == ["Tablet", "Phone"]
+    assert ("schedule", "view", "paused") in report(home, "Phone")
+
+
+def test_the_report_shows_which_rules_an_exception_lifts(home):
+    home.do("BLOCK a.example", "ALLOW a.example view=young", f"{BEDTIME} device=Tablet")
+    home.do("ALLOW b.example keep-own-rules")
+    assert report(home, "Tablet") == [
+        ("allowed_name", "view", "active"),
+        ("allowed_name", "everybody", "active"),
+        ("blocked_name", "everybody", "overridden"),
+        ("schedule", "device", "active"),
+    ]
+    [bedtime] = (line for line in ask(home.console, "DEVICE show Tablet").lines if "24:00" in line)
+    assert "a.example" in bedtime and "b.example" not in bedtime
+
+
+def test_rules_follow_their_device_when_it_is_named_changed_removed_and_restored(home):
+    home.do("BLOCK a.example device=10.9.0.1", "BLOCK b.example device=02:00:00:00:00:01")
+    home.do("DEVICE add TV 10.9.0.1 02:00:00:00:00:01", "DEVICE set TV 10.9.0.2")
+    home.do("DEVICE rename TV Screen", "DEVICE remove Screen")
+    assert not json.loads(home.stored().get("device_rules", "[]"))
+    home.do(f"UNDO {home.node.store.shared_snapshot().meta().revision}")
+    assert blocked(policy_of(home, "10.9.0.2"), "a.example b.example") == ["a.example", "b.example"]
+    assert not report(home, "10.9.0.1")
+
+
+def test_an_entry_and_a_period_are_edited_in_one_change(home):
+    home.do("BLOCK a.example b.example", "BLOCKING schedule add 21:00-07:00 sun all view=young")
+    edit = {"names": ["c.example"], "duration_s": 60, "replaces": "a.example"}
+    assert home.client.ask("POST", "/v1/blocking/block", edit)[0] == 200
+    assert home.client.ask("POST", "/v1/blocking/block", edit)[0] == 404
+    assert home.names() == (["b.example", "c.example~"], [])
+    home.do("BLOCKING schedule set 21:00-07:00 to 20:30-07:00 view=young")
+    [period] = (each["period"] for each in home.group("young")["schedule"])
+    assert (period["from"], period["days"], period["block_all"]) == ("20:30", ["sun"], True)
+
+
+@pytest.mark.parametrize("text", ["facebook", "192.0.2.1", "a.example,b.example", "a.example;"])
+def test_http_refuses_the_names_that_the_console_refuses(home, text):
+    for route, body in {
+        "block": {"names": [text]},
+        "allow": {"names": [text]},
+        "filter-aaaa": {"enabled": True, "names": [text]},
+        "schedule": {"add": [{"from": "10:00", "to": "11:00", "blocked_names": [text]}]},
+    }.items():
+        assert home.client.ask("POST", f"/v1/blocking/{route}?view=young", body)[0] == 422
+
+
+def types_in_answer(home, device, target, rrtype="A"):
+    """Return the types in the answer for a name that is an alias of *target*."""
+    address = "192.0.2.1" if rrtype == "A" else "2001:db8::1"
+    outcome = positive(f"www.example. 60 CNAME {target}.", f"{target}. 60 {rrtype} {address}")
+    internet = {f"www.example. {rrtype}": outcome}
+    decision, _ = play(policy_of(home, device), f"www.example. {rrtype}", internet)
+    return [each.rrset.rrtype for each in decision.outcome.answer]
+
+
+def test_lists_match_the_targets_of_aliases_and_services_do_not(home):
+    home.do("SERVICE add video", "BLOCKING add ads.rpz", "BLOCKING add games.rpz device=Tablet")
+    assert types_in_answer(home, "Tablet", "video.example") == [5, 1]
+    assert types_in_answer(home, "Tablet", "ads.example") == [5]
+    home.do("ALLOW www.example keep-own-rules")
+    assert types_in_answer(home, "Tablet", "ads.example") == [5, 1]
+    assert types_in_answer(home, "Tablet", "games.example") == [5]
+
+
+def test_the_aaaa_filter_has_layers_and_is_not_lifted(home):
+    def filtered(target):
+        return [each for each in EVERYBODY if types_in_answer(home, each, target, "AAAA") == [5]]
+
+    home.do("BLOCKING filter-aaaa on a.example", "BLOCKING filter-aaaa on view=young")
+    home.do("BLOCKING filter-aaaa off device=Phone", "BLOCKING pause", "ALLOW www.example")
+    assert (filtered("cdn.a.example"), filtered("b.example")) == (["Tablet", "Laptop"], ["Tablet"])
+    assert types_in_answer(home, "Tablet", "a.example") == [5, 1]
+    home.do("BLOCKING filter-aaaa off a.example", "BLOCKING filter-aaaa default device=Phone")
+    assert filtered("a.example") == ["Tablet", "Phone"]
