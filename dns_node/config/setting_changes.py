@@ -3,19 +3,29 @@
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from datetime import UTC, datetime
 from typing import Any, Final
 
-from dns_node.config.block_lists import parse_allowed_name
 from dns_node.config.cluster_settings import PRIVATE, VIEWS
+from dns_node.config.devices_section import DEVICES
 from dns_node.config.local_names import LOCAL_NAMES
-from dns_node.config.schedules import DAYS, parse_instant
+from dns_node.config.rule_changes import (
+    ITEMS_MAX,
+    RULE_KEYS,
+    SUSPENSIONS,
+    Addition,
+    describe_local_names,
+    describe_rule_change,
+    name_in_words,
+    period_in_words,
+    time_in_words,
+)
 from dns_node.config.setting_topics import title_of, unit_of
 from dns_node.config.shared_settings import ALL
 from dns_node.config.stored_views import renamed_views
 
-ITEMS_MAX: Final = 8
-"""Maximum number of items of one list that a sentence names."""
+POLICY: Final = "recursion.policy."
+NAMED_BY: Final = {VIEWS: "name", DEVICES: "name", "device_rules": "device"}
+"""The lists whose items can be renamed, each with the key that names an item."""
 TEXT_MAX: Final = 200
 
 _NAMING_KEYS: Final = ("name", "suffix", "zone", "hostname")
@@ -23,15 +33,8 @@ _NAMING_KEYS: Final = ("name", "suffix", "zone", "hostname")
 _SECRET_KEYS: Final = ("password",)
 _USER_DEFINED_KEYS: Final = ("zone_templates", "members.sites", "openid.groups")
 """Settings whose keys are user-defined names, which are shown unchanged."""
-_SUSPENSIONS: Final = {
-    "paused_until": ("blocking paused", "blocking resumed"),
-    "bedtime_lifted_until": ("no bedtime", "bedtime applies again"),
-}
-"""For each key that suspends a rule until some time, the words for its start and for its end."""
-
-
-class Addition(str):
-    """A sentence about items that a list has gained."""
+_UNREADABLE: Final = (ValueError, TypeError, KeyError, AttributeError)
+"""The errors from a stored value that does not have the form which this release expects."""
 
 
 class _Suspension(str):
@@ -42,24 +45,17 @@ def describe_setting_change(
     name: str, before: str | None, after: str | None, *, is_for_page: bool = False
 ) -> Iterator[str]:
     """Yield one or more sentences that describe the change of the setting *name* from the JSON
-    *before* to the JSON *after*. None means the default. Times and periods appear as they are
+    *before* to the JSON *after*. None means the default. Times appear as they are
     stored, or with *is_for_page*, in words."""
     title = title_of(name)
     sentences: list[str] = []
     if name not in PRIVATE:
         default = json.dumps(ALL[name].default) if name in ALL else "null"
         old, new = _parse(before or default), _parse(after or default)
-        renamed = renamed_views(before, after) if name == VIEWS else {}
-        if renamed:
-            sentences += (f"{title}: renamed {one} to {other}" for one, other in renamed.items())
-            old = [{**each, "name": renamed.get(each["name"], each["name"])} for each in old]
-        if name == LOCAL_NAMES:  # A name may have several entries, so it does not identify one.
-            old, new = _shown_difference(old, new), _shown_difference(new, old)
-        if is_for_page and (name == VIEWS or name.startswith("recursion.policy.")):
-            key = name.rpartition(".")[2]
-            old, new = _in_words(key, old), _in_words(key, new)
-            if key in _SUSPENSIONS:
-                yield _describe_suspension("All clients", key, new)
+        with suppress(*_UNREADABLE):
+            renamed = find_renamed(name, before, after)
+            if sentences := list(_describe_entries(name, old, new, renamed, is_for_page)):
+                yield from sentences
                 return
         sentences += _compare(title, name, old, new)
     if after is None and not sentences:
@@ -68,6 +64,68 @@ def describe_setting_change(
         yield f"{sentences[0]} (the default)"
     else:
         yield from sentences or [f"{title}: changed"]
+
+
+def find_renamed(name: str, before: str | None, after: str | None) -> dict[str, str]:
+    """Return {old name: new name} for the items of the setting *name* that were renamed between the
+    JSON *before* and *after*."""
+    if name == VIEWS:
+        return renamed_views(before, after)
+    if name not in NAMED_BY:
+        return {}
+    with suppress(*_UNREADABLE):
+        old, new = (
+            {each.pop(NAMED_BY[name]): each for each in _parse(text or "[]")}
+            for text in (before, after)
+        )
+        gone = {mark: one for one in old if one not in new for mark in _marks(old[one])}
+        added = {mark: one for one in new if one not in old for mark in _marks(new[one])}
+        return {one: added[mark] for mark, one in gone.items() if mark in added}
+    return {}
+
+
+def _marks(item: dict[str, Any]) -> list[str]:
+    """Return the texts by which a device, or its rules, can be recognized under another name."""
+    identifiers = [each for key in ("addresses", "macs", "ids") for each in item.get(key, ())]
+    return identifiers or [json.dumps(item, sort_keys=True)]
+
+
+def _describe_entries(
+    name: str, old: Any, new: Any, renamed: dict[str, str], is_for_page: bool
+) -> Iterator[str]:
+    """Yield the sentences for a setting that holds rules, devices or local names; else nothing."""
+    if name == LOCAL_NAMES:
+        yield from describe_local_names(old, new)
+    elif (key := name.removeprefix(POLICY)) in RULE_KEYS:
+        yield from describe_rule_change("All clients", key, old, new, is_for_page=is_for_page)
+    elif name in NAMED_BY:
+        yield from (f"{title_of(name)}: renamed {one} to {other}" for one, other in renamed.items())
+        key = NAMED_BY[name]
+        old = [each | {key: renamed.get(each[key], each[key])} for each in old]
+        yield from _describe_named(name, old, new, is_for_page)
+
+
+def _describe_named(name: str, old: list[Any], new: list[Any], is_for_page: bool) -> Iterator[str]:
+    """Yield the sentences for one of the lists in `NAMED_BY`."""
+    key = NAMED_BY[name]
+    before, after = ({each[key]: each for each in items} for items in (old, new))
+    edited = list(before | after)
+    if name in (VIEWS, DEVICES):  # In contrast, a device's first rule adds nothing but that rule.
+        edited = [owner for owner in after if owner in before]
+        kept = {owner: {key: owner} for owner in edited}
+        outlines = [list((side | kept).values()) for side in (before, after)]
+        if is_for_page:
+            outlines = _in_words(name, outlines)
+        yield from _compare_lists(title_of(name), name, *outlines)
+    for owner in edited:
+        was, now = (side.get(owner, {key: owner}) for side in (before, after))
+        subject = f"View {owner}" if name == VIEWS else owner
+        for part in was | now:
+            values = was.get(part), now.get(part)
+            if part in RULE_KEYS:
+                yield from describe_rule_change(subject, part, *values, is_for_page=is_for_page)
+            else:
+                yield from _compare(f"{subject}, {_label(part)}", part, *values)
 
 
 def describe_path(path: str) -> str:
@@ -83,46 +141,18 @@ def describe_path(path: str) -> str:
 
 def _in_words(key: str, value: Any) -> Any:
     """Return *value*, a value of *key*, with phrases in place of its times and periods."""
-    # A value that this release can't read is shown as it is stored.
-    with suppress(ValueError, OverflowError, KeyError):
-        match value:
-            case list():
-                return [_in_words(key, item) for item in value]
-            case dict() if key == "schedule":
-                return _period_in_words(value)
-            case dict():
-                return {part: _in_words(part, item) for part, item in value.items()}
-            case str() if key in _SUSPENSIONS:
-                return _Suspension(_until(_SUSPENSIONS[key][0], parse_instant(value)))
-            case str() if key in ("allowed_names", "blocked_names") and len(value.split()) > 1:
-                return _until(value.split()[0], parse_allowed_name(value)[1])
+    match value:
+        case list():
+            return [_in_words(key, item) for item in value]
+        case dict() if key == "schedule":
+            return period_in_words(value)
+        case dict():
+            return {part: _in_words(part, item) for part, item in value.items()}
+        case str() if key in SUSPENSIONS:
+            return _Suspension(f"{SUSPENSIONS[key][0]} until {time_in_words(value)}")
+        case str() if key in ("allowed_names", "blocked_names"):
+            return name_in_words(value)
     return value
-
-
-def _until(subject: str, end_s: float) -> str:
-    end = datetime.fromtimestamp(end_s, UTC)
-    return f"{subject} until {end.day} {end:%b %Y at %H:%M} UTC"
-
-
-def _period_in_words(period: dict[str, Any]) -> str:
-    days = [day.title() for day in DAYS if day in period.get("days", DAYS)]
-    when = "every day" if len(days) == len(DAYS) else f"on {', '.join(days)}"
-    keys = ("blocked_services", "blocked_names", "block_lists")
-    blocked = [item for key in keys for item in _in_words(key, period.get(key, []))]
-    times = f"from {period['from']} to {period['to']} {when}"
-    if period.get("block_all"):
-        return f"a bedtime {times}"
-    return f"a period {times} that blocks {', '.join(blocked)}"
-
-
-def _describe_suspension(title: str, key: str, phrase: str | None) -> str:
-    return f"{title}: {phrase or _SUSPENSIONS[key][1]}"
-
-
-def _shown_difference(items: list[Any], others: list[Any]) -> list[str]:
-    """Return the text of each of the *items* that is not among the *others*."""
-    known = set(map(repr, others))
-    return [_shown("", item) for item in items if repr(item) not in known]
 
 
 def _parse(stored: str) -> Any:
@@ -145,9 +175,6 @@ def _compare(title: str, key: str, old: Any, new: Any) -> Iterator[str]:
         old, new = old or {}, new or {}
         for part in {**old, **new}:
             was, now = old.get(part), new.get(part)
-            if was != now and isinstance(now or was, _Suspension):
-                yield _describe_suspension(title, part, now)
-                continue
             label = part if key in _USER_DEFINED_KEYS else _label(part)
             yield from _compare(f"{title}, {label}", part, was, now)
     elif old is None:

@@ -79,3 +79,11 @@ def test_a_path_into_a_setting_is_shown_by_its_titles():
     assert describe_path("recursion.policy.block_lists.1") == "Block lists"
     assert describe_path("views.0.allowed_names.2") == "Views, allowed names"
     assert describe_path("line 3") == ""
+
+
+def test_an_edited_bedtime_is_one_sentence_with_both_times():
+    rules = {"device": "Tablet", "blocked_names": ["games.example"], "schedule": [NIGHT]}
+    earlier = rules | {"schedule": [NIGHT | {"from": "20:30"}]}
+    [sentence] = describe("device_rules", [rules], [earlier], is_for_page=True)
+    assert sentence.index("Tablet") < sentence.index("21:00-07:00") < sentence.index("20:30-07:00")
+    assert "games" not in sentence

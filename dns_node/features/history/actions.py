@@ -2,8 +2,9 @@
 
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from itertools import islice
-from typing import Final
+from typing import Annotated, Final
 
 import msgspec
 from msgspec.structs import replace
@@ -61,8 +62,11 @@ class HistoryQuery(msgspec.Struct, forbid_unknown_fields=True):
     signing and ALIAS records are omitted. *lines* limits the number of text lines per change,
     because a change that touched many zones has many lines.
 
-    If *name* is given or *automatic* is false, a page may be short or empty and still have a
-    `next`.
+    *entry* selects the changes to the local, blocked or allowed name, service, list, device or view
+    that is called so. Without *zone* and *name*, it also selects the records at that name.
+
+    If *name* or *entry* is given or *automatic* is false, a page may be short or empty and still
+    have a `next`.
     """
 
     zone: str | None = None
@@ -71,6 +75,7 @@ class HistoryQuery(msgspec.Struct, forbid_unknown_fields=True):
     lines: Limit | None = None
     name: str | None = None
     automatic: bool = True
+    entry: Annotated[str, msgspec.Meta(max_length=1000)] | None = None
 
 
 @action("GET /v1/history", Revisions, right=Access.FILTERED, query=HistoryQuery, is_search=True)
@@ -83,7 +88,10 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
     except ParseError:
         return found
     name = read_parameter("name", parse_name, query.name or None)
-    wanted = HistoryFilter(apex, name, query.automatic, may_be_name)
+    if query.entry and not (apex or name):
+        with suppress(ParseError):
+            name = parse_name(query.entry)
+    wanted = HistoryFilter(apex, name, query.automatic, may_be_name, query.entry)
     is_bounded, scanned = name is not None or not query.automatic, 0
     shown = call.read_filter()
     with call.api.store.snapshot() as snapshot:
@@ -149,13 +157,16 @@ def _has_more(row: HistoryRow, part: HistoryRow) -> bool:
         records = sum(not entry.is_signer_generated for zone in of.zones for entry in zone.diff)
         in_overlays = sum(len(overlay.edited) for zone in of.zones for overlay in zone.overlays)
         notes = sum(not key.key.startswith(PREFIX) or bool(zone_of(key)) for key in of.keys)
-        return len(of.zones), records, in_overlays, notes, len(of.settings)
+        return len(of.zones), records, in_overlays, notes, bool(of.settings)
 
-    return count(row) != count(part)
+    def settings(of: HistoryRow) -> set[str]:
+        return set(_in_words(replace(of, zones=(), keys=(), others=())))
+
+    return count(row) != count(part) or settings(row) != settings(part)
 
 
 def _lines(row: HistoryRow) -> Iterator[str]:
-    return (line.strip() for line in islice(history_lines(row), 1, None))
+    return (line.strip() for line in islice(history_lines(row, has_json=True), 1, None))
 
 
 def _in_words(row: HistoryRow) -> Iterator[str]:

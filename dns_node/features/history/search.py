@@ -1,4 +1,4 @@
-"""Selects the changes of a zone or of a name from the history, newest first."""
+"""Selects the changes of a zone, a name or an entry from the history, newest first."""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.comments import zone_of
 from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
+from dns_node.features.history.entries import EntryHistory
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.store.history import (
     HistoryOutline,
@@ -37,12 +38,14 @@ class HistoryFilter:
     """Selects the changes to the zone at *apex* and to the records at *name*.
 
     With *may_be_name*, an *apex* that is not currently a zone is also matched as a record name.
+    *entry* adds the changes of the entries of settings that have this name.
     """
 
     apex: WireName | None = None
     name: WireName | None = None
     has_automatic: bool = True
     may_be_name: bool = False
+    entry: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,9 +76,21 @@ def search_history(
         name = apex
     of_name = None if name is None else _NameHistory(snapshot, name)
     may_concern_zone = zone_filter(apex) if apex and not is_either else lambda value: True
+    wants_records = bool(apex or name or not wanted.entry)
+    of_entry = None
+    if wanted.entry and shown.may_read_all:
+        of_entry = EntryHistory(snapshot, wanted.entry)
+        if before is not None:
+            yield from of_entry.skip_to(before)
     for number, value in enumerate(snapshot.stored_histories(before)):
         # Skip unrelated rows without parsing them; parsing time grows with the row's size.
-        if not may_concern_zone(value) or not _is_candidate(value, wanted, of_name, may_read):
+        has_records = (
+            wants_records
+            and may_concern_zone(value)
+            and _is_candidate(value, wanted, of_name, may_read)
+        )
+        has_entry = of_entry is not None and of_entry.may_concern(value)
+        if not has_records and not has_entry:
             if wanted.name is not None or not wanted.has_automatic:
                 yield Step(parse_outline(value).revision)
             elif not number % _SKIPPED_PER_PAUSE:
@@ -89,7 +104,9 @@ def search_history(
         if of_name is not None and rest is not None:
             yield from of_name.rewind(rest)
             part = of_name.part_of(rest)
-        part = part and shown.filter_revision(part, row)
+        part = shown.filter_revision(part, row) if part and has_records else None
+        if of_entry and has_entry and (settings := of_entry.changes_in(row)):
+            part = replace(part or replace(row, zones=(), keys=(), others=()), settings=settings)
         yield Step(row.revision, part and row, part)
 
 

@@ -1,6 +1,7 @@
 """HISTORY and UNDO: list the changes, and reverse them."""
 
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated, Final
@@ -20,6 +21,7 @@ from dns_node.service.actions.arguments import (
     owner_names,
     read_name,
     read_number,
+    refuse_address,
     zone_names,
 )
 from dns_node.service.actions.endpoint import Call
@@ -33,7 +35,7 @@ from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import FORCE, BringBack, Undo
 from dns_node.service.slices import Slices
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.wire.names import name_text
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 HISTORY_ROWS = 20
@@ -45,12 +47,13 @@ REVISION_DIGITS_MAX = 18
 @dataclass(frozen=True, slots=True)
 class ShowHistory:
     """Arguments of HISTORY. *apex* is matched as a zone or as a record name; *name* is matched only
-    as a record name, even if it is a zone apex."""
+    as a record name, even if it is a zone apex. *entry* names an entry of the settings."""
 
     apex: WireName | None
     limit: int
     name: WireName | None = None
     has_automatic: bool = True
+    entry: str | None = None
 
 
 def _read_limit(text: str) -> int:
@@ -59,10 +62,11 @@ def _read_limit(text: str) -> int:
     return limit
 
 
-def _read_subject(text: str) -> WireName:
+def _read_subject(text: str) -> str:
     if text.isdigit():
         raise bad_line(f'"{text[:40]}" is neither a name nor a limit from 1 to {HISTORY_ROWS_MAX}.')
-    return read_name(text)
+    refuse_address(text, "")
+    return text
 
 
 def _read_switch(text: str) -> bool:
@@ -104,7 +108,7 @@ def _recent_revisions(context: Completing) -> Iterable[str]:
 
 
 Limit = Annotated[int, Kind("N", _read_limit)]
-Subject = Annotated[WireName, Kind("NAME", _read_subject, owner_names)]
+Subject = Annotated[str, Kind("NAME", _read_subject, owner_names)]
 Switch = Annotated[bool, Kind("yes|no", _read_switch, lambda _: ("yes", "no"))]
 Revision = Annotated[int, Kind("REVISION", _read_revision, _recent_revisions)]
 PastZone = Annotated[WireName, Kind("ZONE", _read_zone, zone_names)]
@@ -115,7 +119,8 @@ HISTORY: Final = Verb(
     "list the changes, newest first",
     f"The default limit is {HISTORY_ROWS}. automatic=no leaves out the node's own changes for "
     "pools, signing and ALIAS records. name=example.com lists only the records at that name, "
-    "although it is also a zone.",
+    "although it is also a zone. A name may also be a local, blocked or allowed name, a service, "
+    "a device or a view.",
     rank=270,
     topic=Topic.HISTORY,
 )
@@ -133,7 +138,7 @@ UNDO: Final = Verb(
 @form(
     HISTORY,
     "[DOMAIN]",
-    "list all changes, or those of a zone or a name",
+    "list all changes, or those of a zone, a name or a device",
     example="HISTORY example.com limit=5",
     also=("[DOMAIN] COUNT", "list [DOMAIN] [COUNT]"),
 )
@@ -148,7 +153,11 @@ def list_changes(
 ) -> Invocation:
     if (count and limit) or (domain and zone):
         raise bad_line(f"the {'limit' if count and limit else 'zone'} is given twice.")
-    wanted = ShowHistory(domain or zone, limit or count or HISTORY_ROWS, name, automatic)
+    if domain:
+        with suppress(ParseError):  # The name of a device need not be a domain name.
+            zone = parse_name(domain)
+    entry = None if name else domain
+    wanted = ShowHistory(zone, limit or count or HISTORY_ROWS, name, automatic, entry)
     return Invocation(history, query=wanted, for_json=Invocation(list_wanted, query=wanted))
 
 
@@ -167,15 +176,19 @@ async def history(call: Call[ShowHistory]) -> VerbReply:
                 what = f"the rest is left out after {HISTORY_LINES_MAX} lines"
                 lines.append(f"… {what}; HISTORY zone lists the changes of one zone")
                 break
-    if not lines and (subject := value.name or value.apex) is not None:
-        return VerbReply((f"no changes of {name_text(subject)}; HISTORY alone lists all changes",))
+    name = value.name or value.apex
+    subject = name_text(name) if name else value.entry
+    if not lines and subject:
+        return VerbReply((f"no changes of {subject}; HISTORY alone lists all changes",))
     return VerbReply(tuple(lines or ["no changes yet"]))
 
 
 def _find_lines(snapshot: LmdbSnapshot, wanted: ShowHistory, shown: ReadFilter) -> Iterator[str]:
     """Yield the lines of the matching rows, and '' for skipped rows so that the caller can
     pause."""
-    selection = HistoryFilter(wanted.apex, wanted.name, wanted.has_automatic, may_be_name=True)
+    selection = HistoryFilter(
+        wanted.apex, wanted.name, wanted.has_automatic, may_be_name=True, entry=wanted.entry
+    )
     found = 0
     for step in search_history(snapshot, selection, shown):
         if step is None or step.part is None:
@@ -192,7 +205,9 @@ async def list_wanted(call: Call[ShowHistory]) -> messages.Revisions:
     """Return the revisions that HISTORY selects, for JSON output."""
     wanted = call.query
     zone, name = (None if each is None else name_text(each) for each in (wanted.apex, wanted.name))
-    query = HistoryQuery(zone, limit=wanted.limit, name=name, automatic=wanted.has_automatic)
+    query = HistoryQuery(
+        zone, limit=wanted.limit, name=name, automatic=wanted.has_automatic, entry=wanted.entry
+    )
     return await list_history(Call(call.api, call.actor, query=query), may_be_name=True)
 
 

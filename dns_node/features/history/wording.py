@@ -8,11 +8,14 @@ from dns_node.cluster.operations.derived_marks import shown_comment
 from dns_node.cluster.operations.note_keys import PREFIX, split_variant
 from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.config.cluster_settings import PRIVATE
+from dns_node.config.setting_changes import describe_setting_change
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.owner import File, is_upload
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import rrset_lines
+from dns_node.features.history.entries import ENTRY_SETTINGS
 from dns_node.service.changes.overlay_wording import describe_hiding, describe_pool_change, in_view
+from dns_node.store.entry_lists import LISTS
 from dns_node.store.history import (
     FileEvent,
     HistoryRow,
@@ -32,8 +35,9 @@ SETTING_SHOWN_MAX = 64 * 1024
 """Maximum combined length of a setting's old and new values shown. Only `views` can exceed it."""
 
 
-def history_lines(row: HistoryRow) -> Iterator[str]:
-    """Yield one line for the revision, and an indented line per zone, key, or other change."""
+def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
+    """Yield one line for the revision, and an indented line per zone, key, or other change.
+    Rules, devices and local names are described in sentences, unless *has_json* is set."""
     at = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(row.at_ms / 1000))
     # For its own changes a node is both the actor and the node: name it once.
     actor = "" if row.actor == f"node {row.node}" else row.actor
@@ -49,12 +53,28 @@ def history_lines(row: HistoryRow) -> Iterator[str]:
         before, after = _shorten(key.before or "absent"), _shorten(key.after or "absent")
         yield f"    key {_shorten(key.key)}: {before} -> {after}"
     for setting in row.setting_changes():
-        before, after = setting.before or "default", setting.after or "default"
-        is_left_out = setting.key in PRIVATE or len(before) + len(after) > SETTING_SHOWN_MAX
-        what = "has changed" if is_left_out else f"{before} -> {after}"
-        yield f"    setting {setting.key}: {what}"
+        if has_json or setting.key not in ENTRY_SETTINGS:
+            yield f"    setting {setting.key}: {_values(setting)}"
+        else:
+            yield from _entry_lines(setting)
     for other in row.others:
         yield f"    {_describe_event(other)}"
+
+
+def _values(setting: KeyDiff) -> str:
+    before, after = setting.before or "default", setting.after or "default"
+    if setting.key in PRIVATE or len(before) + len(after) > SETTING_SHOWN_MAX:
+        return "has changed"
+    if setting.key in LISTS:  # Only the changed entries are known.
+        return f"{setting.before or '[]'} -> {setting.after or '[]'}"
+    return f"{before} -> {after}"
+
+
+def _entry_lines(setting: KeyDiff) -> Iterator[str]:
+    sentences = list(describe_setting_change(setting.key, setting.before, setting.after))
+    yield from (f"    {' '.join(each.splitlines())}" for each in sentences[:DIFF_LINES_MAX])
+    if len(sentences) > DIFF_LINES_MAX:
+        yield f"    … and {len(sentences) - DIFF_LINES_MAX} more entries"
 
 
 def _describe_event(line: str) -> str:

@@ -11,7 +11,8 @@ from dns_node.cluster.operations.note_keys import need_of, parse_key, split_vari
 from dns_node.cluster.operations.note_values import disabled_in, text_of
 from dns_node.cluster.operations.wording import rrset_text, shortened
 from dns_node.config.cluster_settings import shown_value
-from dns_node.config.setting_changes import Addition, describe_setting_change
+from dns_node.config.rule_changes import Addition
+from dns_node.config.setting_changes import describe_setting_change
 from dns_node.config.shared_settings import ALL
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.changes.consequences import find_items_gone
