@@ -6,6 +6,7 @@ from typing import Annotated, Literal
 from msgspec import Meta, Struct, structs
 
 from dns_node.config.block_lists import parse_allowed_name
+from dns_node.config.device_rules import DeviceRules
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schedules import Period, describe_days
 from dns_node.config.schema import Settings
@@ -94,9 +95,11 @@ def _entries(settings: Settings, now_s: float) -> Iterator[FoundEntry]:
     yield from _rules(settings.recursion.policy, now_s)
     for view in settings.views:
         yield from (structs.replace(each, view=view.name) for each in _rules(view, now_s))
+    for rules in settings.device_rules:
+        yield from (structs.replace(each, device=rules.device) for each in _rules(rules, now_s))
 
 
-def _rules(layer: PolicySection | ViewSection, now_s: float) -> Iterator[FoundEntry]:
+def _rules(layer: PolicySection | ViewSection | DeviceRules, now_s: float) -> Iterator[FoundEntry]:
     yield from _names("blocked_name", layer.blocked_names, now_s)
     yield from _names("allowed_name", layer.allowed_names, now_s)
     yield from (FoundEntry("blocked_service", each, "") for each in layer.blocked_services)

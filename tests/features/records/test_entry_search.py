@@ -8,6 +8,7 @@ from tests.interfaces.http.conftest import Client
 HOME = (
     "VIEW add kids 10.1.0.0/16",
     "DEVICE add Tablet 10.0.0.90",
+    "BLOCK add chat.example device=Tablet",
     "LOCAL add nas.lan 10.0.0.9",
     "BLOCK add games.example",
     "BLOCK add bücher.example",
@@ -27,7 +28,7 @@ def test_each_kind_of_entry_is_found_with_its_layer(node, client):
         'SETTINGS recursion.policy.allowed_names ["old.example until 1999-01-01T00:00:00Z"]',
     )
     assert found("NAS.lan.") == found("10.0.0.9") == [("local_name", None)]
-    assert found("tablet") == [("device", None)]
+    assert found("tablet") == [("device", None), ("blocked_name", "Tablet")]
     assert found("games") == [("blocked_name", None), ("allowed_name", "kids")]
     assert found("bücher") == [("blocked_name", None)]
     assert found("kids 21:00") == [("schedule", "kids")]
