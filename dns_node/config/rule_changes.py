@@ -13,7 +13,7 @@ ITEMS_MAX: Final = 8
 
 _LISTS: Final = {
     "blocked_names": ("blocked {}", "removed the block of {}"),
-    "allowed_names": ("allowed {}", "removed the exception for {}"),
+    "allowed_names": ("added an exception for {}", "removed the exception for {}"),
     "blocked_services": ("blocked the service {}", "removed the block of the service {}"),
     "exempt_services": ("exempted from the block of {}", "no longer exempted from the block of {}"),
     "extra_block_lists": ("added the block list {}", "removed the block list {}"),
@@ -34,7 +34,7 @@ _SWITCHES: Final = {
     "safe_search_youtube": "safe search on YouTube",
     "filter_aaaa": "the filter for IPv6 addresses",
 }
-_POSITIONS: Final = {True: "turned on", False: "turned off", None: "is back to the default"}
+_POSITIONS: Final = {True: "is now on", False: "is now off", None: "is back to the default"}
 RULE_KEYS: Final = (*_LISTS, *SUSPENSIONS, *_SWITCHES, "pause_keeps_own_rules", "schedule")
 """The keys of a layer that `describe_rule_change` knows."""
 

@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from dns_node.config.cluster_settings import PRIVATE, VIEWS
+from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import DEVICES
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.rule_changes import (
@@ -24,7 +25,7 @@ from dns_node.config.shared_settings import ALL
 from dns_node.config.stored_views import renamed_views
 
 POLICY: Final = "recursion.policy."
-NAMED_BY: Final = {VIEWS: "name", DEVICES: "name", "device_rules": "device"}
+NAMED_BY: Final = {VIEWS: "name", DEVICES: "name", DEVICE_RULES: "device"}
 """The lists whose items can be renamed, each with the key that names an item."""
 TEXT_MAX: Final = 200
 
@@ -58,6 +59,8 @@ def describe_setting_change(
                 yield from sentences
                 return
         sentences += _compare(title, name, old, new)
+        if before == after and new and isinstance(new, list):  # The history has the moved entries.
+            sentences.append(f"{title}: changed the order")
     if after is None and not sentences:
         yield f"{title}: back to the default"
     elif after is None and isinstance(new, str | int | float):  # The sentence ends with *new*.

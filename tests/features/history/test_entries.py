@@ -60,7 +60,7 @@ def test_a_device_has_its_rules_and_its_former_name(node, client):
         change(node, "DEVICE add Tablet 10.0.0.7"),
         change(node, "BLOCKING schedule add 21:00-07:00 all device=Tablet"),
         change(node, f'DEVICE rename Tablet "{name}"'),
-        change(node, f'BLOCK add games.example "device={name}"'),
+        change(node, f'BLOCK add games.example device="{name}"'),
     ]
     do(node, "DEVICE add Phone 10.0.0.8", "BLOCK add games.example device=Phone")
     found = history(client, name.upper())
