@@ -22,7 +22,9 @@ _LISTS: Final = (
 )  # fmt: skip
 """The keys of a layer or a period whose items can be searched for."""
 ENTRY_SETTINGS: Final = frozenset((*NAMED_BY, LOCAL_NAMES, *(POLICY + key for key in _LISTS)))
-_MARKS: Final = tuple(each.encode() for each in (*NAMED_BY, LOCAL_NAMES, POLICY))
+_SETTING_NAMES: Final = re.compile(
+    "|".join(map(re.escape, (*NAMED_BY, LOCAL_NAMES, POLICY))).encode()
+)
 
 
 class EntryHistory:
@@ -45,7 +47,7 @@ class EntryHistory:
 
     def may_concern(self, value: bytes) -> bool:
         """Return whether the encoded history row *value* may match. False positives occur."""
-        if not any(mark in value for mark in _MARKS):
+        if not _SETTING_NAMES.search(value):
             return False
         lowered = value.lower()
         return any(
