@@ -12,9 +12,9 @@ from typing import NamedTuple
 from scripts.benchmarks import machine
 from scripts.benchmarks.server import Server
 
-FIRST_ADDRESS = "127.1.0.8"
-VIEWS = {"staff": "127.1.0.8/30", "guests": "127.1.0.12/30"}
-"""The networks of the eight clients."""
+FIRST_ADDRESS = "127.1.0.124"
+VIEWS = {"staff": "127.1.0.124/30", "guests": "127.1.0.128/25"}
+"""The networks of the clients, whose addresses are consecutive."""
 
 _TYPE_WEIGHTS = {"A": 55, "AAAA": 30, "HTTPS": 15}
 _MISSING_PREFIX = "old."
@@ -89,21 +89,22 @@ def expected_rcodes(questions: list[Question], blocked: Set[str]) -> Rcodes:
 
 @dataclass(frozen=True)
 class Clients:
-    """Eight clients on one *processor*; the load generator has been built in *tools*."""
+    """*count* clients on one *processor*; the load generator has been built in *tools*."""
 
     tools: Path
     processor: int
+    count: int = 8
 
     def ask(self, server: Server, questions: list[Question], rate_qps: float = 0) -> Replies:
         """Send *questions* at *rate_qps*, or else as fast as they are answered."""
-        pace = ["-r", str(rate_qps), "-q", "4096"] if rate_qps else ["-q", "64"]
+        pace = ["-r", str(rate_qps), "-q", "4096"] if rate_qps else ["-q", str(max(64, self.count))]
         with tempfile.NamedTemporaryFile("w", dir=self.tools) as file:
             file.writelines(f"{name} {rrtype}\n" for name, rrtype in questions)
             file.flush()
             words = [
                 "taskset", "-c", str(self.processor), str(self.tools / "load"), "-d", file.name,
-                "-p", str(server.port), "-n", str(len(questions)), "-b", FIRST_ADDRESS, "-c", "8",
-                "-l", "300", "-t", "3000", "-e", "-i", *pace,
+                "-p", str(server.port), "-n", str(len(questions)), "-b", FIRST_ADDRESS,
+                "-c", str(self.count), "-l", "300", "-t", "3000", "-e", "-i", *pace,
             ]  # fmt: skip
             with subprocess.Popen(words, stdout=subprocess.PIPE, start_new_session=True) as process:
                 try:

@@ -44,6 +44,8 @@ class Setup:
     has_log: bool = False
     is_home: bool = False
     """Whether dns-node also has the features of `home.py`; the peers don't."""
+    has_device_rules: bool = False
+    clients: int = 8
     workers: int = 1
     upstreams: tuple[str, ...] = (UPSTREAM_ADDRESS,)
     is_distant: bool = False
@@ -58,6 +60,15 @@ SETUPS = {
     "tls+list": Setup("tls", has_list=True),
     "views+log": Setup(has_list=True, has_views=True, has_log=True),
     "home": Setup("udp", has_list=True, has_views=True, has_log=True, is_home=True),
+    "home+rules": Setup(
+        "udp",
+        has_list=True,
+        has_views=True,
+        has_log=True,
+        is_home=True,
+        has_device_rules=True,
+        clients=100,
+    ),
 }
 
 
@@ -165,7 +176,9 @@ def _configure_dns_node(server: Server, setup: Setup, environment: Environment) 
         else:
             recursion["policy"] = policy
     if setup.is_home:
-        home.add_features(config, server.directory)
+        home.add_features(config, server.directory, setup.clients)
+    if setup.has_device_rules:
+        home.add_device_rules(config)
     path = write_file(server.directory / "dns-config.json", json.dumps(config))
     return [sys.executable, "-P", "-m", "dns_node", "-n", "0", "-c", path, "-s"]
 

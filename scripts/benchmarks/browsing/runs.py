@@ -6,7 +6,7 @@ import random
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from scripts.benchmarks import machine
 from scripts.benchmarks.browsing import network, resolvers
@@ -74,7 +74,7 @@ class Bench:
             servers = [stack.enter_context(self._running(name, setup)) for name in names]
             expired_at_s, runs = {}, {}
             for server in servers:
-                self.clients.ask(server, self.warm_up)
+                self._clients_of(setup).ask(server, self.warm_up)
                 expired_at_s[server] = time.monotonic() + _EXPIRY_S
             for server in servers:
                 # Otherwise a fast resolver would finish before any record has expired.
@@ -84,6 +84,9 @@ class Bench:
         for server in servers:
             runs[server.name].logged_share = resolvers.count_logged(server) / asked
         return runs
+
+    def _clients_of(self, setup: str) -> Clients:
+        return replace(self.clients, count=SETUPS[setup].clients)
 
     def _measure_traffic(self, server: Server, setup: str) -> TrafficRun:
         upstreams = [self.upstream] if SETUPS[setup].transport else self.name_servers
@@ -141,7 +144,7 @@ class Bench:
     ) -> Replies:
         blocked = set(self.environment.blocked if SETUPS[setup].has_list else ())
         expected = expected_rcodes(questions, blocked)
-        replies = self.clients.ask(server, questions, rate_qps)
+        replies = self._clients_of(setup).ask(server, questions, rate_qps)
         slow_names = set() if SETUPS[setup].transport else self.environment.internet.slow_names
         if not replies.rcodes.matches(expected, count_slow(questions, slow_names)):
             self.errors.append(f"{setup}: {server.name} gave {replies.rcodes}, not {expected}")
