@@ -379,7 +379,10 @@ class Policy:
     """An immutable snapshot of the policy of one view; see `pipeline.native_policy`."""
 
     def __init__(
-        self, settings: bytes, tables: list[RuleTable | None], view: Policy | None = None
+        self,
+        settings: bytes,
+        tables: list[RuleTable | None],
+        view: tuple[Policy, int] | None = None,
     ) -> None: ...
     def has_client_rule(self, address: str) -> bool:
         """Return whether a client IP rule matches *address*."""

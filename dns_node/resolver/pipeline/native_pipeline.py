@@ -74,7 +74,9 @@ class NativePipeline:
         if pipeline.scope != len(self._scopes):
             return  # An earlier call has failed. The core falls back for the scopes that it lacks.
         resolver, shared = self._scopes[view.scope]
-        policy = native_policy(self._native, pipeline.policy, pipeline.policy_counts, shared)
+        policy = native_policy(
+            self._native, pipeline.policy, pipeline.policy_counts, (shared, view.scope)
+        )
         self._core.add_scope(resolver, policy)
         self._scopes.append((resolver, policy))
 

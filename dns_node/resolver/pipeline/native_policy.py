@@ -27,10 +27,12 @@ _native_tables: Final[WeakKeyDictionary[Table, Any]] = WeakKeyDictionary()
 _log = logging.getLogger("dns_node.policy")
 
 
-def native_policy(native: Any, policy: Policy, counts: PolicyCounts, view: Any = None) -> Any:
+def native_policy(
+    native: Any, policy: Policy, counts: PolicyCounts, view: tuple[Any, int] | None = None
+) -> Any:
     """Return an immutable snapshot of *policy* for the core in the module *native*, with the tags
     of *counts*. Tables and their compiled patterns are shared with all other snapshots. For
-    a device, *view* is the snapshot of its view, whose local and special names it shares."""
+    a device, *view* has the snapshot and scope of its view, whose names and replies it shares."""
     safe_search = () if policy.safe_search is None else (policy.safe_search,)
     networks = list(map(_network, policy.settings.private_networks))
     settings = {

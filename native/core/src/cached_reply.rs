@@ -1,6 +1,7 @@
 //! One reply of the message cache: how it is kept, and how it becomes the reply to a query; defined
 //! by `dns_node.resolver.cache.message_cache`.
 
+use crate::resolver::policy::difference::Chain;
 use crate::rrtypes::OPT;
 
 /// The size of an entry without its name, its message and two octets per record.
@@ -73,6 +74,8 @@ pub struct CachedReply {
     uses: u32,
     /// The number under which its uses are counted; 0: they are not.
     pub tag: u32,
+    /// Set if devices with rules of their own may share the reply.
+    pub chain: Option<Box<Chain>>,
 }
 
 impl CachedReply {
@@ -111,12 +114,14 @@ impl CachedReply {
             was_due: false,
             uses: 0,
             tag: 0,
+            chain: None,
         })
     }
 
     /// Its size.
     pub fn size_octets(&self) -> usize {
-        ENTRY_SIZE_OCTETS + self.qname.len() + self.message.len() + 2 * self.ttl_offsets.len()
+        let entry = ENTRY_SIZE_OCTETS + self.chain.as_deref().map_or(0, Chain::size_octets);
+        entry + self.qname.len() + self.message.len() + 2 * self.ttl_offsets.len()
     }
 
     /// The name that was asked for, in lower case.

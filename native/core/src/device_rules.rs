@@ -47,6 +47,11 @@ impl DeviceRules {
         devices.index(references, parse)
     }
 
+    /// Return whether no device has rules.
+    pub fn is_empty(&self) -> bool {
+        self.references.is_empty()
+    }
+
     /// Return the ids that have rules.
     pub fn ids(&self) -> impl Iterator<Item = DeviceId> + '_ {
         self.by_id.iter().map(|each| each.0)
@@ -55,7 +60,7 @@ impl DeviceRules {
     /// Return the number of the item for a client: by its id, its MAC address, or its address.
     #[inline]
     pub fn find(&self, id: Option<&DeviceId>, mac: Option<Mac>, address: IpAddr) -> Option<usize> {
-        if self.references.is_empty() {
+        if self.is_empty() {
             return None;
         }
         id.and_then(|id| look_up(&self.by_id, id))

@@ -157,6 +157,11 @@ impl MessageCache {
         Some(entry.reply.at(now_s, prefetch))
     }
 
+    /// Return the live reply under *key*, without counting a use.
+    pub fn peek(&self, key: &Key, now_s: f64) -> Option<&CachedReply> {
+        Some(&self.entry(self.slot_of(key)?).reply).filter(|reply| !reply.is_over(now_s))
+    }
+
     /// Return the extended error of the last reply under *key*, live or expired.
     pub fn error_of(&self, key: &Key) -> Option<u16> {
         self.entry(self.slot_of(key)?).reply.error

@@ -246,12 +246,22 @@ impl<'a> Turn<'a> {
         Some(Decision::Reply(size))
     }
 
+    /// If *key* is that of a device whose view has a reply for it, return the key of that reply.
+    fn key_of_view<'k>(&self, key: &Key<'k>) -> Option<Key<'k>> {
+        let scope = self.questions.as_ref()?.scopes.get(usize::from(key.scope))?;
+        let difference = scope.policy.difference.as_ref()?;
+        let shared = Key { scope: difference.view_scope, ..*key };
+        let chain = self.replies.cache.peek(&shared, self.now.s)?.chain.as_ref()?;
+        difference.shared_scope(key.qname, key.qtype, chain, self.now.s).map(|_| shared)
+    }
+
     /// Answer *query* from the message cache, or have it wait for a server's answer.
     fn find_cached(&mut self, query: &[u8], client: &Client, room: &mut [u8]) -> Decision {
         let mut lower = [0; 255];
         let Some((parsed, key)) = read_key(query, client, self.scratch.scope, &mut lower) else {
             return Decision::Punt;
         };
+        let key = self.key_of_view(&key).unwrap_or(key);
         if let Some(found) = self.replies.cache.find(&key, self.now.s) {
             if found.is_due {
                 self.replies.due.push(compose_due(&key));

@@ -1,9 +1,14 @@
 """A worker with rules for single devices: its caches, the native core and WHY."""
 
+import time
+from random import Random
+
 import dns.message
 import dns.query
+import dns.rrset
 import pytest
 
+from dns_node.config.schedules import compose_instant
 from dns_node.transports.native_core import CHOICE_VARIABLE, NATIVE, PYTHON
 from tests.needs import need
 from tests.resolver.pipeline.test_control_requests import run
@@ -19,8 +24,8 @@ RULES = [
 ]
 
 
-def ask(worker, name, source):
-    query = dns.message.make_query(name, "A")
+def ask(worker, name, source, rrtype="A"):
+    query = dns.message.make_query(name, rrtype)
     return dns.query.udp(query, "127.0.0.1", 8, worker.port, source=source)
 
 
@@ -79,3 +84,59 @@ def test_only_the_first_query_of_a_device_falls_back_and_it_has_local_and_specia
     assert blocked(worker, TABLET) == ["a"] and fallbacks() == before
     found = [str(ask(worker, name, TABLET).answer[0][0]) for name in ("nas.example.", "localhost.")]
     assert found == ["10.0.0.1", "127.0.0.1"]
+
+
+class AliasingUpstream(Upstream):
+    """Makes `to-NAME` an alias of NAME, and gives every name addresses of both families."""
+
+    def reply_to(self, query, is_tcp=False):
+        reply = dns.message.make_response(query, recursion_available=True)
+        name, rrtype = str(query.question[0].name).lower(), query.question[0].rdtype
+        if name.startswith("to-"):
+            reply.answer.append(dns.rrset.from_text(name, 7200, "IN", "CNAME", name[3:]))
+        address = "192.0.2.1" if rrtype == 1 else "2001:db8::1"
+        reply.answer.append(
+            dns.rrset.from_text(name.removeprefix("to-"), 7200, "IN", rrtype, address)
+        )
+        return reply
+
+
+@pytest.mark.needs("native")
+def test_devices_share_only_the_cached_replies_that_their_rules_do_not_affect(
+    own_zones, monkeypatch
+):
+    own = [
+        {},
+        {"blocked_names": ["a.example"]},
+        {"allowed_names": ["b.example"]},
+        {"paused_until": compose_instant(time.time() + 3600)},
+        {"filter_aaaa_names": ["c.example."]},
+        {"safe_search": True},
+    ]
+    rules = [{"device": f"127.0.1.{number + 1}", **each} for number, each in enumerate(own)]
+    sources = [OTHER, *(each["device"] for each in rules)]
+    names = ["www.bing.com.", *(f"{to}{label}.example." for to in ("", "to-") for label in "abcd")]
+    questions = [
+        (name, rrtype, source) for name in names for rrtype in (1, 28) for source in sources
+    ]
+
+    def answers(path, seed):
+        monkeypatch.setenv(CHOICE_VARIABLE, path)
+        found = {}
+        settings = forward(server, policy={"blocked_names": ["b.example"]})
+        with WorkerProcess(own_zones, **settings) as worker:
+            worker.send(
+                {"do": "settings", "settings": settings_of(**settings) | {"device_rules": rules}}
+            )
+            worker.count()
+            for name, rrtype, source in Random(seed).sample(questions, len(questions)):
+                reply = ask(worker, name, source, rrtype)
+                rrsets = [(str(each[0]), each.ttl > 3600) for each in reply.answer]
+                found[name, rrtype, source] = reply.rcode(), rrsets
+            return found, worker.count()["message_cache_hits"]
+
+    with AliasingUpstream() as server:
+        expected, _ = answers(PYTHON, 0)
+        for seed in range(3):
+            found, hits = answers(NATIVE, seed)
+            assert found == expected and hits > len(questions) / 3

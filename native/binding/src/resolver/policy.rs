@@ -64,13 +64,13 @@ impl Policy {
     fn new(
         settings: &[u8],
         tables: Vec<Option<PyRef<'_, RuleTable>>>,
-        view: Option<PyRef<'_, Policy>>,
+        view: Option<(PyRef<'_, Policy>, u16)>,
     ) -> PyResult<Self> {
         let tables = tables.into_iter().map(|table| Some(table?.inner.clone())).collect();
         let mut policy = check::Policy::new(settings, tables)
             .map_err(|error| PyValueError::new_err(error.to_string()))?;
-        if let Some(view) = view {
-            policy.share_names(&view.inner);
+        if let Some((view, scope)) = view {
+            policy.join(&view.inner, scope);
         }
         Ok(Policy { inner: Rc::new(policy) })
     }

@@ -14,6 +14,7 @@ use crate::resolver::fallback::Fallback;
 use crate::resolver::pipeline::questions::{ForPython, Questions};
 use crate::resolver::pipeline::task::{ReplyPath, Task, Waiter};
 use crate::resolver::policy::check::Answered;
+use crate::resolver::policy::difference::Chain;
 use crate::resolver::question::Security;
 use crate::serve::Server;
 use crate::store::Store;
@@ -106,14 +107,23 @@ impl Server {
         may_cache: bool,
         now_s: f64,
     ) -> Option<CachedReply> {
-        let (key, outcome) = (task.key.message_key(), &answered.outcome);
+        let (mut key, outcome) = (task.key.message_key(), &answered.outcome);
         let message = self.composer.compose(&task.key.question, outcome, key.is_do)?;
         let error = outcome.errors.first().map(|error| error.code);
         if may_cache && outcome.ttl_s > 0 {
             // A blocked reply holds as long as the rules do, however short the TTL for clients.
             let has_fixed_ttls = answered.is_rewritten && outcome.answer.is_empty();
-            let reply =
+            let has_devices = !self.settings.config.device_rules.is_empty();
+            let chain = if has_devices { Chain::of(outcome) } else { None };
+            if let (Some(difference), Some(chain)) = (&task.scope.policy.difference, &chain) {
+                let shared = difference.shared_scope(key.qname, key.qtype, chain, now_s);
+                key.scope = shared.unwrap_or(key.scope);
+            }
+            let mut reply =
                 CachedReply::new(&key, message, outcome.ttl_s, now_s, error, has_fixed_ttls);
+            if let Some(reply) = &mut reply {
+                reply.chain = chain.map(Box::new);
+            }
             let is_local = answered.tag == 0 && source_of(task) == Source::Local;
             let tag = if is_local { LOCAL_TAG } else { answered.tag };
             self.replies.cache.put_tagged(&key, reply, tag);

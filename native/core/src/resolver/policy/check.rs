@@ -13,6 +13,7 @@ use crate::resolver::policy::aaaa_filter::filter_aaaa;
 use crate::resolver::policy::compact_denial::is_compact_nxdomain;
 use crate::resolver::policy::decision::Match;
 pub use crate::resolver::policy::decision::{Answered, PolicyRequest};
+use crate::resolver::policy::difference::{differing_zones, Difference};
 use crate::resolver::policy::dns64::Dns64;
 use crate::resolver::policy::local_names::LocalNames;
 use crate::resolver::policy::rebinding::RebindingProtection;
@@ -58,6 +59,8 @@ pub struct Policy {
     depends_on_client: bool,
     /// Whether a table is unreadable, so that every question falls back.
     is_incomplete: bool,
+    /// Set for a device that can share cached replies with its view.
+    pub difference: Option<Difference>,
 }
 
 impl Policy {
@@ -78,13 +81,48 @@ impl Policy {
         let depends_on_client = rpz.depends_on_client();
         let local = Arc::new(take(&mut settings.local));
         let special = Arc::new(take(&mut settings.special));
-        Ok(Policy { settings, local, special, rpz, safe_search, depends_on_client, is_incomplete })
+        Ok(Policy {
+            settings,
+            local,
+            special,
+            rpz,
+            safe_search,
+            depends_on_client,
+            is_incomplete,
+            difference: None,
+        })
     }
 
-    /// Use the local and special names of *view*, so that its devices need no copies of them.
-    pub fn share_names(&mut self, view: &Policy) {
+    /// Make this the policy of a device in *view*. It shares the view's local and special names,
+    /// and where possible the cached replies in *view_scope*.
+    pub fn join(&mut self, view: &Policy, view_scope: u16) {
         self.local = view.local.clone();
         self.special = view.special.clone();
+        self.difference = self.difference_from(view, view_scope);
+    }
+
+    fn difference_from(&self, view: &Policy, view_scope: u16) -> Option<Difference> {
+        if self.is_incomplete || view.is_incomplete {
+            return None;
+        }
+        let (own, other) = (&self.settings, &view.settings);
+        let mut zones = differing_zones(&self.rpz.zones, &view.rpz.zones)?;
+        let (own_search, other_search) = (&self.safe_search.zones, &view.safe_search.zones);
+        if own_search.len() != other_search.len()
+            || own.without_safe_search != other.without_safe_search
+        {
+            zones.extend(
+                own_search.iter().chain(other_search).map(|zone| (zone.table.clone(), true)),
+            );
+        }
+        let first_expiry_s = own.expiry_s.into_iter().chain(other.expiry_s).reduce(f64::min);
+        Some(Difference {
+            view_scope,
+            zones,
+            // DNS64 also asks for A records, whose aliases the answer may not show.
+            is_same_for_aaaa: own.without_aaaa == other.without_aaaa && own.dns64.is_off(),
+            expiry_s: first_expiry_s.filter(|_| own.expiry_s != other.expiry_s),
+        })
     }
 
     /// Return whether a client IP rule matches *address*. `check` is not valid for such a client.

@@ -39,6 +39,11 @@ impl Prefix {
 pub struct Dns64(Vec<Prefix>);
 
 impl Dns64 {
+    /// Return whether there is no prefix.
+    pub fn is_off(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Return whether the A records are needed after *outcome* (sections 5.1.1 to 5.1.3, and 5.5).
     /// Falls back for AAAA records in the exclusion set.
     pub fn needs_ipv4(&self, request: &PolicyRequest, outcome: &Outcome) -> Result<bool> {

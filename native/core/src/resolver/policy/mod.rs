@@ -4,6 +4,7 @@ mod aaaa_filter;
 pub mod check;
 mod compact_denial;
 mod decision;
+pub mod difference;
 mod dns64;
 mod filters;
 mod local_names;
