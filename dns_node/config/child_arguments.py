@@ -46,6 +46,12 @@ def launch_from(arguments: dict[str, Any]) -> Launch:
 def worker_settings(launch: Launch) -> dict[str, Any]:
     """Return the `WorkerSettings` as JSON values, to send to each worker at startup and after a
     reload."""
+    plain: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(settings_for_workers(launch)))
+    return plain
+
+
+def settings_for_workers(launch: Launch) -> WorkerSettings:
+    """Return the part of *launch* that the workers need."""
     settings, node = launch.settings, launch.node
     sections = {name: getattr(settings, name) for name in _SECTIONS}
     named = settings.encrypted_dns if settings.encrypted_dns.certificate else settings.http
@@ -55,9 +61,7 @@ def worker_settings(launch: Launch) -> dict[str, Any]:
         settings.encrypted_dns, certificate=named.certificate, key=named.key
     )
     ports = {name: places(found) for name, found in node.encrypted.items()}
-    whole = WorkerSettings(**sections, http_proxies=settings.http.proxies, ports=ports)
-    plain: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(whole))
-    return plain
+    return WorkerSettings(**sections, http_proxies=settings.http.proxies, ports=ports)
 
 
 def _recursion_clients(launch: Launch) -> tuple[str, ...]:

@@ -7,12 +7,18 @@ use these functions.
 """
 
 import json
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache
-from typing import Any
+from functools import cache, lru_cache
+from typing import Any, NamedTuple
+
+import msgspec
 
 from dns_node.config.repeated_keys import find_repeated_key
+from dns_node.config.stored_json import compose_value, parse_value
 from dns_node.config.typed_values import (
+    UNREADABLE,
     ParseContext,
     Shape,
     boolean,
@@ -46,7 +52,7 @@ LARGE_TEXT_MAX = 4 * LARGE_OCTETS_MAX
 """Maximum length of a large setting as the user enters it, including whitespace."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class ClusterSetting:
     """The declaration of one cluster-wide setting; *default* is a JSON value.
 
@@ -89,12 +95,51 @@ PRIVATE = ("alarms.webhook",)
 """Settings whose values may contain a secret: the history and the log don't show them."""
 
 
+class ParsedValue(NamedTuple):
+    """The parsed *value* of a setting, or UNREADABLE, and the parser's *findings*.
+    *is_stored_form* says whether its text can be stored as it is."""
+
+    value: Any
+    findings: ParseContext
+    is_stored_form: bool
+
+
+def parse_stored(setting: ClusterSetting, text: str) -> ParsedValue:
+    """Parse the JSON *text* of *setting*. Raises ValueError or RecursionError if it is not JSON.
+    The result is shared, because each change needs the same values many times."""
+    return _cached_parser(setting)(text)
+
+
+@cache
+def _cached_parser(setting: ClusterSetting) -> Callable[[str], ParsedValue]:
+    @lru_cache(maxsize=4)
+    def parse(text: str) -> ParsedValue:
+        reading = ParseContext("/", schema=setting.since)
+        try:
+            raw = msgspec.json.decode(text)
+        except (ValueError, msgspec.DecodeError):  # This decoder accepts only valid UTF-8.
+            raw = json.loads(text)
+            if refuse_invalid_utf8(raw, setting.name, reading):
+                return ParsedValue(UNREADABLE, reading, False)
+        value = setting.shape.read(raw, setting.name, reading)
+        is_final = not (reading.problems or reading.stored_forms or raw == setting.default)
+        return ParsedValue(value, reading, is_final and compose_value(raw) == text)
+
+    return parse
+
+
 def parse_setting(setting: ClusterSetting, text: str) -> str | None:
     """Validate *text* and return the value to store: JSON, or None for the default.
 
     Text that is not JSON is treated as a string or, where a list is expected, as comma-separated
     items. Raises InputError that describes the valid values.
     """
+    if setting.name in LARGE and text.startswith("[") and len(text) <= LARGE_TEXT_MAX:
+        with suppress(ValueError, RecursionError):
+            if len(text) > large_octets_max(setting.name):
+                check_size(setting.name, len(compose_value(parse_value(text))))
+            if parse_stored(setting, text).is_stored_form:
+                return text
     if text.lower() == DEFAULT:
         return None
     raw = read_loosely(text, setting.shape)
@@ -148,9 +193,7 @@ def is_large(name: str, schema: int) -> bool:
 
 def value_schema(setting: ClusterSetting, stored: str) -> int:
     """Return the oldest store schema whose releases all follow the valid JSON value *stored*."""
-    reading = ParseContext("/", schema=setting.since)
-    setting.shape.read(json.loads(stored), setting.name, reading)
-    return reading.schema
+    return parse_stored(setting, stored).findings.schema
 
 
 def _may_be_switched_off(setting: ClusterSetting) -> bool:

@@ -1,15 +1,14 @@
 """`devices`: names for clients, and the addresses, MAC addresses and ids that identify them."""
 
 import ipaddress
-import json
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
+from dns_node.config.list_changes import ListIndex
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
     UNREADABLE,
@@ -153,29 +152,17 @@ class DeviceSection:
         return (*self.addresses, *self.macs, *self.ids)
 
 
-_DEVICE: Final = section_shape(DeviceSection)
+def _lower_case_keys(device: DeviceSection) -> Iterator[str]:
+    return (each.lower() for each in (device.name, *device.identifiers))
 
 
-def _read_device(value: Any, path: str, reading: ParseContext) -> Any:
-    with suppress(TypeError, ValueError, RecursionError):
-        if device := _parse_valid_device(json.dumps(value)):
-            return device
-    return _DEVICE.read(value, path, reading)
-
-
-@lru_cache(maxsize=16_384)
-def _parse_valid_device(text: str) -> DeviceSection | None:
-    """Return the device in the JSON *text*, or None if the parser has anything to report. Cached,
-    because the whole list is validated several times when one device changes."""
-    reading = ParseContext("/")
-    device: DeviceSection = _DEVICE.read(json.loads(text), "", reading)
-    return device if reading == ParseContext("/") else None
+_index: Final = ListIndex(_lower_case_keys)
 
 
 def device_list() -> Shape:
     """Return the parser for a list of devices. Conflicts are recorded as problems, but the list is
     still returned, so that a stored value keeps working: the first matching device wins."""
-    inner = list_of(Shape(_DEVICE.expected, _read_device))
+    inner = list_of(section_shape(DeviceSection))
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         devices = inner.read(value, path, reading)
@@ -186,9 +173,14 @@ def device_list() -> Shape:
     return Shape(inner.expected, read, is_list=True)
 
 
-def _find_mistakes(devices: Sequence[DeviceSection], path: str) -> Iterator[Problem]:
+def _find_mistakes(devices: tuple[DeviceSection, ...], path: str) -> Iterator[Problem]:
     taken: dict[str, int] = {}
+    has_conflicts = max(map(len, _index(devices).values()), default=0) > 1
     for number, device in enumerate(devices):
+        if (device.addresses or device.macs or device.ids) and not (
+            device.roaming or has_conflicts
+        ):
+            continue
         here = f"{path}.{number}"
         for item in (device.name, *device.identifiers):
             if (first := taken.setdefault(item.lower(), number)) != number:
@@ -224,32 +216,37 @@ class Devices:
 
     def __init__(self, sections: Iterable[DeviceSection] = ()):
         self.sections = tuple(sections)
-        last_first = self.sections[::-1]
-        self._by_identifier = {item: each for each in last_first for item in each.identifiers}
-        self._by_name = {each.name.lower(): each for each in last_first}
+        self._by_key = _index(self.sections)
 
     def __bool__(self) -> bool:
         return bool(self.sections)
 
     def find(self, sender: Sender) -> DeviceSection | None:
         """Return the device that has the id of *sender*, else its MAC address, else its address."""
-        return self._by_identifier.get(self.listed_identifier(sender))
+        return self._with_identifier(self.listed_identifier(sender))
 
     def listed_identifier(self, sender: Sender) -> str:
         """Return the identifier by which `find` recognizes *sender*, or '' if it does not."""
         for identifier in (sender.device_id, sender.mac, parse_address(sender.address)):
-            if identifier in self._by_identifier:
+            if self._with_identifier(identifier):
                 return identifier
         return ""
 
     def with_name(self, name: str) -> DeviceSection | None:
         """Return the device called *name*, in any letter case."""
-        return self._by_name.get(name.strip().lower())
+        key = name.strip().lower()
+        return next((each for each in self._by_key.get(key, ()) if each.name.lower() == key), None)
+
+    def _with_identifier(self, identifier: str) -> DeviceSection | None:
+        for each in self._by_key.get(identifier, ()):
+            if identifier in each.identifiers:
+                return each
+        return None
 
     def named(self, text: str) -> DeviceSection | None:
         """Return the device whose name, address, MAC address or id is *text*, in any spelling."""
         key = parse_reference(text).lower()
-        return self._by_name.get(key) or self._by_identifier.get(key)
+        return self.with_name(key) or self._with_identifier(key)
 
     def identifiers_of(self, reference: str) -> tuple[str, ...]:
         """Return the identifiers that *reference*, an item of `views[].devices`, stands for.

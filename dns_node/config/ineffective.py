@@ -7,16 +7,15 @@ configuration file, or once stored, both kinds are warnings.
 """
 
 import dataclasses
-import json
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from functools import lru_cache
-from typing import Any, Final
+from functools import cache
+from typing import Any, Final, get_args, get_type_hints
 
+from dns_node.config.cluster_settings import parse_stored
 from dns_node.config.schema import Settings
 from dns_node.config.section import join_path
 from dns_node.config.shared_settings import LIVE, in_force, is_in_file
-from dns_node.config.typed_values import ParseContext
 from dns_node.diagnostics.errors import Problem
 
 _CHECKED_TOGETHER: Final = frozenset(
@@ -88,16 +87,23 @@ def _find_within(value: Any, path: str) -> Iterator[Problem]:
     """Yield the unmet dependencies in the *value* of a key, which may be a list of sections."""
     if dataclasses.is_dataclass(value):
         yield from find_unmet_dependencies(value, path)
-    elif isinstance(value, tuple) and value and dataclasses.is_dataclass(value[0]):
+    elif isinstance(value, tuple) and value and _may_have_dependencies(type(value[0])):
         for number, item in enumerate(value):
             yield from find_unmet_dependencies(item, f"{path}.{number}")
 
 
-@lru_cache(maxsize=len(LIVE))
+@cache
+def _may_have_dependencies(kind: Any) -> bool:
+    """Return whether the type *kind*, or any type within it, has a ``find_ineffective`` method."""
+    parts = get_args(kind)
+    if dataclasses.is_dataclass(kind):
+        parts = tuple(get_type_hints(kind).values())
+    return hasattr(kind, "find_ineffective") or any(map(_may_have_dependencies, parts))
+
+
 def _value_warnings(name: str, text: str) -> tuple[Problem, ...]:
-    reading = ParseContext("/")
     try:
-        LIVE[name].shape.read(json.loads(text), name, reading)
+        reading = parse_stored(LIVE[name], text).findings
     except Exception:
         return ()  # Any release may have written the value; `find_unreadable` reports it.
     return tuple(reading.warnings)

@@ -6,11 +6,12 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from dns_node.config.address import Address, parse_address
+from dns_node.config.cached_settings import read_cached_settings
 from dns_node.config.environment import FromEnvironment, read_environment
 from dns_node.config.load import STANDALONE_DATA_DIR, embedded, is_node_id, load, parse_settings
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, member_role
 from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import in_force, read_cached_settings
+from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 

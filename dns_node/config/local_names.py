@@ -1,10 +1,8 @@
 """`local_names`: records that the resolver answers itself, without a zone."""
 
-import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
-from functools import lru_cache
 from typing import Any, Final
 
 from dns_node.config.recursion import TTL_S_MAX
@@ -31,7 +29,7 @@ PASS: Final = "PASS"
 ABSENT: Final = "NXDOMAIN"
 """The type that says that the name does not exist."""
 DEFAULT_TTL_S: Final = 60
-CACHED_ENTRIES_MAX: Final = 1 << 15
+CACHED_ENTRIES_MAX: Final = 1 << 16
 """More entries than fit into the stored setting."""
 
 _EXCLUSIVE_TYPES: Final = ("CNAME", PASS, ABSENT)
@@ -110,20 +108,6 @@ def local_name_list() -> Shape:
 
 def read_local_name(value: Any, path: str, reading: ParseContext) -> Any:
     """Return the `LocalNameSection` for the JSON object *value*, or UNREADABLE."""
-    entry = _read_cached(json.dumps(value, default=repr))
-    return _read(value, path, reading) if entry is UNREADABLE else entry
-
-
-@lru_cache(maxsize=CACHED_ENTRIES_MAX)
-def _read_cached(entry: str) -> Any:
-    """Parse the JSON text *entry*; UNREADABLE if the caller has something to record. The whole list
-    is read several times for each change."""
-    reading = ParseContext("/")
-    found = _read(json.loads(entry), "", reading)
-    return UNREADABLE if reading.stored_forms else found
-
-
-def _read(value: Any, path: str, reading: ParseContext) -> Any:
     known = len(reading.problems)
     entry = read_section(LocalNameSection, value, path, reading)
     if len(reading.problems) > known:
@@ -184,7 +168,8 @@ def _implied_type(value: str) -> str:
 
 def _find_conflicts(entries: Sequence[LocalNameSection], path: str) -> Iterator[Problem]:
     firsts: dict[tuple[str, str | None], LocalNameSection] = {}
-    for entry in entries:
+    names = {each.name for each in entries if each.type in _EXCLUSIVE_TYPES}
+    for entry in [each for each in entries if each.name in names]:
         first = firsts.setdefault((entry.name, entry.view), entry)
         if first is entry or first.identity == entry.identity:
             continue
@@ -212,7 +197,7 @@ def entries_for(
     come first, and replace the common entries of the same name."""
     own = [each for each in entries if each.view == view_name]
     names = {each.name for each in own}
-    return (*own, *(each for each in entries if each.view is None and each.name not in names))
+    return (*own, *[each for each in entries if each.view is None and each.name not in names])
 
 
 def with_renamed_views(

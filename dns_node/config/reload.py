@@ -95,7 +95,7 @@ def plan(old: Settings, new: Settings, node_id: str) -> Plan:
         old_value, is_live = before.get(path, (None, False))
         new_value, _ = after.get(path, (None, False))
         if old_value != new_value:
-            difference = KeyDifference(path, _shown(old_value), _shown(new_value))
+            difference = KeyDifference(path, _beginning(old_value), _beginning(new_value))
             (live if is_live else restart).append(difference)
     return Plan(tuple(live), tuple(restart))
 
@@ -105,6 +105,16 @@ def _node_values(settings: Settings, node_id: str) -> dict[str, tuple[object, bo
         return {}
     entry = leaves(settings.nodes[node_id], f"nodes.{node_id}")
     return {path: (value, is_live) for path, value, is_live in entry}
+
+
+def _beginning(value: object) -> str:
+    """Return the JSON of *value*, or a beginning of it that is too long to be shown."""
+    text = ""
+    for part in json.JSONEncoder(default=_to_json, ensure_ascii=False).iterencode(value):
+        text += part
+        if len(text) > _SHOWN_CHARACTERS_MAX:
+            break
+    return text
 
 
 def _shown(value: object) -> str:

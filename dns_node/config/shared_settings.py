@@ -11,17 +11,20 @@ from collections.abc import Iterator, Mapping
 from functools import cache, lru_cache
 from typing import Any
 
-from dns_node.config.cluster_settings import LARGE, PRIVATE, QUIET, SETTINGS, ClusterSetting
+from dns_node.config.cluster_settings import (
+    LARGE,
+    PRIVATE,
+    QUIET,
+    SETTINGS,
+    ClusterSetting,
+    parse_stored,
+)
 from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.schema import General, Settings
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
-
-FILE_NAME = "cluster-settings.json"
-"""The file in a node's data directory that caches the cluster-wide settings for the next startup: a
-JSON object of values by name."""
 
 _NODE_LOCAL_KEYS = (
     "zone_files", "zone_dir", "cluster", "http", "recursion.root_hints",
@@ -101,7 +104,7 @@ def in_force(settings: Settings, shared: Mapping[str, str]) -> Settings:
             continue
         value, _ = _read(setting, shared.get(name))
         path = name.split(".")
-        if value != value_at(settings, path):
+        if value is not (old := value_at(settings, path)) and value != old:
             settings = _with_value(settings, path, value)
     return settings
 
@@ -140,27 +143,19 @@ def _read(setting: ClusterSetting, text: str | None) -> tuple[Any, str]:
     """
     if text is None:
         return _default(setting.name), ""
-    return _read_large(setting.name, text) if setting.name in LARGE else _read_text(setting, text)
-
-
-@lru_cache(maxsize=2 * len(LARGE))
-def _read_large(name: str, text: str) -> tuple[Any, str]:
-    """Parse a setting that may be large. Cached, because it is read whenever any setting
-    changes."""
-    return _read_text(LIVE[name], text)
-
-
-def _read_text(setting: ClusterSetting, text: str) -> tuple[Any, str]:
-    reading = ParseContext("/")
     try:
-        raw = json.loads(text)
-        value = _read_json(setting, raw, reading)
+        value, reading, _ = parse_stored(setting, text)
         if value is UNREADABLE:
-            value = _read_json(setting, _keep_valid_items(setting, raw), ParseContext("/"))
+            value = _read_valid_items(setting, text)
         why: str = AlarmText.of(*reading.problems, separator=" ")
     except Exception as error:
         value, why = UNREADABLE, f"{type(error).__name__}: {error}."
     return _default(setting.name) if value is UNREADABLE else value, why
+
+
+@lru_cache(maxsize=len(LARGE))
+def _read_valid_items(setting: ClusterSetting, text: str) -> Any:
+    return _read_json(setting, _keep_valid_items(setting, json.loads(text)), ParseContext("/"))
 
 
 @cache
@@ -199,25 +194,3 @@ def _with_value(section: Any, path: list[str], value: Any) -> Any:
     if rest:
         value = _with_value(getattr(section, name), rest, value)
     return dataclasses.replace(section, **{name: value})
-
-
-def read_cached_settings(data_dir: str) -> dict[str, str]:
-    """Return the cluster-wide values cached in *data_dir* (JSON by name); empty if the file is
-    missing or unreadable."""
-    try:
-        with open(f"{data_dir}/{FILE_NAME}", encoding="utf-8") as file:
-            values = json.load(file)
-        return {name: json.dumps(value) for name, value in values.items()}
-    except (OSError, ValueError, AttributeError):
-        return {}
-
-
-def compose_cached_settings(shared: Mapping[str, str]) -> bytes:
-    """Serialize the cluster-wide values in *shared* for the cache file `FILE_NAME`."""
-    values = {}
-    for name, text in shared.items():
-        try:
-            values[name] = json.loads(text)
-        except (ValueError, RecursionError):
-            continue
-    return (json.dumps(values, indent=2) + "\n").encode()

@@ -13,12 +13,13 @@ import os
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Annotated, Any
+from typing import Annotated, Any, Final
 from urllib.parse import urlsplit
 
 from dns_node.config import spellings
 from dns_node.config.address import is_host, lacks_interface, parse_address
 from dns_node.config.durations import UNITS_MS, parse_duration
+from dns_node.config.stored_json import fingerprints
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
@@ -409,12 +410,51 @@ def name_pattern() -> Shape:
     return Shape(inner.expected, read)
 
 
+class _ItemReader:
+    """Parses the items of lists with *shape*. It remembers the items of long lists, so that a
+    change of one entry neither parses nor copies the others."""
+
+    _LONG: Final = 16
+    _ITEMS_MAX: Final = 1 << 16
+    _ITEM_OCTETS_MAX: Final = 1024
+
+    def __init__(self, shape: Shape):
+        self._shape = shape
+        self._known: dict[bytes, tuple[Any, int]] = {}
+        """Each item about which the parser had nothing to report, with the schema that it needs."""
+
+    def read(self, items: list[Any], path: str, reading: ParseContext) -> list[Any]:
+        """Return the parsed *items* of the list at *path*."""
+        keys = len(items) >= self._LONG and reading.base_dir == "/" and fingerprints(items)
+        if not keys:
+            return [self._shape.read(part, f"{path}.{n}", reading) for n, part in enumerate(items)]
+        found = [
+            known or self._read_new(keys[index], items[index], f"{path}.{index}", reading)
+            for index, known in enumerate(map(self._known.get, keys))
+        ]
+        reading.require_schema(max({schema for _, schema in found}))
+        return [part for part, _ in found]
+
+    def _read_new(self, key: bytes, item: Any, path: str, reading: ParseContext) -> tuple[Any, int]:
+        own = ParseContext("/")
+        found = self._shape.read(item, path, own), own.schema
+        reading.problems += own.problems
+        reading.warnings += own.warnings
+        reading.stored_forms |= own.stored_forms
+        if own == ParseContext("/", schema=own.schema) and len(key) <= self._ITEM_OCTETS_MAX:
+            if len(self._known) >= self._ITEMS_MAX:
+                self._known.clear()
+            self._known[key] = found
+        return found
+
+
 def list_of(item: Shape, *, may_be_single: bool = False, least: int = 0) -> Shape:
     """Return a parser that reads a list as a tuple, parsing each element with *item*. With
     *may_be_single*, a bare element counts as a list of one."""
     expected = f"a list; each item is {item.expected}"
     if may_be_single:
         expected = f"{item.expected}, or a list of them"
+    items = _ItemReader(item)
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if may_be_single and not isinstance(value, list):
@@ -422,12 +462,12 @@ def list_of(item: Shape, *, may_be_single: bool = False, least: int = 0) -> Shap
         elif not isinstance(value, list) or len(value) < least:
             return _refused(value, expected, path, reading)
         else:
-            found = [item.read(part, f"{path}.{n}", reading) for n, part in enumerate(value)]
-        if any(part is UNREADABLE for part in found):
+            found = items.read(value, path, reading)
+        if [part for part in found if part is UNREADABLE]:
             return UNREADABLE
         if value in (["none"], ["None"], ["NONE"]):
             reading.warn(path, '"none" is taken as a name.', "For an empty list, write [].")
-        return tuple(part for part in found if part is not IGNORED)
+        return tuple([part for part in found if part is not IGNORED])
 
     return Shape(expected, read, is_list=True)
 

@@ -6,6 +6,7 @@ writes.
 """
 
 from dataclasses import dataclass, field
+from operator import attrgetter
 from typing import Annotated, Any, NewType
 
 from dns_node.config.device_rules import DeviceRules
@@ -255,4 +256,4 @@ class WorkerSettings:
         items = [item for view in self.views for item in view.devices]
         items += [each.device for each in self.device_rules]
         items += self.logging.ignored_clients
-        return any(each.macs for each in self.devices) or any(map(parse_mac, items))
+        return any(map(attrgetter("macs"), self.devices)) or any(map(parse_mac, items))

@@ -9,11 +9,15 @@ import msgspec
 from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.cluster.event import Event
+from dns_node.config.live_changes import find_changes
+from dns_node.config.worker_settings import WorkerSettings
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, GAUGES, INDEX, NAMES, Counters
 from dns_node.service.status import WorkerStatus
 from dns_node.system.typed_messages import parse_message
 from dns_node.transports.control_channel import Channel
 from dns_node.transports.worker_control import (
+    ApplySettings,
+    ChangeSettings,
     Command,
     FromWorker,
     OpenGeneration,
@@ -52,6 +56,8 @@ class WorkerLink:
         self.data_path = ""
         self.unapplied: tuple[str, ...] = ()
         """The settings that the worker failed to apply."""
+        self._settings: WorkerSettings | None = None
+        """The settings that were last sent to the worker's current process."""
         self._on_ready, self._on_reply = on_ready, on_reply
         self.channel = Channel(start["control"], self._take)
         self.counters = Counters(mmap.mmap(start["counters"], BLOCK_SIZE_OCTETS))
@@ -59,13 +65,30 @@ class WorkerLink:
     def _take(self, message: dict[str, Any]) -> None:
         self.pings = self.missed_checks = 0
         match parse_message(message, FromWorker):
-            case Ready(pid=pid, data_path=data_path, unapplied=unapplied):
+            case Ready(pid=pid, data_path=data_path, unapplied=unapplied) as ready:
+                if pid != self.pid:
+                    self._settings = None
+                self.channel.takes_changes = ready.takes_changes
                 self.starts += pid != self.pid
                 self.pid, self.has_ended = pid, False
                 self.data_path, self.unapplied = data_path, unapplied
                 self._on_ready(self.number)
             case Response(token, reply):
                 self._on_reply(token, self.number, reply)
+
+    def send_settings(self, settings: WorkerSettings) -> None:
+        """Send *settings* to the worker: only the changes, if it has an earlier version."""
+        command: Command
+        if self._settings is None or not self.channel.takes_changes:
+            command = ApplySettings(msgspec.to_builtins(settings))
+        else:
+            command = ChangeSettings(list(find_changes(self._settings, settings)))
+        if self.channel.send(msgspec.to_builtins(command)):
+            self._settings = settings
+
+    def lacks(self, settings: WorkerSettings) -> bool:
+        """Return whether *settings* have yet to be sent to the worker's current process."""
+        return settings is not self._settings
 
     def status(self) -> WorkerStatus:
         """Return the worker's pid and counters."""
@@ -116,6 +139,7 @@ class Workers:
         """Emitted with the number of a worker that has become ready."""
         self._on_data_path = on_data_path
         self._reported_data_path = ""
+        self._settings: WorkerSettings | None = None
         self._tokens = itertools.count(1)
         self._pending: dict[int, _PendingRequest] = {}
         self.answering: Deferred[None] = Deferred()
@@ -155,6 +179,8 @@ class Workers:
         return self._workers[: self._running]
 
     def _on_ready(self, number: int) -> None:
+        if self._settings is not None and self._workers[number].lacks(self._settings):
+            self._workers[number].send_settings(self._settings)
         self.ready.emit(number)
         self._report_data_path()
         self._note_answering()
@@ -168,6 +194,13 @@ class Workers:
         if self.data_path != self._reported_data_path:
             self._reported_data_path = self.data_path
             self._on_data_path(self.data_path)
+
+    def send_settings(self, settings: WorkerSettings) -> None:
+        """Send *settings* to every worker, also to those that become ready later."""
+        self._settings = settings
+        for worker in self._workers:
+            if worker.pid or worker.number < self._running:
+                worker.send_settings(settings)
 
     def tell(self, command: Command) -> None:
         """Send *command* to every worker."""

@@ -58,6 +58,17 @@ def save_file(path: Path, octets: bytes) -> None:
         raise InputError([Problem(str(path), f"cannot be written: {error.strerror}.")]) from error
 
 
+def append_to_file(path: Path, octets: bytes) -> None:
+    """Append *octets* to the file at *path* durably, creating it if necessary; raises OSError."""
+    with open(path, "ab", opener=_open) as file:
+        is_new = not file.tell()
+        file.write(octets)
+        file.flush()
+        os.fsync(file.fileno())
+    if is_new:
+        sync_directory(path.parent)
+
+
 def sync_directory(directory: Path) -> None:
     """Make the entries of *directory* durable; raises OSError."""
     handle = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)

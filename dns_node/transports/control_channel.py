@@ -19,6 +19,9 @@ class Channel:
     def __init__(self, descriptor: int, on_message: Callable[[dict[str, Any]], None]):
         self._end = socket.socket(fileno=descriptor)
         self._on_message = on_message
+        self.takes_changes = False
+        """Whether the other process can be sent changes of settings in place of all of them. It may
+        be of an older release."""
 
     def fileno(self) -> int:
         """Return the socket's file descriptor, for the reactor to watch."""
@@ -36,7 +39,7 @@ class Channel:
         while (message := pipe.receive(self._end)) is not None:
             self._on_message(message)
 
-    def send(self, message: dict[str, Any]) -> None:
-        """Send *message* without blocking. It is dropped if the other process has gone or is not
-        reading."""
-        pipe.send(self._end, message)
+    def send(self, message: dict[str, Any]) -> bool:
+        """Send *message* without blocking. Return False if it was dropped, because the other
+        process has gone or is not reading."""
+        return pipe.send(self._end, message)

@@ -1,5 +1,6 @@
 """The messages on a worker's control channel, which the node and the supervisor share."""
 
+from collections.abc import Sequence
 from typing import Any, Final, Literal
 
 import msgspec
@@ -26,6 +27,12 @@ class ApplySettings(Command, frozen=True, tag="settings"):
     """Apply new `WorkerSettings`, given in the JSON form that the supervisor also gets."""
 
     settings: dict[str, Any]
+
+
+class ChangeSettings(Command, frozen=True, tag="changes"):
+    """Apply the *changes* (`config.live_changes`) to the settings that the node has sent last."""
+
+    changes: list[tuple[Sequence[Any], Any]]
 
 
 class RunRequest(Command, frozen=True, tag="recursion"):
@@ -62,6 +69,7 @@ ToWorker = (
     | OpenGeneration
     | FollowExchange
     | ApplySettings
+    | ChangeSettings
     | Stop
     | SaveCache
     | NodeStarted
@@ -83,6 +91,8 @@ class Ready(msgspec.Struct, frozen=True, omit_defaults=True):
     worker: int | None = None
     data_path: str = ""
     unapplied: tuple[str, ...] = ()
+    takes_changes: bool = False
+    """Whether the worker's release knows `ChangeSettings`."""
 
 
 class Loaded(msgspec.Struct, frozen=True):

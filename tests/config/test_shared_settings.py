@@ -5,15 +5,13 @@ import json
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.config.cached_settings import FILE_NAME, compose_cached_settings, read_cached_settings
 from dns_node.config.load import parse_settings
 from dns_node.config.shared_settings import (
-    FILE_NAME,
     LIVE,
-    compose_cached_settings,
     find_unreadable,
     in_force,
     is_in_file,
-    read_cached_settings,
 )
 from dns_node.config.typed_values import UNREADABLE, ParseContext
 

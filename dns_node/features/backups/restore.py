@@ -34,9 +34,10 @@ from dns_node.cluster.replication.recovery_journal import (
     set_journal_aside,
     unapplied,
 )
+from dns_node.config.cached_settings import FILE_NAME as SETTINGS_COPY
+from dns_node.config.cached_settings import compose_cached_settings
 from dns_node.config.cluster_settings import QUIET
-from dns_node.config.shared_settings import FILE_NAME as SETTINGS_COPY
-from dns_node.config.shared_settings import LIVE, compose_cached_settings
+from dns_node.config.shared_settings import LIVE
 from dns_node.diagnostics.errors import InputError, Problem, StoreError, user_name
 from dns_node.diagnostics.printable import counted
 from dns_node.features.backups.backup import authenticate_backup, describe

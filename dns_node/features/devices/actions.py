@@ -117,7 +117,9 @@ class _Draft:
         values[DEVICES] = list(values[DEVICES])
         self._before = Devices(read_shared(DEVICES, values.snapshot.setting(DEVICES)))
         self._device = self._before.with_name(name)
-        entries = (each for each in self._values[DEVICES] if self._is_its_name(each["name"]))
+        is_new = self._device is None and len(self._before.sections) == len(values[DEVICES])
+        stored = () if is_new else values[DEVICES]
+        entries = (each for each in stored if self._is_its_name(each["name"]))
         self._entry: dict[str, Any] | None = next(entries, None)
 
     def put(self, change: DeviceChange, *, is_new_only: bool) -> None:

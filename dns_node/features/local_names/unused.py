@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.list_changes import changed_parts
 from dns_node.config.local_names import LOCAL_NAMES, PASS, LocalNameSection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
@@ -49,6 +50,17 @@ class Obstacles:
             return f"the zone {zone} answers the reverse lookup. Add the PTR record to that zone."
         return ""
 
+    def has_same_inputs(self, other: "Obstacles") -> bool:
+        """Return whether *other*, which has the same zones, explains every entry alike."""
+        return self._inputs() == other._inputs()
+
+    def _inputs(self) -> object:
+        settings = self._settings
+        views = [
+            (one.name, one.recursion, one.routes, one.zones, one.networks) for one in settings.views
+        ]
+        return views, settings.is_resolving, self._has_clients, settings.recursion.routes
+
     @property
     def _has_clients(self) -> bool:
         return bool(self._settings.access.recursion)
@@ -84,8 +96,10 @@ def warn_of_unused_names(change: AcceptedChange) -> Iterator[Message]:
     before = settings_with({each.key: each.before for each in diffs})
     after = settings_with({each.key: each.after for each in diffs})
     old, new = Obstacles(change.snapshot, before), Obstacles(change.snapshot, after)
-    known = set(before.local_names)
-    entries = set(after.local_names) - known if changed == {LOCAL_NAMES} else after.local_names
+    replaced, entries = before.local_names, after.local_names
+    if old.has_same_inputs(new):
+        replaced, entries = map(tuple, changed_parts(replaced, entries))
+    known = set(replaced)
     yield from _warnings({
         reason
         for each in entries

@@ -17,6 +17,7 @@ from dns_node.cluster.operations.zone_files import ForgetSource, sources_of_memb
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import DEVICES, Devices
+from dns_node.config.list_changes import changed_parts
 from dns_node.config.shared_settings import read_shared
 from dns_node.config.stored_views import renamed_views, view_names
 from dns_node.dns.zone.owner import is_secondary
@@ -156,7 +157,7 @@ def _gone_devices(snapshot: StoreSnapshot, after: str | None) -> Renames:
     of its identifiers."""
     old, new = (Devices(read_shared(DEVICES, text)) for text in (snapshot.setting(DEVICES), after))
     gone = {}
-    for device in old.sections:
+    for device in changed_parts(old.sections, new.sections)[0]:
         if not new.with_name(device.name):
             heirs = filter(None, map(new.named, device.identifiers))
             names = (each.name for each in heirs if not old.with_name(each.name))

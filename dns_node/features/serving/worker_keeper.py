@@ -2,16 +2,20 @@
 
 from typing import Any, Final
 
-from dns_node.config.child_arguments import node_arguments, worker_settings
+import msgspec
+
+from dns_node.config.child_arguments import node_arguments, settings_for_workers, worker_settings
 from dns_node.config.launch import Launch, worker_count
+from dns_node.config.live_changes import find_changes
 from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.members.health_rules import describe_absent
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.workers import Workers
+from dns_node.system.pipe import MESSAGE_SIZE_OCTETS_MAX
 from dns_node.transports.control_channel import Channel
-from dns_node.transports.worker_control import LAN_SETTINGS, ApplySettings
+from dns_node.transports.worker_control import LAN_SETTINGS
 
 ABSENT: Final = AlarmKind(
     "workers",
@@ -30,6 +34,8 @@ class WorkerManager:
 
     def __init__(self, reactor: Any, workers: Workers, supervisor: Channel):
         self._reactor, self._workers, self._supervisor = reactor, workers, supervisor
+        self._sent: Launch | None = None
+        """The launch that the supervisor has, if it can be sent changes to that."""
         self._since_s: float | None = None
         """The time at which serving started or the number of workers last changed; None before
         serving starts."""
@@ -54,10 +60,9 @@ class WorkerManager:
 
         Return a message if the new worker count needs a restart, otherwise ''.
         """
-        settings, number = worker_settings(launch), worker_count(launch)
-        self._workers.tell(ApplySettings(settings))
-        self._supervisor.send({"settings": settings, "workers": number})
-        self._supervisor.send({"arguments": node_arguments(launch)})
+        number = worker_count(launch)
+        self._workers.send_settings(settings_for_workers(launch))
+        self._tell_supervisor(launch, number)
         if min(number, self._workers.room) != len(self._workers):
             self._workers.use(number)
             if self._since_s is not None:
@@ -65,6 +70,25 @@ class WorkerManager:
         if number <= self._workers.room:
             return ""
         return f"takes a restart: {number} workers; until then, {self._workers.room} run"
+
+    def _tell_supervisor(self, launch: Launch, workers: int) -> None:
+        if self._sent is not None and self._supervisor.takes_changes:
+            old, new = map(settings_for_workers, (self._sent, launch))
+            changes = [
+                *find_changes(old, new, ("settings",)),
+                *find_changes(self._sent, launch, ("arguments", "launch")),
+            ]
+            if len(msgspec.json.encode(changes)) < MESSAGE_SIZE_OCTETS_MAX:
+                message = {"changes": msgspec.to_builtins(changes), "workers": workers}
+                self._sent = launch if self._supervisor.send(message) else None
+                return
+        arguments = node_arguments(launch)
+        messages = (
+            {"settings": worker_settings(launch), "workers": workers},
+            {"arguments": arguments},
+        )
+        is_sent = all(map(self._supervisor.send, messages))
+        self._sent = launch if is_sent and "launch" in arguments else None
 
     def replace(self, worker: int, why: str) -> None:
         """Ask the supervisor to kill and restart a worker."""

@@ -2,17 +2,14 @@
 
 import logging
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import Final
 
+from dns_node.config.cached_settings import read_cached_settings
 from dns_node.config.launch import Launch, with_shared
 from dns_node.config.reload import plan, reread
 from dns_node.config.shared_settings import (
-    FILE_NAME,
     LIVE,
-    compose_cached_settings,
     find_unreadable,
-    read_cached_settings,
 )
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
@@ -22,11 +19,11 @@ from dns_node.diagnostics.printable import printable
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.features.serving.worker_keeper import WorkerManager
+from dns_node.features.settings.cache_writer import CacheWriter
 from dns_node.features.settings.validation import find_unusable_settings, find_warnings
 from dns_node.service.alarms import AlarmKind, Place, Urgency
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
-from dns_node.store.private_files import save_file
 
 UNREADABLE: Final = AlarmKind("setting", place=Place("setting"))
 UNUSABLE: Final = AlarmKind("settings", place=Place("setting")).about()
@@ -49,6 +46,7 @@ class SettingsManager:
         self._orders = orders
         self._api, self._policy, self._workers = api, policy, keeper
         self._shared = read_cached_settings(api.launch.node.data_dir)
+        self._cache = CacheWriter(api.launch.node.data_dir)
         self._members: set[str] = set()
         self._warnings: list[Problem] = []
 
@@ -56,6 +54,9 @@ class SettingsManager:
     def start(self) -> None:
         """Apply the startup settings, and load the stored cache flushes and negative trust
         anchors."""
+        launch = self._api.launch
+        if self._shared and (cached := with_shared(launch, self._shared)) != launch:
+            self._apply(cached)  # The node process ended between saving and applying them.
         self._policy.feed()
         self._note_misuse()
         self._note_ineffective()
@@ -93,8 +94,8 @@ class SettingsManager:
             return
         before, self._shared = self._api.launch, shared
         try:
-            save_file(Path(before.node.data_dir) / FILE_NAME, compose_cached_settings(shared))
-        except DnsNodeError as error:
+            self._cache.save(shared)
+        except (DnsNodeError, OSError) as error:
             _log.warning("after a restart, older settings will apply briefly: %s", error)
         left = self._apply(with_shared(before, shared))
         for change in plan(before.settings, self._api.launch.settings, before.node.id).live:

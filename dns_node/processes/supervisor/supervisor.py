@@ -14,6 +14,7 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
+from dns_node.config.live_changes import with_changes
 from dns_node.diagnostics.logs import set_time_zone
 from dns_node.processes.supervisor import succession
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
@@ -205,6 +206,7 @@ class Supervisor:
             "running": self._workers.running,
             "starts": node.starts,
             "arguments": self._arguments,
+            "takes_changes": True,
         }
         descriptors = [
             node.pair.far.fileno(),
@@ -320,6 +322,9 @@ class Supervisor:
         while (message := pipe.receive(channel)) is not None:
             if message.get("serve"):
                 self._is_serving = True
+            if isinstance(changes := message.get("changes"), list):
+                held = {"settings": self._worker_settings, "arguments": self._arguments}
+                message |= with_changes(held, changes)
             if isinstance(settings := message.get("settings"), dict):
                 self._worker_settings = settings
                 self._notes.threshold = settings["logging"]["level"]

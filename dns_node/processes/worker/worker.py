@@ -28,6 +28,8 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from twisted.internet.threads import deferToThread
 
+from dns_node.config.live_changes import with_changes
+
 # First, because other modules may import Twisted's default reactor.
 from dns_node.system.gc_pauses import collect_in_this_thread
 from dns_node.transports.monotonic_reactor import reactor
@@ -121,6 +123,8 @@ class Worker:
         shared = mmap.mmap(start["limits"], 0)
         block = SharedBlock(shared, self._number)
         self._has_started = False
+        self._received: WorkerSettings | None = None
+        """The settings that the node has sent last. Before that, changes are for a predecessor."""
         self._shared = start["counters"], start["limits"], self._number
         self._exchange = ExchangeLink(reactor, self._data_directory)
         self._answering = Answering(
@@ -215,6 +219,7 @@ class Worker:
                 worker=self._number,
                 data_path=self._data_path,
                 unapplied=self._unapplied,
+                takes_changes=True,
             )
         )
 
@@ -382,7 +387,9 @@ class Worker:
             case worker_control.FollowExchange():
                 self._follow_exchange()
             case worker_control.ApplySettings(settings):
-                self.apply(msgspec.convert(settings, WorkerSettings))
+                self._receive_settings(settings)
+            case worker_control.ChangeSettings(changes) if self._received is not None:
+                self._receive_settings(with_changes(self._received, changes))
             case worker_control.RunRequest(token):
                 self._answer_request(
                     message, lambda reply: self._send(worker_control.Response(token, reply))
@@ -395,6 +402,10 @@ class Worker:
                 self._resolving.load().dump()
             case worker_control.NodeStarted():
                 self.report_ready()
+
+    def _receive_settings(self, values: object) -> None:
+        self._received = msgspec.convert(values, WorkerSettings)
+        self.apply(self._received)
 
     def _answer_request(
         self, message: dict[str, Any], answer: Callable[[dict[str, Any]], None]

@@ -4,12 +4,15 @@ Local names are not a zone, so a question that they don't answer is resolved. Th
 back for every name that `LocalNames.covers`, and then serves the reply from its message cache.
 """
 
-from collections.abc import Callable, Generator, Iterator
+import dataclasses
+from collections import deque
+from collections.abc import Callable, Generator, Iterable, Iterator
 from functools import lru_cache
 from typing import Final
 
 from msgspec.structs import replace
 
+from dns_node.config.list_changes import ListIndex
 from dns_node.config.local_names import (
     ABSENT,
     CACHED_ENTRIES_MAX,
@@ -54,12 +57,15 @@ class LocalNames:
         self, entries: tuple[LocalNameSection, ...] = (), routes: tuple[WireName, ...] = ()
     ):
         self._routes = frozenset(routes) - {ROOT}
-        self._nodes = nodes = _build_nodes(entries)
-        owners = (name for name, node in nodes.items() if _PASS not in node and _ABSENT not in node)
-        self._existing = {name for owner in owners for name in ancestors(owner)} - {ROOT}
-        self.names = frozenset((*nodes, *self._existing))
+        self.source = entries, routes
+        entries = _without_hidden_pointers(entries)
+        self._entries = _by_owner(entries)
+        self._nodes: dict[WireName, _Node] = {}
+        self._existing = _by_existing_name(entries)
+        self.names = frozenset(self._existing).union(self._entries)
         """The names that have entries, and the names above them."""
-        self.domains = frozenset(parent(name) for name in nodes if is_wildcard(name))
+        wildcards = [_parse(each)[0] for each in entries if each.name[0] == "*"]
+        self.domains = frozenset(parent(name) for name in wildcards if is_wildcard(name))
         """The names directly above wildcards."""
 
     def covers(self, name: WireName) -> bool:
@@ -72,7 +78,7 @@ class LocalNames:
         """Yield the owners and records that match *name*, closest first, up to any exception."""
         above = (each for each in ancestors(name) if each != name and each in self.domains)
         for owner in (name, *(b"\1*" + each for each in above)):
-            node = self._nodes.get(owner, {})
+            node = self._node(owner)
             if _PASS in node:
                 return
             # A wildcard must hide neither an ACME challenge nor its own target.
@@ -80,6 +86,11 @@ class LocalNames:
             is_challenge = owner != name and _CHALLENGE in name and _ABSENT not in node
             if node and not is_target and not is_challenge:
                 yield owner, node
+
+    def _node(self, owner: WireName) -> _Node:
+        if owner in self._entries and owner not in self._nodes:
+            self._nodes[owner] = _build_nodes(self._entries[owner])[owner]
+        return self._nodes.get(owner, {})
 
     def answer(
         self, request: PolicyRequest, special: SpecialNames | None, filtered: Callable[[], _Steps]
@@ -165,12 +176,41 @@ class LocalNames:
         return outcome
 
 
-@lru_cache(maxsize=8)
+def _owners(entry: LocalNameSection) -> Iterable[WireName]:
+    owner, _, reverse_owner = _parse(entry)
+    return (owner, reverse_owner) if reverse_owner else (owner,)
+
+
+def _existing_names(entry: LocalNameSection) -> Iterable[WireName]:
+    owners = () if entry.type in _PSEUDO_TYPES else _owners(entry)
+    return {name for owner in owners for name in ancestors(owner)} - {ROOT}
+
+
+def _without_hidden_pointers(entries: tuple[LocalNameSection, ...]) -> tuple[LocalNameSection, ...]:
+    """Return *entries* without the PTR records whose names have a PASS or NXDOMAIN entry."""
+    hidden = {each.name for each in entries if each.value is None and each.name.endswith(".arpa.")}
+    if not (owners := set(map(parse_name, hidden))):
+        return entries
+    return tuple(
+        dataclasses.replace(each, reverse=False) if _parse(each)[2] in owners else each
+        for each in entries
+    )
+
+
+_by_owner: Final = ListIndex(_owners)
+_by_existing_name: Final = ListIndex(_existing_names)
+_recent: Final = deque[LocalNames](maxlen=8)
+
+
 def build_local_names(
     entries: tuple[LocalNameSection, ...], routes: tuple[WireName, ...]
 ) -> LocalNames:
     """Return the `LocalNames` of *entries*. Views and successive policies share the result."""
-    return LocalNames(entries, routes)
+    for each in _recent:  # Comparing is faster than hashing, because most entries are identical.
+        if each.source == (entries, routes):
+            return each
+    _recent.appendleft(LocalNames(entries, routes))
+    return _recent[0]
 
 
 def _after(aliases: list[OwnedRRset], outcome: Outcome) -> Outcome:
@@ -185,7 +225,7 @@ def _after(aliases: list[OwnedRRset], outcome: Outcome) -> Outcome:
     )
 
 
-def _build_nodes(entries: tuple[LocalNameSection, ...]) -> dict[WireName, _Node]:
+def _build_nodes(entries: Iterable[LocalNameSection]) -> dict[WireName, _Node]:
     """Return the records of *entries* by owner, with a PTR record for each address."""
     nodes: dict[WireName, _Node] = {}
     pointers: dict[WireName, _Node] = {}

@@ -1,7 +1,6 @@
 """The editor for stored settings. An edit is applied to their current values, so that concurrent
 changes are not lost."""
 
-import json
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -10,6 +9,7 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import parse_setting, shown_value
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, is_in_file
+from dns_node.config.stored_json import compose_value, parse_value
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.endpoint import Call
@@ -24,7 +24,7 @@ from dns_node.store.rows import StoreSnapshot
 
 def stored_value(snapshot: StoreSnapshot, name: str) -> Any:
     """Return the cluster's JSON value of the setting *name*, which may be its default."""
-    return json.loads(shown_value(find_setting(name), snapshot.setting(name)))
+    return parse_value(shown_value(find_setting(name), snapshot.setting(name)))
 
 
 class SettingsDraft:
@@ -60,7 +60,7 @@ class SettingsDraft:
         """Return the change, on condition that all settings that were read are still the same.
         Raises InputError for an invalid value."""
         operations = tuple(
-            PutSetting(name, parse_setting(find_setting(name), json.dumps(self._values[name])))
+            PutSetting(name, parse_setting(find_setting(name), compose_value(self._values[name])))
             for name in sorted(self._written)
         )
         conditions = tuple(SettingIs(name, self.snapshot.setting(name)) for name in self._values)

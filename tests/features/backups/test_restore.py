@@ -16,8 +16,8 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.undo import undo_command_parts
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.config.cached_settings import read_cached_settings
 from dns_node.config.cluster_settings import QUIET
-from dns_node.config.shared_settings import read_cached_settings
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.features.backups import restore as restoring
 from dns_node.store.reader import LmdbReader

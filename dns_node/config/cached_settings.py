@@ -1,0 +1,70 @@
+"""The copy of the cluster-wide settings with which a node starts, before its store is open.
+
+A large copy is not rewritten for each change. The changed parts are appended to a second file,
+until that is as large as the copy.
+"""
+
+import json
+import zlib
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from dns_node.config.list_changes import common_ends
+
+FILE_NAME: Final = "cluster-settings.json"
+"""The file in the data directory with a JSON object of values by name."""
+CHANGES_NAME: Final = "cluster-settings.changes"
+"""The file with a line of JSON for each later change: the checksum of the copy, and for each
+changed setting either null or the slice of its text to replace."""
+
+
+def read_cached_settings(data_dir: str) -> dict[str, str]:
+    """Return the cluster-wide values cached in *data_dir* (JSON by name); empty if the file is
+    missing or unreadable."""
+    try:
+        copy = Path(data_dir, FILE_NAME).read_bytes()
+        shared = parse_cached_settings(copy)
+    except (OSError, ValueError, AttributeError):
+        return {}
+    checksum = zlib.crc32(copy)
+    with suppress(OSError, ValueError, TypeError, AttributeError):  # A crash may cut the last line.
+        for line in Path(data_dir, CHANGES_NAME).read_bytes().splitlines():
+            base, slices = json.loads(line)
+            if base != checksum:
+                break
+            for name, replacement in slices.items():
+                old = shared.pop(name, "")
+                if replacement is not None:
+                    start, end, text = replacement
+                    shared[name] = old[:start] + text + old[end:]
+    return shared
+
+
+def parse_cached_settings(copy: bytes) -> dict[str, str]:
+    """Return the values in *copy*, the contents of `FILE_NAME`, as JSON by name."""
+    values = json.loads(copy)
+    return {name: json.dumps(value, separators=(",", ":")) for name, value in values.items()}
+
+
+def compose_cached_settings(shared: Mapping[str, str]) -> bytes:
+    """Serialize the cluster-wide values in *shared* for the cache file `FILE_NAME`."""
+    values = {}
+    for name, text in shared.items():
+        try:
+            values[name] = json.loads(text)
+        except (ValueError, RecursionError):
+            continue
+    return (json.dumps(values, indent=2) + "\n").encode()
+
+
+def compose_change(checksum: int, before: Mapping[str, str], after: Mapping[str, str]) -> bytes:
+    """Return the line of `CHANGES_NAME` that turns the values *before* into *after*. *checksum* is
+    the CRC-32 of the copy."""
+    slices: dict[str, object] = dict.fromkeys(before.keys() - after.keys())
+    for name, new in after.items():
+        if (old := before.get(name, "")) != new:
+            head, tail = common_ends(old, new)
+            slices[name] = head, len(old) - tail, new[head : len(new) - tail]
+    return (json.dumps([checksum, slices]) + "\n").encode()

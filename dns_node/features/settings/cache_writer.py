@@ -1,0 +1,45 @@
+"""Keeps the copy of the cluster-wide settings in the data directory current."""
+
+import zlib
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from dns_node.config.cached_settings import (
+    CHANGES_NAME,
+    FILE_NAME,
+    compose_cached_settings,
+    compose_change,
+    parse_cached_settings,
+)
+from dns_node.store.private_files import append_to_file, save_file
+
+SMALL_OCTETS_MAX: Final = 4096
+"""A copy of this size is as cheap to rewrite as to extend."""
+
+
+class CacheWriter:
+    """Writes the files of `config.cached_settings` in *data_dir*."""
+
+    def __init__(self, data_dir: str):
+        self._directory = Path(data_dir)
+        self._saved: Mapping[str, str] = {}
+        self._checksum = 0
+        self._room_octets = 0
+
+    def save(self, shared: Mapping[str, str]) -> None:
+        """Save the values in *shared* (JSON by name). Raises InputError or OSError."""
+        line = compose_change(self._checksum, self._saved, shared)
+        room_octets = self._room_octets - len(line)
+        self._room_octets = 0  # After a failure, the next call writes a new copy.
+        if room_octets > 0:
+            append_to_file(self._directory / CHANGES_NAME, line)
+            self._saved = shared
+            self._room_octets = room_octets
+            return
+        copy = compose_cached_settings(shared)
+        save_file(self._directory / FILE_NAME, copy)
+        (self._directory / CHANGES_NAME).unlink(missing_ok=True)
+        self._saved = parse_cached_settings(copy)
+        self._checksum = zlib.crc32(copy)
+        self._room_octets = len(copy) - SMALL_OCTETS_MAX
