@@ -68,6 +68,7 @@ def _parse_name(text: str) -> str:
     return name if is_text and not parse_address(name) and not parse_mac(name) else ""
 
 
+@lru_cache(maxsize=1 << 15)
 def parse_reference(text: str) -> str:
     """Return the address, MAC address, name or id *text* in canonical form; '' if it is invalid."""
     return parse_address(text) or parse_mac(text) or _parse_name(text)

@@ -6,7 +6,7 @@ from typing import Any, Final, Generic, TypeVar
 
 _STEPS: Final = (4096, 256, 16, 1)
 """Numbers of items to compare at once. Comparing slices is much faster than a loop over items."""
-_REMEMBERED_ENTRIES_MIN: Final = 16
+_REMEMBERED_ENTRIES_MIN: Final = 64
 
 _Entry = TypeVar("_Entry")
 _Key = TypeVar("_Key")
@@ -41,7 +41,7 @@ class ListIndex(Generic[_Entry, _Key]):
 
     def __init__(self, keys_of: Callable[[_Entry], Iterable[_Key]]):
         self._keys_of = keys_of
-        self._recent = deque[tuple[tuple[_Entry, ...], dict[_Key, list[_Entry]]]](maxlen=4)
+        self._recent = deque[tuple[tuple[_Entry, ...], dict[_Key, list[_Entry]]]](maxlen=6)
 
     def __call__(self, entries: tuple[_Entry, ...]) -> Mapping[_Key, Sequence[_Entry]]:
         """Return the *entries* that have each key, in their order."""

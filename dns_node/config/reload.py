@@ -77,9 +77,11 @@ def _with_live_keys(old: Any, new: Any) -> Any:
     return dataclasses.replace(old, **changed)
 
 
-def plan(old: Settings, new: Settings, node_id: str) -> Plan:
+def plan(
+    old: Settings, new: Settings, node_id: str, shown_max: int = _SHOWN_CHARACTERS_MAX
+) -> Plan:
     """Return the keys that differ between *old* and *new* for the node *node_id*, split into those
-    that apply at once and those that need a restart.
+    that apply at once and those that need a restart. Values longer than *shown_max* are cut.
 
     The entries of other nodes don't matter: the cluster, not the file, knows the members'
     addresses.  If this node's entry was removed, the running node keeps its settings until it
@@ -95,7 +97,8 @@ def plan(old: Settings, new: Settings, node_id: str) -> Plan:
         old_value, is_live = before.get(path, (None, False))
         new_value, _ = after.get(path, (None, False))
         if old_value != new_value:
-            difference = KeyDifference(path, _beginning(old_value), _beginning(new_value))
+            texts = (_beginning(each, shown_max) for each in (old_value, new_value))
+            difference = KeyDifference(path, *texts)
             (live if is_live else restart).append(difference)
     return Plan(tuple(live), tuple(restart))
 
@@ -107,12 +110,12 @@ def _node_values(settings: Settings, node_id: str) -> dict[str, tuple[object, bo
     return {path: (value, is_live) for path, value, is_live in entry}
 
 
-def _beginning(value: object) -> str:
-    """Return the JSON of *value*, or a beginning of it that is too long to be shown."""
+def _beginning(value: object, shown_max: int) -> str:
+    """Return the JSON of *value*, or a beginning of it that is longer than *shown_max*."""
     text = ""
     for part in json.JSONEncoder(default=_to_json, ensure_ascii=False).iterencode(value):
         text += part
-        if len(text) > _SHOWN_CHARACTERS_MAX:
+        if len(text) > shown_max:
             break
     return text
 

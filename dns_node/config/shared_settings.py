@@ -104,7 +104,9 @@ def in_force(settings: Settings, shared: Mapping[str, str]) -> Settings:
             continue
         value, _ = _read(setting, shared.get(name))
         path = name.split(".")
-        if value is not (old := value_at(settings, path)) and value != old:
+        old = value_at(settings, path)
+        # Even an equal long list is replaced, because identical entries are faster to compare.
+        if value is not old and (name in LARGE or value != old):
             settings = _with_value(settings, path, value)
     return settings
 

@@ -6,11 +6,14 @@ The native core is a fast path: every query that it is not certain about falls b
 """
 
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from dns_node.config.devices_section import Devices
+from dns_node.config.worker_settings import WorkerSettings
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.store.generation import current_generation, generation_path
@@ -30,10 +33,20 @@ class NativeFaultError(Exception):
 def configure_core(core: "Core", settings: AnswerSettings) -> None:
     """Apply *settings* to the native core, except for the cookie secrets, which the core reads from
     the node's shared memory."""
-    core.configure(msgspec.json.encode(settings.config))
+    core.configure(msgspec.json.encode(_needed_part(settings.config)))
     configure_exchange(core, settings)
     core.configure_routes(list(settings.routes))
     configure_neighbours(core, settings)
+
+
+def _needed_part(config: WorkerSettings) -> WorkerSettings:
+    """Return *config* without the long lists that the core would parse in vain: the local names,
+    and the devices that have no id, view or rules."""
+    references = [item for view in config.views for item in view.devices]
+    references += [each.device for each in config.device_rules]
+    names = {each.name for each in map(Devices(config.devices).named, references) if each}
+    devices = [each for each in config.devices if each.ids or each.name in names]
+    return replace(config, devices=tuple(devices), local_names=())
 
 
 def configure_neighbours(core: "Core", settings: AnswerSettings) -> None:

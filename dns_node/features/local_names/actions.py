@@ -150,7 +150,7 @@ async def set_local_name(call: Call[object, NewLocalName]) -> Answer:
     (new,) = _parse([structs.asdict(call.body)])
 
     def replace(draft: SettingsDraft) -> None:
-        _change(draft, [new], _find(draft, new.identity[:3]))
+        _change(draft, [new], _find(draft, new.identity[:3]), is_in_place=False)
 
     return await edit_settings(call, [LOCAL_NAMES], replace)
 
@@ -202,20 +202,26 @@ def _find(draft: SettingsDraft, wanted: _Identity) -> list[int]:
 
 
 def _change(
-    draft: SettingsDraft, added: Sequence[LocalNameSection], removed: Sequence[int] = ()
+    draft: SettingsDraft,
+    added: Sequence[LocalNameSection],
+    removed: Sequence[int] = (),
+    *,
+    is_in_place: bool = True,
 ) -> None:
-    """Store the entries *added* in place of those at the indexes *removed*, or else at the end."""
+    """Store the entries *added*, and delete the others at the indexes *removed*. New entries go to
+    the end, or with *is_in_place* to those indexes."""
     for view in {each.view for each in added if each.view}:
         check_view(find_sections(draft.snapshot, draft.settings), view)
     related = _stored_at(draft, {name for each in added for name in (each.name, each.value)})
-    kept = {identity: index for index, identity in related.items() if index not in removed}
     new = {each.identity: each for each in added}
+    removed = [index for index in removed if related.get(index) not in new]
+    kept = {identity: index for index, identity in related.items() if index not in removed}
     draft.notes += islice(_doubts(new.values(), kept), NOTES_MAX)
     items, free = draft[LOCAL_NAMES], list(removed)
     for identity, entry in new.items():
         if identity in kept:
             items[kept[identity]] = entry.as_json()
-        elif free:
+        elif free and is_in_place:
             items[free.pop(0)] = entry.as_json()
         else:
             items.append(entry.as_json())

@@ -98,7 +98,8 @@ class SettingsManager:
         except (DnsNodeError, OSError) as error:
             _log.warning("after a restart, older settings will apply briefly: %s", error)
         left = self._apply(with_shared(before, shared))
-        for change in plan(before.settings, self._api.launch.settings, before.node.id).live:
+        after = self._api.launch.settings
+        for change in plan(before.settings, after, before.node.id, _LOGGED_CHARACTERS_MAX).live:
             is_long = len(str(change)) > _LOGGED_CHARACTERS_MAX
             _log.info("set for the cluster: %s", change.path if is_long else change)
         if left:

@@ -2,13 +2,23 @@
 domains, and safe search."""
 
 from collections.abc import Iterable
+from functools import partial
+from itertools import filterfalse
 from typing import Final
 
+from dns_node.config.block_lists import KEEP_OWN_RULES, keeps_own_rules
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.schedules import Period
 from dns_node.config.views_section import ViewSection
 from dns_node.resolver.feeds.layers import Section
-from dns_node.resolver.feeds.name_entries import current_entries, deciding_entries, without_wildcard
+from dns_node.resolver.feeds.name_entries import (
+    current_entries,
+    current_texts,
+    deciding_entries,
+    texts_for,
+    without_wildcard,
+)
+from dns_node.resolver.feeds.name_tables import name_table
 from dns_node.resolver.feeds.services import SERVICE_SUFFIX
 from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, keys_for
 from dns_node.resolver.policy.name_lists import exempt, make_soa
@@ -73,21 +83,25 @@ def apex_for(section: Section, kind: WireName) -> WireName:
 def zones_of_names(section: Section, now_s: float) -> dict[WireName, PolicyZone]:
     """Return the zones for the entries of *section* that have not ended at *now_s*, by their kind
     and in the order of their precedence. The closest entry decides for a name."""
-    allowed = current_entries(section.allowed_names, now_s)
-    limited = [each.name for each in allowed if each.keeps_own_rules]
-    unlimited = [each.name for each in allowed if not each.keeps_own_rules]
+    texts = current_texts(section.allowed_names, now_s)
+    limited = tuple([each for each in texts if KEEP_OWN_RULES in each and keeps_own_rules(each)])
+    unlimited = tuple(filterfalse(set(limited).__contains__, texts))
     zones = {}
-    if blocked := current_entries(section.blocked_names, now_s):
-        decided = deciding_entries(blocked, allowed)
+    if blocked := current_texts(section.blocked_names, now_s):
+        allowed = current_entries(texts, now_s)
+        contested = texts_for(section.blocked_names, [each.name for each in allowed])
+        decided = deciding_entries(current_entries(contested, now_s), allowed)
         exceptions = [each.name for each in allowed if not decided[each.name]]
-        rules = _blocking_rules([each.name for each in blocked], exceptions)
-        zones[BLOCKED] = _zone(apex_for(section, BLOCKED), rules)
+        rules = partial(_blocking_rules, allowed=exceptions)
+        zones[BLOCKED] = _zone_of(
+            name_table(apex_for(section, BLOCKED), blocked, rules, exceptions)
+        )
         # The next two zones say how far each of the repeated exceptions reaches.
         zones[BLOCKED].keeps_higher_layers = bool(limited)
     if unlimited:
-        zones[ALLOWED] = _zone(apex_for(section, ALLOWED), exempt(unlimited))
+        zones[ALLOWED] = _zone_of(name_table(apex_for(section, ALLOWED), unlimited, exempt))
     if limited:
-        zones[LIMITED] = _zone(apex_for(section, LIMITED), exempt(limited))
+        zones[LIMITED] = _zone_of(name_table(apex_for(section, LIMITED), limited, exempt))
         zones[LIMITED].keeps_higher_layers = True
     return zones
 
@@ -131,6 +145,10 @@ def safe_search_zone() -> PolicyZone:
         for key in keys_for(parse_name(name))
     )
     return _zone(SAFE_SEARCH, rules, TTL_S)
+
+
+def _zone_of(table: Table) -> PolicyZone:
+    return PolicyZone(table.header.apex, table, ttl_max_s=BLOCKED_TTL_S)
 
 
 def _zone(

@@ -3,9 +3,10 @@
 from collections.abc import Iterable
 from functools import lru_cache
 from math import inf
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from dns_node.config.block_lists import KEEP_OWN_RULES, keeps_own_rules, parse_allowed_name
+from dns_node.config.list_changes import ListIndex
 from dns_node.config.schedules import compose_instant
 from dns_node.wire.names import ancestors, is_wildcard, parent
 from dns_node.wire.rrset import WireName
@@ -43,10 +44,33 @@ def current_entries(texts: Iterable[str], now_s: float) -> list[Entry]:
     return [entry for entry in map(parse_entry, texts) if entry.until_s > now_s]
 
 
-@lru_cache(maxsize=64)
+_TEMPORARY: Final = None
+
+
+def _keys(text: str) -> Iterable[WireName | None]:
+    entry = parse_entry(text)
+    return (entry.name,) if entry.until_s == inf else (entry.name, _TEMPORARY)
+
+
+_index: Final = ListIndex(_keys)
+
+
+def texts_for(texts: tuple[str, ...], names: Iterable[WireName]) -> list[str]:
+    """Return the entries in *texts* that are for exactly one of *names*."""
+    index = _index(texts)
+    return [text for name in names for text in index.get(name, ())]
+
+
+def current_texts(texts: tuple[str, ...], now_s: float) -> tuple[str, ...]:
+    """Return *texts* without the entries that have ended at the Unix time *now_s*."""
+    temporary = _index(texts).get(_TEMPORARY, ())
+    ended = {text for text in temporary if parse_entry(text).until_s <= now_s}
+    return tuple([text for text in texts if text not in ended]) if ended else texts
+
+
 def expiries_s(texts: tuple[str, ...]) -> frozenset[float]:
-    """Return the Unix times at which the entries in *texts* end."""
-    return frozenset(parse_entry(text).until_s for text in texts)
+    """Return the Unix times at which the temporary entries in *texts* end."""
+    return frozenset(parse_entry(text).until_s for text in _index(texts).get(_TEMPORARY, ()))
 
 
 def deciding_entries(blocked: Iterable[Entry], allowed: Iterable[Entry]) -> dict[WireName, bool]:

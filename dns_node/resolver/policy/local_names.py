@@ -62,7 +62,7 @@ class LocalNames:
         self._entries = _by_owner(entries)
         self._nodes: dict[WireName, _Node] = {}
         self._existing = _by_existing_name(entries)
-        self.names = frozenset(self._existing).union(self._entries)
+        self.names = [*self._existing, *[_parse(each)[0] for each in entries if each.value is None]]
         """The names that have entries, and the names above them."""
         wildcards = [_parse(each)[0] for each in entries if each.name[0] == "*"]
         self.domains = frozenset(parent(name) for name in wildcards if is_wildcard(name))
@@ -70,9 +70,9 @@ class LocalNames:
 
     def covers(self, name: WireName) -> bool:
         """Return whether local names may affect an answer about *name*."""
-        return name in self.names or (
-            bool(self.domains) and not self.domains.isdisjoint(ancestors(name))
-        )
+        if name in self._existing or name in self._entries:
+            return True
+        return bool(self.domains) and not self.domains.isdisjoint(ancestors(name))
 
     def matches(self, name: WireName) -> Iterator[tuple[WireName, _Node]]:
         """Yield the owners and records that match *name*, closest first, up to any exception."""

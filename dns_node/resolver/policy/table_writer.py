@@ -73,6 +73,9 @@ class TableWriter:
         self._entries = scratch
         self._size = scratch.write(bytes(4))  # No entry has the offset 0.
         self._hashes, self._offsets = array("I"), array("I")
+        self._slots, self._tags = array("I"), bytearray()
+        self._slotted = 0
+        """The number of entries that an earlier `finish` has put into `_slots`."""
         self._is_paired = bytearray()
         """For each entry, whether it is the wildcard below a name with the same action."""
         self._last_keys: dict[int, Sequence[RuleKey]] = {}
@@ -100,7 +103,8 @@ class TableWriter:
         self._append(keys, action)
 
     def finish(self, soa: RRset, target: BinaryIO) -> int:
-        """Write the table to *target*, and return the number of its rules."""
+        """Write the table to *target*, and return the number of its rules. If it has neither
+        filters nor repeated keys, more rules may be added and the table written again."""
         for key, filters in self._filters.items():
             self._append([key], filters)
         slots = self._compose_slots()
@@ -196,10 +200,16 @@ class TableWriter:
     def _compose_slots(self) -> "array[int]":
         """Return the hash table, in little-endian order. Repeated keys get no slot."""
         mask = (1 << max(4, (2 * len(self._hashes)).bit_length())) - 1
-        table = array("I", [0]) * (mask + 1)
+        if len(self._slots) != mask + 1:
+            self._slots = array("I", [0]) * (mask + 1)
+            self._tags = bytearray(mask + 1)
+            self._slotted = 0
+        table, start = self._slots, self._slotted
+        self._slotted = len(self._hashes)
         # One octet of the hash in each slot avoids nearly all reads of keys from the scratch file.
-        slots, tags = memoryview(table), bytearray(mask + 1)
-        for digest, offset in zip(self._hashes, self._offsets, strict=True):
+        slots, tags = memoryview(table), self._tags
+        hashes, offsets = memoryview(self._hashes)[start:], memoryview(self._offsets)[start:]
+        for digest, offset in zip(hashes, offsets, strict=True):
             slot, tag = digest & mask, digest >> 24
             while other := slots[slot]:
                 if tags[slot] == tag and self._drop_if_repeated(offset, other):
@@ -208,6 +218,7 @@ class TableWriter:
             else:
                 slots[slot], tags[slot] = offset, tag
         if sys.byteorder == "big":
+            table = table[:]
             table.byteswap()
         return table
 

@@ -10,6 +10,7 @@ from math import ceil, inf
 from dns_node.config.block_lists import (
     blocked_name,
 )
+from dns_node.config.cluster_settings import check_size
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.schedules import compose_instant
 from dns_node.diagnostics.messages import Hint, Message
@@ -33,7 +34,13 @@ from dns_node.features.blocking.name_checks import check_name
 from dns_node.resolver.feeds.layers import (
     Section,
 )
-from dns_node.resolver.feeds.name_entries import Entry, current_entries, parse_entry
+from dns_node.resolver.feeds.name_entries import (
+    Entry,
+    current_entries,
+    current_texts,
+    parse_entry,
+    texts_for,
+)
 from dns_node.service.actions.errors import ActionError
 from dns_node.wire.rrset import WireName
 
@@ -111,6 +118,7 @@ def _add_names(
 ) -> dict[WireName, str]:
     """Add the *wanted* names to the list *key*, and return them with their texts. Entries that have
     ended are removed."""
+    check_size(setting_of(draft.target, key), sum(map(len, set(wanted.names))))
     names = dict(_read_name(draft, key, text.strip(), wanted.replaces) for text in wanted.names)
     require(wanted.replaces or not wanted.replaces_until, "replaces_until needs replaces.")
     if wanted.replaces is not None:
@@ -119,26 +127,24 @@ def _add_names(
     # With an older release, any exception wins over a block of the same name.
     covered_s = inf if key == BLOCKED and not draft.has_layers else until_s
     has_dropped = _drop_names(draft, draft.target, opposite, names, covered_s)
-    others = current_entries(getattr(draft.target, opposite), covered_s)
+    others = current_entries(texts_for(getattr(draft.target, opposite), names), covered_s)
     contested = {each.name for each in others}
     keeps = key == ALLOWED and wanted.keep_own_rules and not isinstance(draft.target, DeviceRules)
     added = {name: Entry(name, label, until_s, keeps) for name, label in names.items()}
-    kept = []
-    for text in draft.get(key) or ():
+    current = current_texts(tuple(draft.get(key) or ()), draft.now_s)
+    replaced = set()
+    for text in texts_for(current, names):
         entry = parse_entry(text)
-        if entry.until_s <= draft.now_s:
-            continue
-        if entry.name in names:
-            is_sufficient = entry.keeps_own_rules == keeps and entry.name not in contested
-            if is_sufficient and entry.until_s >= until_s:
-                if isinstance(wanted, requests.NewNames) and not has_dropped:
-                    what = f"The {key.replace('_', ' ')} of {draft.label()} already have {text}."
-                    hint = "To shorten its time, remove it first." if wanted.duration_s else ""
-                    raise ActionError.of(Code.CONFLICT, what, hint)
-                added.pop(entry.name, None)
-            elif entry.until_s <= until_s:
-                continue
-        kept.append(text)
+        is_sufficient = entry.keeps_own_rules == keeps and entry.name not in contested
+        if is_sufficient and entry.until_s >= until_s:
+            if isinstance(wanted, requests.NewNames) and not has_dropped:
+                what = f"The {key.replace('_', ' ')} of {draft.label()} already have {text}."
+                hint = "To shorten its time, remove it first." if wanted.duration_s else ""
+                raise ActionError.of(Code.CONFLICT, what, hint)
+            added.pop(entry.name, None)
+        elif entry.until_s <= until_s:
+            replaced.add(text)
+    kept = [text for text in current if text not in replaced]
     draft.set(key, [*kept, *map(str, added.values())])
     return names
 
@@ -174,7 +180,9 @@ def _drop_names(
 
     if section is draft.target and not draft.is_in_file(setting_of(section, key)):
         draft.get(key)  # This makes the list a precondition of the change.
-    if not any(map(is_covered, current_entries(getattr(section, key), draft.now_s))):
+    if not any(
+        map(is_covered, current_entries(texts_for(getattr(section, key), names), draft.now_s))
+    ):
         return False
     kept = [text for text in draft.get(key, section) if not is_covered(parse_entry(text))]
     draft.set(key, kept or None, section)
