@@ -61,6 +61,15 @@ def parse_id(text: str) -> str:
     return text.lower() if is_id else ""
 
 
+def printable_name(text: str) -> str:
+    """Return *text* with a space for each character that the name of a device can't have."""
+    name = ""
+    for character in text:
+        is_allowed = character.isprintable() or _TYPOGRAPHY.match(name + character, len(name))
+        name += character if is_allowed else " "
+    return name
+
+
 def _parse_name(text: str) -> str:
     name = text.strip()
     is_printable = all(_TYPOGRAPHY.sub("", each).isprintable() for each in (text, name))

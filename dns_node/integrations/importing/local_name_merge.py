@@ -15,11 +15,11 @@ _EXCLUSIVE: Final = frozenset(("CNAME", "PASS", "NXDOMAIN"))
 ByType = dict[str, list[Entry]]
 
 
-def by_name(entries: Iterable[Entry]) -> dict[WireName, ByType]:
-    """Return the *entries* that are for all clients, by name and type."""
+def by_name(entries: Iterable[Entry], view: str | None = None) -> dict[WireName, ByType]:
+    """Return the *entries* of *view*, or those for all clients, by name and type."""
     found: dict[WireName, ByType] = {}
     for entry in entries:
-        if not entry.get("view"):
+        if entry.get("view") == view:
             value = entry.get("value") or ""
             implied = "CNAME" if not is_address(value) else "AAAA" if ":" in value else "A"
             types = found.setdefault(parse_name(entry["name"]), {})
@@ -32,7 +32,21 @@ def merge_names(
 ) -> tuple[list[Entry], list[WireName]]:
     """Apply the changes between the *last* import and the *wanted* entries to the *present* ones.
     Return the result, and the names that keep conflicting records."""
-    merged, before, after = by_name(present), by_name(last), by_name(wanted)
+    conflicts = []
+    for view in dict.fromkeys(entry.get("view") for entry in (*last, *wanted)):
+        present, names = _merge_view(view, present, last, wanted, is_replacing)
+        conflicts += names
+    return present, conflicts
+
+
+def _merge_view(
+    view: str | None,
+    present: list[Entry],
+    last: Sequence[Entry],
+    wanted: Sequence[Entry],
+    is_replacing: bool,
+) -> tuple[list[Entry], list[WireName]]:
+    merged, before, after = (by_name(each, view) for each in (present, last, wanted))
     conflicts = []
     for name in before | after:
         here, old, new = merged.setdefault(name, {}), before.get(name, {}), after.get(name, {})
@@ -47,10 +61,10 @@ def merge_names(
             for other in clashing:
                 del here[other]
             here[kind] = new[kind]
-    if {name: types for name, types in merged.items() if types} == by_name(present):
+    if {name: types for name, types in merged.items() if types} == by_name(present, view):
         return present, conflicts
     entries = [entry for types in merged.values() for each in types.values() for entry in each]
-    return [*entries, *(entry for entry in present if entry.get("view"))], conflicts
+    return [*entries, *(entry for entry in present if entry.get("view") != view)], conflicts
 
 
 def _values(types: ByType, kind: str) -> set[str]:

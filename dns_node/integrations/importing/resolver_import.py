@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.shared_settings import find_setting
@@ -25,6 +26,7 @@ from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses, 
 from dns_node.integrations.importing.model.configuration import OtherConfiguration, OtherView
 from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.integrations.importing.node_client import Change, RunningNode
+from dns_node.integrations.importing.resolvers.client_layers import Destination
 from dns_node.integrations.importing.resolvers.cluster_plan import (
     LOOPBACK,
     compose_access,
@@ -37,7 +39,12 @@ from dns_node.integrations.importing.resolvers.nested_zones import (
 )
 from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver, shown_url
 from dns_node.integrations.importing.resolvers.valid_settings import check_value, make_valid
-from dns_node.integrations.importing.views_setting import find_listing, with_listing
+from dns_node.integrations.importing.views_setting import (
+    NOBODY,
+    find_listing,
+    merge_device_rules,
+    with_listing,
+)
 from dns_node.system.privileges import acting_as
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rdata import rdata_text
@@ -82,7 +89,7 @@ class ResolverImport:
         own = make_valid(found, {RECURSION: own})[RECURSION]
         present = self._run.file_clients if recursion.overridden else recursion.value
         clients = self._all_clients(own, present)
-        plan = plan_cluster(found, _addresses(clients))
+        plan = plan_cluster(found, _addresses(clients), self._destination())
         for name, value in self._wanted_settings(plan.settings).items():
             self._plan_setting(name, value)
         if found.serves_clients:
@@ -128,6 +135,23 @@ class ResolverImport:
             lines.append(f"  Local names replace these zones: {_shown(self._replaced_zones)}")
         title = "Would set:" if self._node.is_dry_run else "Set for the whole cluster:"
         return [title, *lines] if lines else []
+
+    def _destination(self) -> Destination:
+        earlier = self._remembered.views.get(self._run.name, {})
+        present = {view["name"]: view for view in self._node.setting("views").value}
+        edited = [
+            name
+            for name, view in earlier.items()
+            if "block_lists" in view
+            and present.get(name, {}).get("block_lists") not in (None, view["block_lists"])
+        ]
+        return Destination(
+            has_layers=self._node.has_layers(),
+            other_views=len(present.keys() - earlier.keys() - {NOBODY["name"]}),
+            earlier_views=earlier,
+            edited_copies=() if self._node.is_replacing else edited,
+            ruled_devices={each["device"] for each in self._last.settings.get(DEVICE_RULES, ())},
+        )
 
     def _submit(self, node: RunningNode) -> Change:
         if self._replaced_zones:  # Their records are kept as local names.
@@ -303,6 +327,8 @@ class ResolverImport:
         default, is_replacing = find_setting(name).default, self._node.is_replacing
         if present == last or (name == QUERY and _addresses(present).is_public):
             return wanted
+        if name == DEVICE_RULES:
+            return merge_device_rules(present, last, wanted, is_exact=is_replacing)
         if isinstance(wanted, list) and name not in _WHOLE_LISTS:
             known = last if name in self._last.settings and not is_replacing else []
             gone = [each for each in last if each not in wanted and each not in default]
@@ -337,7 +363,9 @@ def _shown(value: Any) -> str:
     if not isinstance(value, list):
         return json.dumps(value)
     items: Iterator[str] = (
-        shown_url(each) if isinstance(each, str) else each.get("suffix") or each.get("name")
+        shown_url(each)
+        if isinstance(each, str)
+        else each.get("suffix") or each.get("name") or each.get("device")
         for each in value[:_SHOWN_MAX]
     )
     more = f", and {counted(len(value) - _SHOWN_MAX, 'other')}" if value[_SHOWN_MAX:] else ""

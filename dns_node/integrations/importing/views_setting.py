@@ -1,4 +1,4 @@
-"""Merges the views of an import into the existing entries of the setting `views`. No I/O."""
+"""Merges the views and device rules of an import into the existing entries. No I/O."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Final
@@ -13,6 +13,11 @@ Listing = dict[str, set[str]]
 NOBODY: Final[Entry] = {"name": "_nobody", "networks": ["100::1/128"]}
 """A placeholder view for private zones that no client may query. Its address is in the discard
 prefix (RFC 6666), so it matches nobody."""
+_RULE_LISTS: Final = frozenset((
+    "extra_block_lists", "allow_lists", "disabled_lists", "allowed_names", "blocked_services",
+    "exempt_services", "schedule",
+))  # fmt: skip
+"""The keys of views and devices that are merged item by item."""
 
 
 def find_listing(entries: Iterable[Entry]) -> Listing:
@@ -84,14 +89,47 @@ def merge_entries(
         if here is None or is_exact:
             fresh[name] = entry
             continue
-        changed = {key for key in before.keys() | entry.keys() if before.get(key) != entry.get(key)}
-        kept = {key: value for key, value in here.items() if key not in changed}
-        fresh[name] = kept | {key: value for key, value in entry.items() if key in changed}
+        fresh[name] = _merge_keys(here, before, entry)
     staying = [name for name in known if name in fresh or name not in last]
     if [name for name in staying if name in fresh] != list(fresh):
         at = next((n for n, name in enumerate(staying) if name in fresh), len(staying))
         staying = [*staying[:at], *fresh, *(name for name in staying[at:] if name not in fresh)]
     return [fresh.get(name) or known[name] for name in staying]
+
+
+def merge_device_rules(
+    present: Sequence[Entry], last: Sequence[Entry], wanted: Sequence[Entry], *, is_exact: bool
+) -> list[Entry]:
+    """Like `merge_entries`, for the setting `device_rules`."""
+    merged, before, after = (
+        {entry["device"].lower(): entry for entry in entries} for entries in (present, last, wanted)
+    )
+    for name, entry in (before | after).items():
+        empty = {"device": entry["device"]}
+        new = after.get(name, empty)
+        if not is_exact:
+            new = _merge_keys(merged.get(name, empty), before.get(name, empty), new)
+        merged[name] = new
+    return [entry for entry in merged.values() if entry.keys() != {"device"}]
+
+
+def _merge_keys(present: Entry, last: Entry, wanted: Entry) -> Entry:
+    """Return *present* with the changes between *last* and *wanted*."""
+    merged = dict(present)
+    for key in last | wanted:
+        value = wanted.get(key)
+        if value == last.get(key):
+            continue
+        if key in _RULE_LISTS:
+            here, old, new = (entry.get(key, []) for entry in (present, last, wanted))
+            imported = [each for each in new if each in here or each not in old]
+            added = [each for each in here if each not in old and each not in new]
+            value = imported + added or None
+        if value is None:
+            merged.pop(key, None)
+        else:
+            merged[key] = value
+    return merged
 
 
 def with_listing(entries: Sequence[Entry], listing: Listing) -> list[Entry]:

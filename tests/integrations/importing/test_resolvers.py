@@ -2,6 +2,7 @@
 
 import json
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -12,6 +13,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.integrations.importing.groups import compose_entries, find_groups
 from dns_node.integrations.importing.local_name_merge import merge_names
 from dns_node.integrations.importing.model.clients import Addresses
+from dns_node.integrations.importing.resolvers.client_layers import Destination
 from dns_node.integrations.importing.resolvers.cluster_plan import (
     ClusterPlan,
     compose_access,
@@ -22,6 +24,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import OtherResolv
 from dns_node.integrations.importing.resolvers.reading import read_resolver
 from dns_node.integrations.importing.resolvers.teleporter import OCTETS_MAX
 from dns_node.integrations.importing.source import open_configuration
+from dns_node.integrations.importing.views_setting import merge_device_rules
 from dns_node.wire.names import name_text
 from tests.integrations.importing.resolver_files import (
     ADGUARD_HOME,
@@ -63,13 +66,13 @@ config cname
 class Imported:
     """The result of reading the file *name* with *content*, alone in the directory *root*."""
 
-    def __init__(self, root: Path, name: str, content: str | bytes):
+    def __init__(self, root: Path, name: str, content: str | bytes, **destination: Any):
         (root / name).write_bytes(content.encode() if isinstance(content, str) else content)
         found = open_configuration(str(root / name), str(root), None).resolver
         assert found is not None
         self.found: OtherResolver = found
         self.clients = compute_clients(found, INTERFACES)
-        self.plan: ClusterPlan = plan_cluster(found, self.clients)
+        self.plan: ClusterPlan = plan_cluster(found, self.clients, Destination(**destination))
         self.settings = self.plan.settings
         self.views = {view.name: view.settings for view in self.plan.configuration.views}
         self.zones = {
@@ -327,3 +330,132 @@ def test_another_import_keeps_edited_names_unless_it_replaces(here, last, there,
     for is_replacing, expected in ((False, merged), (True, replaced)):
         result, _ = merge_names(*map(entries, (here, last, there)), is_replacing=is_replacing)
         assert result == entries(expected)
+
+
+def adguard(root: Path, rules=(), clients=(), services=None, **destination: Any) -> Imported:
+    """Return the import of an AdGuard Home with custom *rules*, *clients* and *services*."""
+    usual = {"use_global_settings": True, "use_global_blocked_services": True}
+    document = {
+        "user_rules": list(rules),
+        "filtering": {"blocked_services": services},
+        "clients": {"persistent": [usual | each for each in clients]},
+    }
+    text = "".join(f"{k}: {json.dumps(v, ensure_ascii=False)}\n" for k, v in document.items())
+    return Imported(root, "AdGuardHome.yaml", text, **destination)
+
+
+PC = {"name": "PC", "ids": ["192.168.1.5"]}
+EXEMPT = {"use_global_blocked_services": False}
+
+
+@pytest.mark.parametrize(("rules", "names"), [
+    ("|a.lan^$dnsrewrite=NOERROR;A;10.0.0.1,important", {"a.lan A 10.0.0.1 False"}),
+    ("|a.lan$dnstype=A,dnsrewrite=10.0.0.1", {"a.lan A 10.0.0.1 False"}),
+    ("|a.lan^$dnsrewrite=nas", {"a.lan CNAME nas."}),
+    ("|a.lan^$dnsrewrite=10.0.0.1 |a.lan^$dnsrewrite=10.0.0.1,badfilter", set()),
+    ("||*.a.lan^$dnsrewrite=10.0.0.1 @@|b.a.lan^$dnsrewrite",
+     {"*.a.lan A 10.0.0.1", "b.a.lan PASS"}),
+    ("|a.lan^$dnsrewrite=b.lan,client=PC", {"a.lan CNAME b.lan. pc"}),
+    ("|a.lan^$dnsrewrite=b.lan,client=~PC", {"a.lan CNAME b.lan.", "a.lan PASS pc"}),
+    ("|a.lan^$dnsrewrite=b.lan,client=192.168.1.0/24", {"a.lan CNAME b.lan. net-192-168-1-0-24"}),
+])  # fmt: skip
+def test_rewrites_become_local_names_for_their_clients(tmp_path: Path, rules, names) -> None:
+    assert adguard(tmp_path, rules.split(), [PC]).names == names
+
+
+@pytest.mark.parametrize("rules", [
+    "/^nas[0-9]/$dnsrewrite=10.0.0.1", "||a.example^$dnsrewrite=NXDOMAIN", "@@|a.example^",
+    "@@||a.example^ ||b.a.example^$important", "@@||a.example^$client=~PC", "||facebook^",
+])  # fmt: skip
+def test_a_doubtful_rule_stays_in_the_policy_zone_and_is_reported(tmp_path: Path, rules) -> None:
+    done = adguard(tmp_path, rules.split(), [PC], ["tiktok"])
+    assert rules.split()[0] in done.report and done.zones
+    assert not done.names and "recursion.policy.allowed_names" not in done.settings
+
+
+def test_exceptions_lift_services_but_no_later_bedtime(tmp_path: Path) -> None:
+    done = adguard(tmp_path, ["@@||a.example^", "@@||b.example^$client=PC"], [PC], ["tiktok"])
+    assert done.settings["recursion.policy.allowed_names"] == ["a.example keep-own-rules"]
+    assert done.views == {"pc": {"devices": ["PC"], "allowed_names": ["b.example"]}}
+
+
+def test_a_client_is_exempted_from_the_common_services(tmp_path: Path) -> None:
+    old = adguard(tmp_path, (), [PC | EXEMPT], ["tiktok"], has_layers=False)
+    assert old.views == {"pc": {"devices": ["PC"]}, "others": {"blocked_services": ["tiktok"]}}
+    new = adguard(tmp_path, (), [PC | EXEMPT], ["tiktok"], earlier_views=old.views)
+    assert new.views == {"pc": {"devices": ["PC"], "exempt_services": ["tiktok"]}, "others": {}}
+    assert new.settings["recursion.policy.blocked_services"] == ["tiktok"]
+
+
+def test_many_clients_get_device_rules_and_earlier_views_stay(tmp_path: Path) -> None:
+    clients = [{"name": f"PC {n}", "ids": [f"192.168.1.{n}"], **EXEMPT} for n in range(100)]
+    earlier = {"pc-0": {"devices": ["PC 0"]}}
+    done = adguard(tmp_path, (), clients, ["tiktok"], earlier_views=earlier)
+    assert set(done.views) == {"pc-0"}
+    expected = [{"device": f"PC {n}", "exempt_services": ["tiktok"]} for n in range(1, 100)]
+    assert done.settings["device_rules"] == expected
+
+
+def test_a_client_with_the_common_schedule_gets_no_copy_of_it(tmp_path: Path) -> None:
+    services = {"ids": ["tiktok"], "schedule": {"sat": {"start": "9h", "end": "17h"}}}
+    own = {"use_global_settings": False, "filtering_enabled": True, "safesearch_enabled": True}
+    done = adguard(tmp_path, (), [PC | own], services)
+    assert set(done.views) == {"others"}
+    assert done.settings["device_rules"] == [
+        {"device": "PC", "safe_search": True, "safe_search_youtube": True}
+    ]
+
+
+def test_another_import_keeps_the_device_rules_that_were_added_here() -> None:
+    last = [{"device": name, "blocked_services": ["a"]} for name in ("PC", "TV", "Removed")]
+    present = [{"device": "PC", "blocked_services": ["a", "mine"], "safe_search": True}, last[1]]
+    wanted = [{"device": "PC", "blocked_services": ["b"]}, last[2]]
+    assert merge_device_rules(present, last, wanted, is_exact=False) == [
+        {"device": "PC", "blocked_services": ["b", "mine"], "safe_search": True}
+    ]
+    assert merge_device_rules(present, last, wanted, is_exact=True) == wanted
+
+
+def test_a_joined_emoji_in_the_name_of_a_device_stays_whole(tmp_path: Path) -> None:
+    emoji = "\U0001f469\u200d\U0001f4bb"
+    for name, kept in ((f"Kim\t{emoji}", f"Kim {emoji}"), ("x" * 54 + emoji, "x" * 54)):
+        assert adguard(tmp_path, (), [PC | {"name": name}]).settings["devices"][0]["name"] == kept
+
+
+@pytest.mark.parametrize(("name", "text"), [
+    ("AdGuardHome.yaml", "schema_version: 29\ndns: {aaaa_disabled: true}"),
+    ("dnsmasq.conf", f"{DNSMASQ}filter-AAAA"),
+    ("dnsmasq.conf", f"{DNSMASQ}filter-rr=HTTPS,28"),
+    ("dhcp", "config dnsmasq\n option filter_aaaa '1'"),
+    ("dhcp", "config dnsmasq\n list filter_rr 'AAAA'"),
+    ("pihole.toml", '[misc]\ndnsmasq_lines = ["filter-AAAA"]'),
+    ("unbound.conf", f"{UNBOUND}private-address: ::/0"),
+    ("unbound.conf", f"{UNBOUND}local-zone: . block_aaaa"),
+    ("unbound.conf", f'{UNBOUND}module-config: "respip iterator" response-ip: ::/0 redirect'),
+], ids=lambda value: value[-20:])  # fmt: skip
+def test_the_aaaa_filter_is_set_unless_a_member_is_too_old(tmp_path: Path, name, text) -> None:
+    key = "recursion.policy.filter_aaaa"
+    assert Imported(tmp_path, name, text).settings[key] is True
+    old = Imported(tmp_path, name, text, has_layers=False)
+    assert key not in old.settings and key in old.report
+
+
+def test_unbound_filters_aaaa_records_in_one_domain(tmp_path: Path) -> None:
+    done = Imported(tmp_path, "unbound.conf", f"{UNBOUND}local-zone: tv.example block_aaaa")
+    assert done.settings["recursion.policy.filter_aaaa_names"] == ["tv.example."]
+
+
+@pytest.mark.parametrize(("options", "entry"), [
+    ("local=/home.example/ host-record=a.home.example,10.0.0.1", "home.example NXDOMAIN"),
+    ("local=/corp/ server=/open.corp/#", "*.open.corp PASS"),
+    ("host-record=a.apps.lan,fd00::1", "a.apps.lan A 192.168.1.10 False"),
+])  # fmt: skip
+def test_overlapping_options_combine_as_in_dnsmasq(tmp_path: Path, options, entry) -> None:
+    assert entry in Imported(tmp_path, "dnsmasq.conf", DNSMASQ + options.replace(" ", "\n")).names
+
+
+def test_an_alias_of_an_unknown_single_word_is_reported(tmp_path: Path) -> None:
+    text = f"{DNSMASQ}cname=photos.lan,nas\n"
+    assert "photos.lan" in Imported(tmp_path, "dnsmasq.conf", text).report
+    text += "host-record=nas,10.0.0.1"
+    assert "photos.lan" not in Imported(tmp_path, "dnsmasq.conf", text).report

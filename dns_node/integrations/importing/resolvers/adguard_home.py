@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
 from ipaddress import ip_address
 from typing import Any, Final
 
@@ -12,12 +11,10 @@ from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ReadFiles
 from dns_node.integrations.importing.model.keyed_values import seconds
 from dns_node.integrations.importing.resolvers.adguard_home_keys import CLIENT_KEYS, KEYS
-from dns_node.integrations.importing.resolvers.adguard_services import (
-    Keys,
-    assign_services,
-    read_services,
-)
+from dns_node.integrations.importing.resolvers.adguard_rules import convert_rules
+from dns_node.integrations.importing.resolvers.adguard_services import read_services
 from dns_node.integrations.importing.resolvers.other_resolver import (
+    FILTER_AAAA,
     SHORT_NAMES,
     WILDCARD,
     ClientGroup,
@@ -29,14 +26,10 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     parse_network,
     reverse_suffixes,
 )
-from dns_node.resolver.policy.ad_filters import read_filter
-from dns_node.resolver.policy.filters import FilterLine
-from dns_node.resolver.policy.list_rules import LeftOut
-from dns_node.resolver.policy.wide_rules import is_too_wide
+from dns_node.resolver.policy.list_rules import is_sink_address
 from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.rrtypes import CNAME
 
-_REWRITE: Final = re.compile(r"(\|\|?)([\w.-]+)\^?\|?\$dnsrewrite=(?:NOERROR;(\w+);)?([^,;]+)")
-_DOMAIN_RULE: Final = re.compile(r"(@@)?\|\|([\w.-]+)\^")
 _IGNORED: Final = re.compile(r"(?:\|\|?|\*\.)?([\w-]+(?:\.[\w-]+)*)\.?\^?")
 _PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fd00::/8")
 _BLOCKING_MODES: Final = {
@@ -80,8 +73,6 @@ class _Reader:
             for key, value in list_keys(document, {**KEYS, **moved})
             if value not in (None, "", [])
         }
-        self._services: Keys = {}
-        self._own_services: list[tuple[ClientGroup, Keys]] = []
 
     def read(self) -> OtherResolver:
         found, keys = self._found, self._keys
@@ -100,27 +91,13 @@ class _Reader:
             for client in keys.get("clients.persistent", ()):
                 with found.reading(self._path, "a client"):
                     self._convert_client(client, subscribed)
-        assign_services(found, self._services, self._own_services)
-        for line in subscribed.rules.lines:
-            with suppress(LeftOut):  # Such a rule is reported when the policy zone is composed.
-                if "$" in line and not line.startswith(("!", "#")):
-                    self._check_modifiers(line, read_filter(line))
+        convert_rules(found, subscribed)
+        is_filtered = found.filters is subscribed and not any(each.filters for each in found.groups)
+        has_names = found.records or any(each.records for each in found.groups)
+        if not is_filtered and (has_names or found.allowed_names):
+            what = "rewrites and allowed names also apply to the clients whose filtering is off."
+            found.leave("Clients", what)
         return found
-
-    def _check_modifiers(self, line: str, parsed: FilterLine) -> None:
-        """Report the modifiers of the user's rule *line* that mean less here."""
-        found, clients = self._found, parsed.filter.clients
-        if parsed.is_badfilter:
-            what = f"{line} cancels only your own rules, not those of subscribed lists."
-            found.leave("Rules", what, "Allow the name instead.")
-        if parsed.filter.views:
-            what = f"clients have no tags, so {line} takes a tag for the name of a view."
-            found.leave("Rules", what, "Put the clients into a view with that name.")
-        devices = {each.name.casefold() for each in found.devices}
-        for name in (*clients.included, *clients.excluded):
-            if name.casefold() not in devices and not is_address(name.partition("/")[0]):
-                what = f"{line} names the client {name}, which is not a device here."
-                found.leave("Rules", what, "Add it to the setting devices.")
 
     def _convert(self, key: str, value: Any) -> None:
         found, settings, keys = self._found, self._found.settings, self._keys
@@ -167,6 +144,8 @@ class _Reader:
                 found.home_networks.append(parse_network(network))
             case "dns.cache_ttl_min" | "dns.cache_ttl_max" if value:
                 settings[f"recursion.cache.ttl_{key[-3:]}_s"] = int(value)
+            case "dns.aaaa_disabled" if value is True:
+                settings[FILTER_AAAA] = True
             case "dns.use_dns64" if value:
                 prefixes = keys.get("dns.dns64_prefixes", ["64:ff9b::/96"])
                 settings["recursion.policy.dns64"] = prefixes[:1]
@@ -199,7 +178,7 @@ class _Reader:
             case "user_rules":
                 for line in filter(None, value):
                     with found.reading(self._path, f"the rule {str(line)[:200]}"):
-                        self._convert_rule(line.strip())
+                        found.filters.rules.lines.append(self._read_rule(line.strip()))
             case "dns.blocked_hosts":
                 for line in (each for each in value if each not in _BUILT_IN):
                     if re.fullmatch(r"(\*\.)?[\w.-]+", line):
@@ -214,13 +193,16 @@ class _Reader:
                     with found.reading(self._path, f"the rewrite of {entry['domain']}"):
                         if entry.get("enabled", True):
                             self._convert_rewrite(entry["domain"], entry["answer"])
+                for owner, records in found.records.items():
+                    if CNAME in records:  # An alias goes before the addresses of its name.
+                        found.records[owner] = {CNAME: records[CNAME]}
             case "filtering.filters_update_interval" if value:
                 found.settings["recursion.policy.block_lists_refresh_s"] = int(value) * 3600
             case "filtering.safe_search" | "filtering.safesearch_enabled":
                 for name, is_on in self._safe_search(value).items():
                     found.settings[f"recursion.policy.{name}"] = is_on
             case "filtering.blocked_services":
-                self._services = read_services(found, value)
+                found.services = read_services(found, value)
             case "filtering.blocking_mode":
                 addresses = (self._keys.get(f"filtering.blocking_ipv{n}") for n in "46")
                 found.block_with(self._path, _BLOCKING_MODES[value], addresses)
@@ -264,23 +246,16 @@ class _Reader:
                     found.local_domains.add(suffix)  # Its names must not go to the upstreams.
         return general
 
-    def _convert_rule(self, line: str) -> None:
-        found, rules = self._found, self._found.filters.rules
-        address, *names = line.partition("#")[0].split() or [""]
-        rewrite, domain = _REWRITE.fullmatch(line), _DOMAIN_RULE.fullmatch(line)
-        if names and is_address(address) and not _is_sink(address):
-            found.add_host(map(parse_name, names), address)
-        elif rewrite and not rewrite[4].isupper() | _is_sink(rewrite[4]):
-            for owner in [rewrite[2], f"*.{rewrite[2]}"][: len(rewrite[1])]:
-                if rewrite[3]:
-                    found.add_record(parse_name(owner), rewrite[3], rewrite[4])
-                else:
-                    self._convert_rewrite(owner, rewrite[4])
-        elif domain and is_too_wide(name := parse_name(domain[2])):
-            # A list may not have such a rule, but the user may.
-            (rules.allow if domain[1] else rules.block)(name, has_below=True)
-        else:
-            rules.lines.append(line)
+    def _read_rule(self, line: str) -> str:
+        """Return the custom rule *line*. A line of a hosts file gives its address only in the
+        default blocking mode; in the others, it blocks."""
+        address, *names = line.split() or [""]
+        is_default = self._keys.get("filtering.blocking_mode", "default") == "default"
+        if is_default or not names or not is_address(address) or is_sink_address(address):
+            return line
+        what = "with this blocking mode, the line blocks its names, as in AdGuard Home."
+        self._found.leave(line[:200], what, "To give them the address, use LOCAL add.")
+        return " ".join(["0.0.0.0", *names])
 
     def _convert_rewrite(self, domain: str, answer: str) -> None:
         found, name = self._found, parse_name(domain)
@@ -312,7 +287,7 @@ class _Reader:
 
     def _convert_client(self, client: Mapping[str, Any], subscribed: Filters) -> None:
         found, name = self._found, str(client["name"])
-        group, device = ClientGroup(name), Device(name)
+        group, device = ClientGroup(name, client=name), Device(name)
         for text in map(str, client.get("ids") or ()):
             if "/" in text:
                 group.networks.append(parse_network(text))
@@ -340,7 +315,7 @@ class _Reader:
         if upstreams := self._convert_upstreams(client.get("upstreams") or [], may_route=False):
             group.settings["upstreams"] = upstreams
         if not client.get("use_global_blocked_services"):
-            self._own_services.append((group, read_services(found, client.get("blocked_services"))))
+            group.services = read_services(found, client.get("blocked_services"))
         if client.get("ignore_querylog"):
             ignored = found.settings.setdefault("logging.ignored_clients", [])
             ignored += [*group.networks, *(each.name for each in group.devices)]
@@ -351,10 +326,6 @@ def _parse_server(text: str) -> str:
     host = text.rpartition(":")[0].strip("[]")
     is_plain = is_address(text) or is_address(host)
     return re.sub("^h3:", "https:", text) if "://" in text or is_plain else f"udp://{text}"
-
-
-def _is_sink(text: str) -> bool:
-    return text in ("0.0.0.0", "::", "127.0.0.1", "::1")
 
 
 def _days(text: str) -> int:

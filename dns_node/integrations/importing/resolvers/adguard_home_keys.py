@@ -20,7 +20,7 @@ _NO_SERVICE: Final = Reported(
 )
 _IMPORTED: Final = """
     dns.bind_host dns.bind_hosts dns.upstream_dns dns.upstream_dns_file dns.bootstrap_dns
-    dns.fallback_dns
+    dns.fallback_dns dns.aaaa_disabled
     dns.upstream_mode dns.all_servers dns.allowed_clients dns.disallowed_clients dns.blocked_hosts
     dns.cache_ttl_min dns.cache_ttl_max dns.bogus_nxdomain dns.enable_dnssec dns.local_ptr_upstreams
     dns.use_private_ptr_resolvers dns.private_networks dns.use_dns64 dns.dns64_prefixes
@@ -62,7 +62,6 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.ratelimit", Reported(
         "the limits of dns-node apply.", "See recursion.limits.", ("0", "20"))),
     ("dns.fastest_addr", Reported("answers have all addresses, not the fastest.", "", _OFF)),
-    ("dns.aaaa_disabled", Reported("IPv6 addresses are answered.", "", _OFF)),
     ("dns.edns_client_subnet.enabled", Reported("upstreams are not told who asks.", "", _OFF)),
     ("dns.ipset dns.ipset_file", Reported("dns-node does not change the firewall.")),
     ("dns.serve_plain_dns", Reported("the node answers unencrypted queries too.", "", ("true",))),

@@ -1,17 +1,15 @@
 """Converts the blocked services of AdGuard Home. Its schedules say when they are *not* blocked."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any, Final
 
 from dns_node.config.schedules import DAYS
 from dns_node.integrations.importing.model.keyed_values import seconds
-from dns_node.integrations.importing.resolvers.other_resolver import ClientGroup, OtherResolver
+from dns_node.integrations.importing.resolvers.other_resolver import Keys, OtherResolver
 
 _TIME_ZONE: Final = "recursion.policy.time_zone"
 _DAY_MINUTES: Final = 24 * 60
 _WHERE: Final = "Blocked services"
-
-Keys = dict[str, Any]
 
 
 def read_services(found: OtherResolver, value: Any) -> Keys:
@@ -28,30 +26,13 @@ def read_services(found: OtherResolver, value: Any) -> Keys:
     if zone == "Local" or found.settings.setdefault(_TIME_ZONE, zone) != zone:
         what = f"a schedule follows the cluster's time zone, not {zone}."
         found.leave(_WHERE, what, f"Check {_TIME_ZONE}; its default is UTC.")
+    what = "a pause for everybody does not lift the services that have a schedule."
+    found.leave(_WHERE, what, "Pause their view or device too.")
     periods = [
         {"days": days, "from": _clock(start), "to": _clock(end), "blocked_services": services}
         for (start, end), days in spans.items()
     ]
     return {"schedule": periods} if periods else {}
-
-
-def assign_services(
-    found: OtherResolver, general: Keys, own: Sequence[tuple[ClientGroup, Keys]]
-) -> None:
-    """Block the *general* services for all clients but those with their *own*.
-
-    The cluster's services have no schedule and no exceptions. Where either is needed, each view
-    gets the services, and a last view takes all other clients.
-    """
-    always = general.get("blocked_services", ())
-    if always and all({*always} <= {*keys.get("blocked_services", ())} for _, keys in own):
-        found.settings["recursion.policy.blocked_services"], general = always, {}
-    if general:
-        found.groups.append(ClientGroup("others", networks=["0.0.0.0/0", "::/0"]))
-    for group in found.groups:
-        keys = next((keys for each, keys in own if each is group), general)
-        # An empty list still gives the group a view, which keeps it out of the last one.
-        group.settings |= keys or ({"blocked_services": []} if general else {})
 
 
 def _blocked_spans(schedule: Mapping[str, Any]) -> dict[tuple[int, int], list[str]]:

@@ -7,24 +7,25 @@ from typing import Any, Final
 
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
-from dns_node.integrations.importing.model.clients import Addresses, Clients
+from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
-    OtherView,
-    view_name,
 )
-from dns_node.integrations.importing.resolvers.local_names import compose_local_names
+from dns_node.integrations.importing.resolvers.client_layers import ClientLayers, Destination
+from dns_node.integrations.importing.resolvers.group_lists import GroupLists
+from dns_node.integrations.importing.resolvers.local_names import (
+    check_aliases,
+    compose_local_names,
+    compose_view_names,
+)
 from dns_node.integrations.importing.resolvers.other_resolver import (
-    ClientGroup,
-    Filters,
+    FILTER_AAAA,
+    FILTER_AAAA_NAMES,
     OtherResolver,
-    Rules,
 )
-from dns_node.integrations.importing.resolvers.policy_zone import compose_policy_zone
 from dns_node.integrations.importing.resolvers.valid_settings import make_valid
-from dns_node.wire.names import ancestors, name_text, parse_name
-from dns_node.wire.rrset import WireName
+from dns_node.wire.names import ancestors, name_text
 
 LOOPBACK: Final = Addresses.of("127.0.0.0/8", "::1")
 PRIVATE: Final = Addresses.of(
@@ -83,32 +84,38 @@ class ClusterPlan:
     settings: dict[str, Any]
 
 
-def plan_cluster(found: OtherResolver, clients: Addresses) -> ClusterPlan:
-    """Return what the cluster needs to answer *clients* as *found* does."""
-    return _Planner(found, clients).plan()
+def plan_cluster(found: OtherResolver, clients: Addresses, destination: Destination) -> ClusterPlan:
+    """Return what the cluster *destination* needs to answer *clients* as *found* does."""
+    return _Planner(found, clients, destination).plan()
 
 
 class _Planner:
-    def __init__(self, found: OtherResolver, clients: Addresses):
+    def __init__(self, found: OtherResolver, clients: Addresses, destination: Destination):
         self._found, self._clients = found, clients
-        self._local_names = compose_local_names(found)
-        self._policy_zones: dict[WireName, str] = {}
-        self._common = self._add_policy_zone("common", found.common_rules)
-        self._default = self._block_lists("rules", found.filters)
+        self._destination = destination
 
     def plan(self) -> ClusterPlan:
         found = self._found
-        views = tuple(self._views())
+        local_names = compose_local_names(found)
+        lists = GroupLists(found)
+        layers = ClientLayers(found, lists, self._destination)
+        layers.plan()
+        for view, records in layers.records.items():
+            local_names += compose_view_names(view, records)
+        check_aliases(found, local_names)
+        self._check_clients()
         settings = found.settings | {
+            **layers.settings,
             "recursion.upstreams": list(dict.fromkeys(found.upstreams)),
             "recursion.routes": list(self._routes()),
             "recursion.negative_trust_anchors": list(dict.fromkeys(found.unvalidated)),
             "recursion.policy.allow_lists": list(dict.fromkeys(found.filters.allow_lists)),
-            "recursion.policy.block_lists": self._default,
+            "recursion.policy.block_lists": lists.common_lists(),
             "recursion.policy.disabled_lists": list(dict.fromkeys(found.disabled_lists)),
-            LOCAL_NAMES: self._local_names,
+            LOCAL_NAMES: local_names,
             "devices": [{k: v for k, v in asdict(each).items() if v} for each in found.devices],
         }
+        self._check_aaaa_filter(settings)
         mode = settings.pop("recursion.mode", "forwarding")
         if found.serves_clients:
             settings["recursion.mode"] = mode if found.upstreams else "recursive"
@@ -125,24 +132,17 @@ class _Planner:
             del settings["recursion.upstreams"]
         zones = tuple(
             ConfiguredZone(apex, found.name, f"{found.name}: {name_text(apex)}", text=text)
-            for apex, text in self._policy_zones.items()
+            for apex, text in lists.zones.items()
         )
-        configuration = OtherConfiguration(zones, views=views)
+        configuration = OtherConfiguration(zones, views=tuple(layers.views))
         return ClusterPlan(configuration, make_valid(found, settings))
 
-    def _add_policy_zone(self, label: str, rules: Rules) -> list[str]:
-        name = f"{self._found.name}-{label}.rpz"
-        if text := compose_policy_zone(self._found, name, rules):
-            self._policy_zones[parse_name(name)] = text
-        return [name] if text else []
-
-    def _block_lists(self, label: str, filters: Filters) -> list[str]:
-        """Return the entries of `block_lists` for *filters*. The user's rules come first, so that
-        their exceptions hold for the subscribed lists."""
-        if label != "rules" and filters.rules == self._found.filters.rules:
-            label = "rules"
-        own = self._add_policy_zone(label, filters.rules)
-        return [*self._common, *own, *dict.fromkeys(filters.block_lists)]
+    def _check_aaaa_filter(self, settings: dict[str, Any]) -> None:
+        """Remove the AAAA filter from *settings* if a member of the cluster does not know it."""
+        for name in (FILTER_AAAA, FILTER_AAAA_NAMES):
+            if not self._destination.has_layers and settings.pop(name, None):
+                what = "AAAA records are not filtered, because a node runs an older release."
+                self._found.leave(name, what, "Upgrade all nodes, and import again.")
 
     def _routes(self) -> Iterator[dict[str, Any]]:
         found = self._found
@@ -156,40 +156,9 @@ class _Planner:
                 what = f"{name_text(suffix)} is treated like the domain above it."
                 found.leave("Routes", what, "Add a route for it.")
 
-    def _views(self) -> Iterator[OtherView]:
-        """Yield the views for the groups. An address belongs to its most specific entry."""
-        groups, owned = self._found.groups, [Addresses()] * len(self._found.groups)
-        entries = [(each, n) for n, group in enumerate(groups) for each in group.networks]
-        taken = wider = Addresses()
-        for network, n in sorted(entries, key=lambda entry: -ip_network(entry[0]).prefixlen):
-            owned[n] |= Addresses.of(network) - taken
-            taken |= Addresses.of(network)
-        for group, addresses in zip(groups, owned, strict=True):
-            wider |= addresses if group.filters is not None or group.settings else Addresses()
-        names = ["rules", "common"]
-        for group, addresses in zip(groups, owned, strict=True):
-            of_devices = Addresses.of(*(each for d in group.devices for each in d.addresses))
-            # Devices that need nothing special still need a view to stay out of a network's view.
-            may_be_inside = wider and any(d.macs or d.ids for d in group.devices)
-            is_special = group.filters is not None or group.settings
-            is_needed = is_special or of_devices & wider or may_be_inside
-            outside = (addresses | of_devices) - self._clients
+    def _check_clients(self) -> None:
+        for group in self._found.groups:
+            outside = Addresses.of(*group.networks, *group.device_addresses) - self._clients
             if outside and not outside.is_public:
                 what = f"{', '.join(outside.networks()[:8])} may not use the resolver."
                 self._found.leave("Clients", what, "See access.recursion and access.query.")
-            if is_needed and (addresses or group.devices):
-                names.append(view_name(view_name(group.name)[:30], names))
-                yield OtherView(names[-1], "", Clients(addresses), self._keys(names[-1], group))
-
-    def _keys(self, name: str, group: ClientGroup) -> dict[str, Any]:
-        keys = {"devices": [each.name for each in group.devices]} if group.devices else {}
-        if group.filters is not None:
-            keys["block_lists"] = self._block_lists(name, group.filters)
-            general, own = self._found.filters.allow_lists, group.filters.allow_lists
-            if extra := [url for url in dict.fromkeys(own) if url not in general]:
-                keys["allow_lists"] = extra
-            if keys["block_lists"] and not set(general) <= set(own):
-                self._found.leave(
-                    "Lists", f"the general allow lists also apply in the view {name}."
-                )
-        return keys | group.settings

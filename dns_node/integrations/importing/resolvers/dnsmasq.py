@@ -14,6 +14,7 @@ from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadF
 from dns_node.integrations.importing.resolvers.dnsmasq_options import OPTIONS
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines, read_hosts
 from dns_node.integrations.importing.resolvers.other_resolver import (
+    FILTER_AAAA,
     NO_DHCP,
     SHORT_NAMES,
     TTL_S,
@@ -22,9 +23,11 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     OtherResolver,
     compose_server,
     is_address,
+    matching_owners,
     parse_network,
     reverse_suffixes,
 )
+from dns_node.resolver.policy.list_rules import keys_for
 from dns_node.wire.names import ROOT, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, A
@@ -58,7 +61,7 @@ class DnsmasqReader:
         self._last: dict[str, str] = {}
         self._ttl_s = TTL_S
         self._domain = ""
-        self._wildcards: list[tuple[WireName, str]] = []
+        self._wildcards: dict[WireName, list[str]] = {}
 
     def read(self, lines: Iterable[Line], hosts: Iterable[Line] = ()) -> None:
         """Convert all options in *lines*, and the entries of a hosts file in *hosts*."""
@@ -80,10 +83,7 @@ class DnsmasqReader:
         self._add_hosts(hosts)
         if "no-resolv" not in self._last and "resolv-file" not in self._last:
             self._read_resolv_conf("/etc/resolv.conf", "/etc/resolv.conf")
-        own = {name: set(records) for name, records in found.records.items()}
-        for owner, address in self._wildcards:
-            if not own.get(owner, set()) & {CNAME, AAAA if ":" in address else A}:
-                found.add_address(owner, address, self._ttl_s)
+        self._add_wildcards()
         interfaces = {value for _, name, value in options if name == "interface"}
         if interfaces - {"lo"}:
             found.listen_addresses.clear()
@@ -92,6 +92,22 @@ class DnsmasqReader:
         # Any of these options turns local-service off.
         is_bound = found.listen_addresses or interfaces or "except-interface" in self._last
         found.admits_connected = "local-service" in self._last and not is_bound
+
+    def _add_wildcards(self) -> None:
+        """Add the records of the option ``address``. It also gives a closer name the addresses of
+        a family that the name lacks, which a wildcard among our local names does not."""
+        found = self._found
+        hosts = [name for name, node in found.records.items() if A in node or AAAA in node]
+        for name in dict.fromkeys((*self._wildcards, *hosts)):
+            for owner in matching_owners(name):
+                taken = set(found.records.get(name, ()))
+                for address in self._wildcards.get(owner, ()):
+                    if taken.isdisjoint((CNAME, AAAA if ":" in address else A)):
+                        found.add_address(name, address, self._ttl_s)
+                domain = owner.removeprefix(WILDCARD)
+                is_blocked = keys_for(owner)[0] in found.common_rules.actions
+                if is_blocked or domain in found.routes or domain in found.local_domains:
+                    break
 
     def _options(self, lines: Iterable[Line], depth: int) -> Iterator[Option]:
         for where, line in lines:
@@ -130,7 +146,7 @@ class DnsmasqReader:
 
     def _convert(self, where: str, name: str, value: str) -> None:
         found, settings = self._found, self._found.settings
-        match name:
+        match name.lower():
             case "server" | "local" | "address":
                 self._convert_domains(where, name, value)
             case "rev-server":
@@ -154,6 +170,14 @@ class DnsmasqReader:
                 self._convert_dhcp(where, name, _fields(value))
             case "all-servers":
                 settings["recursion.mode"] = "parallel"
+            case "filter-aaaa":
+                settings[FILTER_AAAA] = True
+            case "filter-rr":
+                for rrtype in _fields(value.upper()):
+                    if rrtype in ("AAAA", str(AAAA)):
+                        settings[FILTER_AAAA] = True
+                    elif rrtype != "ANY":  # The node gives minimal answers to ANY anyway.
+                        found.leave(where, f"filter-rr: the type {rrtype[:20]} is not filtered.")
             case "stop-dns-rebind":
                 settings["recursion.policy.rebinding_protection"] = True
             case "rebind-domain-ok":
@@ -198,7 +222,8 @@ class DnsmasqReader:
                 found.common_rules.block(owners[0], has_below=len(owners) > 1)
             elif option == "address" and target:
                 ip_address(target)
-                self._wildcards += ((owner, target) for owner in owners)
+                for owner in owners:
+                    self._wildcards.setdefault(owner, []).append(target)
             else:
                 if is_below_only:
                     found.leave(where, f"the route for {text} also applies to {text[2:]} itself.")

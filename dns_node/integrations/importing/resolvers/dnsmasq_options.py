@@ -15,7 +15,7 @@ _IMPORTED: Final = """
     dhcp-range dns-rr dnssec domain expand-hosts host-record hostsdir interface listen-address local
     local-service local-ttl max-cache-ttl min-cache-ttl mx-host mx-target naptr-record no-hosts
     no-resolv ptr-record rebind-domain-ok resolv-file rev-server server servers-file srv-host
-    stop-dns-rebind trust-anchor txt-record use-stale-cache"""
+    stop-dns-rebind trust-anchor txt-record use-stale-cache filter-AAAA filter-rr"""
 _IRRELEVANT: Final = """
     bind-dynamic bind-interfaces bogus-priv cache-rr cache-size clear-on-reload dns-loop-detect
     dnssec-debug dnssec-limits dnssec-no-timecheck dnssec-timestamp do-0x20-encode dumpfile dumpmask
@@ -54,7 +54,7 @@ OPTIONS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("domain-needed", Reported("names without a dot are resolved like any other.")),
     ("dynamic-host interface-name localmx selfmx synth-domain",
      Reported("these records don't exist here.", "Add them with ctl ADD:.")),
-    ("filter-A filter-AAAA filter-rr filterwin2k", Reported("all record types are answered.")),
+    ("filter-A filterwin2k", Reported("only AAAA records can be filtered.")),
     ("ignore-address", Reported("answers with this address are passed on.")),
     ("localise-queries", Reported("a name with several addresses is answered with all of them.")),
     ("log-queries", Reported("queries are not logged.", "See logging.keep_queries.")),

@@ -134,6 +134,8 @@ class _Gravity:
         return filters
 
     def _add_domain(self, rules: Rules, kind: int, text: str) -> None:
+        if kind in (_ALLOW, _DENY):
+            self._found.check_name("Domains", text)
         if kind == _ALLOW:
             rules.allow(parse_name(text), has_below=False)
         elif kind == _DENY:

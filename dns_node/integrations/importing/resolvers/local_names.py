@@ -9,13 +9,15 @@ from publicsuffixlist import PublicSuffixList
 
 from dns_node.config.local_names import ABSENT, DEFAULT_TTL_S, PASS
 from dns_node.config.recursion import TTL_S_MAX
+from dns_node.features.local_names.alias_check import check_alias
 from dns_node.integrations.importing.resolvers.other_resolver import (
     WILDCARD,
     OtherResolver,
     Records,
 )
+from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT, keys_for
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind, Trigger
-from dns_node.wire.names import ROOT, ancestors, labels, name_text, parse_name
+from dns_node.wire.names import ROOT, ancestors, labels, name_text, parent, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, PTR, A
@@ -44,15 +46,29 @@ def compose_local_names(found: OtherResolver) -> list[Entry]:
     kinds: dict[WireName, str] = {}
     for domain in _local_domains(found, used):
         kinds[WILDCARD + domain] = ABSENT
-        if domain not in used:
+        if domain not in used or parent(domain) != ROOT:
             kinds[domain] = ABSENT
-    # On the old server, a route or a blocked name goes before the wildcard of a wider domain.
-    routed = (prefix + suffix for suffix in found.routes for prefix in (b"", WILDCARD))
-    blocked = (key[1:] for key in found.common_rules.actions if key[0] == Trigger.QNAME)
-    passed = (name for name in (*routed, *blocked, *found.exempt) if _is_covered(name, records))
-    kinds = dict.fromkeys(passed, PASS) | kinds
+        if _is_leaky(domain, records):
+            what = "record types that this name or its wildcard lacks are asked upstream."
+            found.leave(name_text(domain), what, "To keep all questions local, make it a zone.")
+    kinds = dict.fromkeys(_exceptions(found, records, kinds), PASS) | kinds
     others = (compose_entry(name, kind) for name, kind in kinds.items() if name not in records)
     return [*_record_entries(records), *others]
+
+
+def compose_view_names(view: str, records: Mapping[WireName, Records]) -> list[Entry]:
+    """Return the local names of *view*. A name without *records* becomes an exception."""
+    exceptions = (compose_entry(name, PASS) for name, node in records.items() if not node)
+    return [entry | {"view": view} for entry in (*_record_entries(records), *exceptions)]
+
+
+def check_aliases(found: OtherResolver, entries: list[Entry]) -> None:
+    """Report the aliases among *entries* of which LOCAL add would warn."""
+    names = {f"{entry['name']}." for entry in entries}
+    for entry in entries:
+        if entry["type"] == "CNAME":
+            for warning in check_alias(entry["name"], entry["value"], names):
+                found.leave(_WHERE, f"{warning.text}.")
 
 
 def _redirect_all(found: OtherResolver, node: Records) -> None:
@@ -61,6 +77,35 @@ def _redirect_all(found: OtherResolver, node: Records) -> None:
     action = Action(ActionKind.DATA, min(rrset.ttl_s for rrset in rrsets), rrsets)
     found.common_rules.actions[bytes((Trigger.QNAME,)) + WILDCARD + ROOT] = action
     found.leave(_WHERE, "the address for all names becomes a blocking rule, which a pause lifts.")
+
+
+def _exceptions(
+    found: OtherResolver, records: Mapping[WireName, Records], absent: Container[WireName]
+) -> Iterator[WireName]:
+    """Yield the names to which the wildcards of wider domains, among *records* and the *absent*
+    names, must not apply. On the old server, a route or a blocked name goes before them."""
+    for suffix, route in found.routes.items():
+        # A route with servers lifts an NXDOMAIN entry by itself.
+        is_closed = not route["servers"] and _is_covered(suffix, absent)
+        if is_closed or _is_covered(suffix, records):
+            yield from (suffix, WILDCARD + suffix)
+            if suffix in records or WILDCARD + suffix in records:
+                what = "the name has local records, so a wider wildcard goes before its route."
+                found.leave(name_text(suffix), what)
+    for key, action in found.common_rules.actions.items():
+        if key[0] != Trigger.QNAME:
+            continue
+        if key[1:] in records and action == BLOCK:
+            found.leave(name_text(key[1:]), "the name is blocked, but its local records go first.")
+        elif _is_covered(key[1:], records):
+            yield key[1:]
+    yield from (name for name in found.exempt if _is_covered(name, records))
+
+
+def _is_leaky(domain: WireName, records: Mapping[WireName, Records]) -> bool:
+    """Return whether records displace an NXDOMAIN entry that the local *domain* needs."""
+    nodes = [records[name] for name in (domain, WILDCARD + domain) if name in records]
+    return any(_is_public(domain) or node.keys().isdisjoint((A, AAAA, CNAME)) for node in nodes)
 
 
 def _is_covered(name: WireName, owners: Container[WireName]) -> bool:
@@ -113,7 +158,8 @@ def _local_domains(found: OtherResolver, used: Container[WireName]) -> list[Wire
     for suffix in found.routes:
         wildcards = (bytes((Trigger.QNAME,)) + WILDCARD + each for each in ancestors(suffix))
         if suffix != ROOT and any(key in rules.actions for key in list(wildcards)[1:]):
-            rules.allow(suffix, has_below=True)
+            for key in keys_for(suffix, has_below=True):
+                rules.actions.setdefault(key, EXEMPT)
     return domains
 
 

@@ -8,12 +8,13 @@ from ipaddress import ip_address, ip_network
 from typing import Any, Final
 
 from dns_node.config.block_lists import block_list
-from dns_node.config.devices_section import parse_mac
+from dns_node.config.devices_section import parse_mac, printable_name
 from dns_node.config.list_passwords import has_password
 from dns_node.config.spellings import reverse_zones
 from dns_node.config.typed_values import ParseContext, Shape, web_address
 from dns_node.config.upstream import upstream
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.features.blocking.name_checks import check_name
 from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.statements import (
     Imported,
@@ -24,7 +25,7 @@ from dns_node.integrations.importing.model.statements import (
 )
 from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT, keys_for
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, Trigger, address_key
-from dns_node.wire.names import ROOT, name_text, parse_name
+from dns_node.wire.names import ROOT, ancestors, name_text, parse_name
 from dns_node.wire.rdata import parse_rdata, parse_type
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, PTR, A
@@ -57,7 +58,16 @@ SHORT_NAMES: Final = (
     "Have your DHCP server hand out a search domain, or add an alias for each: "
     "dns-node ctl LOCAL add printer printer.lan",
 )
+FILTER_AAAA: Final = "recursion.policy.filter_aaaa"
+FILTER_AAAA_NAMES: Final = "recursion.policy.filter_aaaa_names"
+_NAME_CHARACTERS_MAX: Final = 56
+"""The longest name of an imported device. It leaves room for a number."""
+_JOINER: Final = "\u200d"
+_CONTINUATION: Final = re.compile("[\u200d\ufe0f\U0001f3fb-\U0001f3ff\U000e0020-\U000e007f]")
+"""The characters that belong to the emoji before them."""
 
+Keys = dict[str, Any]
+"""Keys of the configuration, with their JSON values."""
 Records = dict[int, dict[bytes, int]]
 """The records of one name: for each type, the TTL of each rdata."""
 
@@ -115,7 +125,18 @@ class ClientGroup:
     filters: Filters | None = None
     networks: list[str] = field(default_factory=list)
     devices: list[Device] = field(default_factory=list)
-    settings: dict[str, Any] = field(default_factory=dict)
+    settings: Keys = field(default_factory=dict)
+    services: Keys | None = None
+    """The keys for the services that are blocked in place of the common ones."""
+    records: dict[WireName, Records] = field(default_factory=dict)
+    """The local names that differ from the common ones. A name without records is resolved."""
+    client: str = ""
+    """The name by which the old server's rules refer to these clients."""
+
+    @property
+    def device_addresses(self) -> list[str]:
+        """The IP addresses of its devices."""
+        return [address for device in self.devices for address in device.addresses]
 
 
 @dataclass(slots=True)
@@ -140,6 +161,10 @@ class OtherResolver:
     filters: Filters = field(default_factory=Filters)
     disabled_lists: list[str] = field(default_factory=list)
     """The lists in any of the filters that are switched off."""
+    services: Keys = field(default_factory=dict)
+    """The keys with which a view would block the common services."""
+    allowed_names: list[str] = field(default_factory=list)
+    """Domains that neither lists nor services block."""
     groups: list[ClientGroup] = field(default_factory=list)
     devices: list[Device] = field(default_factory=list)
     leases: list[Device] = field(default_factory=list)
@@ -239,6 +264,16 @@ class OtherResolver:
         self.leave(where, f"the list {shown_url(url)} is not used: {why}.", hint)
         return []
 
+    def check_name(self, where: str, text: str) -> bool:
+        """Return whether BLOCK and ALLOW accept the name *text*; otherwise report why not."""
+        try:
+            check_name(text)
+        except InputError as error:
+            for problem in error.problems:
+                self.leave(where, f"the rule may not match what you expect: {problem.what}")
+            return False
+        return True
+
     def block_with(self, where: str, mode: str, addresses: Iterable[str | None]) -> None:
         """Set the blocking *mode*; *addresses* are the answers in the mode ``address``. Raises
         ValueError."""
@@ -278,9 +313,9 @@ class OtherResolver:
         )
         if not (addresses or macs or ids):
             return None
-        name = " ".join("".join(c if c.isprintable() else " " for c in device.name).split())[:56]
+        name = _shortened(" ".join(printable_name(device.name).split()))
         if not name or is_address(name) or parse_mac(name):
-            name = f"Device {[*addresses, *macs, *ids][0]}"[:56]
+            name = f"Device {[*addresses, *macs, *ids][0]}"[:_NAME_CHARACTERS_MAX]
         names = {each.name.casefold() for each in self.devices} | taken
         numbered = (f"{name} {n}" if n > 1 else name for n in range(1, len(names) + 2))
         name = next(each for each in numbered if each.casefold() not in names)
@@ -289,6 +324,31 @@ class OtherResolver:
             self.leave(name, what, "Behind a router or in Docker, add the device's IP address.")
         self.devices.append(Device(name, addresses, macs, ids))
         return self.devices[-1]
+
+
+def _shortened(name: str) -> str:
+    """Return the start of a device's *name*, without cutting a joined emoji in two."""
+    end = _NAME_CHARACTERS_MAX
+    while 0 < end < len(name) and (name[end - 1] == _JOINER or _CONTINUATION.match(name, end)):
+        end -= 1
+    return name[:end].rstrip()
+
+
+def find_group(groups: Iterable[ClientGroup], network: str) -> ClientGroup | None:
+    """Return the group with the most specific network that contains the address or *network*."""
+    addresses = Addresses.of(network)
+    around = [
+        (ip_network(each).prefixlen, group)
+        for group in groups
+        for each in group.networks
+        if addresses <= Addresses.of(each)
+    ]
+    return max(around, key=lambda each: each[0])[1] if around else None
+
+
+def matching_owners(name: WireName) -> list[WireName]:
+    """Return *name* and the wildcards that match it, the closest first."""
+    return [name, *(WILDCARD + each for each in list(ancestors(name))[1:])]
 
 
 def check_shape(shape: Shape, value: Any) -> str:

@@ -11,6 +11,8 @@ from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
 from dns_node.integrations.importing.resolvers.hosts import number_lines
 from dns_node.integrations.importing.resolvers.other_resolver import (
+    FILTER_AAAA,
+    FILTER_AAAA_NAMES,
     WILDCARD,
     OtherResolver,
     compose_server,
@@ -36,6 +38,7 @@ _BLOCKED: Final = (
     "always_refuse", "always_nxdomain", "always_nodata", "always_deny", "always_null",
 )  # fmt: skip
 _RESOLVED: Final = ("transparent", "typetransparent", "always_transparent", "inform", "nodefault")
+_WITHOUT_AAAA: Final = ("block_aaaa", "block_aaaa_wdata")
 _OWN_KEYS: Final = re.compile(
     r"^\s*(forward-zone|stub-zone|access-control|local-(zone|data)|auto-trust-anchor-file"
     r"|include-toplevel|harden-[a-z-]+|private-address|num-threads|prefetch)\s*:",
@@ -135,10 +138,19 @@ class UnboundReader:
                 found.add_record(owner, "PTR", target, int(ttls[0]) if ttls else TTL_S)
             case "domain-insecure":
                 found.unvalidated.append(name_text(parse_name(value)))
+            case "private-address" if parse_network(value) == "::/0":
+                settings[FILTER_AAAA] = True
+                if "private-domain" in self._last:
+                    found.leave(where, "AAAA records are also removed in each private-domain.")
             case "private-address":
                 settings["recursion.policy.rebinding_protection"] = True
                 networks = settings.setdefault("recursion.policy.private_networks", [])
                 networks.append(parse_network(value))
+            case "response-ip" if parse_network(value) == "::/0" and self._gives_no_data(words[1]):
+                settings[FILTER_AAAA] = True
+            case "response-ip":
+                what = "response-ip is not imported: answers are not filtered by these addresses."
+                found.leave(where, what, "See docs/blocking.md.")
             case "private-domain":
                 names = settings.setdefault("recursion.policy.private_names", [])
                 names.append(name_text(parse_name(value)))
@@ -155,8 +167,17 @@ class UnboundReader:
             case "serve-expired-ttl" if int(value) and self._last.get("serve-expired") == "yes":
                 settings["recursion.cache.stale_max_s"] = int(value)
 
+    def _gives_no_data(self, action: str) -> bool:
+        """Return whether *action* of the option ``response-ip`` leads to an empty answer."""
+        has_module = "respip" in self._last.get("module-config", "").split()
+        return has_module and action == "redirect" and "response-ip-data" not in self._last
+
     def _add_zone(self, where: str, name: WireName, kind: str) -> None:
-        if kind not in (*_CLOSED, *_BLOCKED, *_RESOLVED):
+        if kind in _WITHOUT_AAAA and name == ROOT:
+            self._found.settings[FILTER_AAAA] = True
+        elif kind in _WITHOUT_AAAA:
+            self._found.settings.setdefault(FILTER_AAAA_NAMES, []).append(name_text(name))
+        elif kind not in (*_CLOSED, *_BLOCKED, *_RESOLVED):
             self._found.leave(where, f"a local-zone of the type {kind[:40]} has no effect.")
         elif name != parse_name("localhost"):
             self._zones[name] = kind

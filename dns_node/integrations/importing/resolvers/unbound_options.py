@@ -30,7 +30,7 @@ NUMBERS: Final = {
 _IMPORTED: Final = """
     access-control dns64-prefix domain-insecure local-data local-data-ptr local-zone module-config
     private-address private-domain serve-expired serve-expired-ttl ssl-upstream tls-upstream
-    val-permissive-mode"""
+    val-permissive-mode response-ip"""
 _IRRELEVANT: Final = """
     add-holddown answer-cookie auto-trust-anchor-file caps-exempt caps-whitelist
     chroot cookie-secret cookie-secret-file define-tag del-holddown delay-close deny-any directory
@@ -103,7 +103,7 @@ SERVER: Final = compose_table(" ".join((_IMPORTED, *SWITCHES, *NUMBERS)), _IRREL
     ("do-nat64 nat64-prefix", Reported("IPv4 servers are not asked through NAT64.", "", _NO)),
     ("ipsecmod-enabled", Reported("no IPsec hook is called.", "", _NO)),
     ("proxy-protocol-port", Reported("no proxy is trusted.", "See docs/certificates.md.")),
-    ("response-ip response-ip-data", Reported(
+    ("response-ip-data", Reported(
         "answers are not filtered by these addresses.", "See docs/blocking.md.")),
     ("client-subnet-always-forward client-subnet-zone edns-client-string max-client-subnet-ipv4 "
      "max-client-subnet-ipv6 max-ecs-tree-size-ipv4 max-ecs-tree-size-ipv6 min-client-subnet-ipv4 "

@@ -38,7 +38,9 @@ def make_valid(found: OtherResolver, settings: Mapping[str, Any]) -> dict[str, A
 
 def _check_item(found: OtherResolver, name: str, item: Any) -> bool:
     if why := check_value(name, [item]):
-        label = str(item.get("suffix") or item.get("name") if isinstance(item, Mapping) else item)
+        label = str(item)
+        if isinstance(item, Mapping):
+            label = str(item.get("suffix") or item.get("name") or item.get("device"))
         reason = "it can't be used here." if "://" in str(item) else why  # URLs may hold secrets.
         found.leave(name, f"{shown_url(label)} is left out: {reason}")
     return not why
