@@ -160,6 +160,9 @@ def _program(name: str, advice: str) -> Condition:
 
 CONDITIONS = {
     "acme.sh": _program("acme.sh", "install acme.sh"),
+    "adguard-home": _program(
+        "AdGuardHome", "go install github.com/AdguardTeam/AdGuardHome@v0.107.52"
+    ),
     "ansible": Condition(
         "install ansible (not only ansible-core) and python3-dnspython",
         lambda: _works("sh", "-c", "ansible-doc community.general.nsupdate | grep -q key_name"),

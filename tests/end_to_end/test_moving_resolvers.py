@@ -1,29 +1,21 @@
 """Importing Pi-hole, AdGuard Home, dnsmasq, Unbound and hosts files into a running node."""
 
 import json
-import threading
 from collections.abc import Iterator
 from contextlib import ExitStack
-from functools import partial
-from http.server import HTTPServer, SimpleHTTPRequestHandler
 from itertools import product
 from pathlib import Path
-from typing import Any
 
-import dns.message
-import dns.query
-import dns.rcode
 import pytest
 
 from dns_node.integrations.importing.import_state import (
     ImportedResolver,
     Remembered,
+    read_remembered,
     save_remembered,
 )
-from tests.end_to_end.newcomer import Newcomer
-from tests.end_to_end.other_servers import OldServer
+from tests.end_to_end.old_resolvers.home import Home, OldResolver, ask, serve_folder
 from tests.end_to_end.resetting import reset
-from tests.end_to_end.waiting import eventually
 from tests.integrations.importing.resolver_files import (
     ADGUARD_HOME,
     LAPTOP,
@@ -103,64 +95,6 @@ QUESTIONS = [
 ]
 
 
-def ask(port: int, name: str, rrtype: str = "A", source: str = "127.0.0.1") -> tuple[str, Any]:
-    """Return the response code, and the data of the answer's records of type *rrtype*."""
-    query = dns.message.make_query(name, rrtype)
-    reply = dns.query.udp(query, "127.0.0.1", 10, port, source)
-    found = (rrset for rrset in reply.answer if rrset.rdtype == query.question[0].rdtype)
-    data = sorted(each.to_text().lower() for rrset in found for each in rrset)
-    return dns.rcode.to_text(reply.rcode()), data
-
-
-class OldResolver(OldServer):
-    """dnsmasq or Unbound."""
-
-    def command(self) -> list[str]:
-        if self.file.name == "dnsmasq.conf":
-            return ["dnsmasq", "--keep-in-foreground", f"--conf-file={self.file}"]
-        return ["unbound", "-d", "-c", str(self.file)]
-
-    def is_up(self) -> bool:
-        try:
-            dns.query.tcp(dns.message.make_query(self.awaited, "A"), "127.0.0.1", 5, self.port)
-        except OSError:
-            return False
-        return True
-
-
-class Home(Newcomer):
-    """A node that knows only a root server on this machine, and has no access list in its file."""
-
-    def __init__(self, folder: Path, upstream: Upstream):
-        super().__init__(folder, recursion={"root_hints": str(folder / "hints")})
-        (folder / "hints").write_text(". 60 NS root.\nroot. 60 A 127.0.0.254\n")
-        del self.cluster.config["access"]
-        self.cluster.write_config()
-        self.upstream, self.port = upstream, self.cluster.ports[0]
-
-    def take(self, name: str, content: str | bytes, *words: str, status: int = 0) -> str:
-        """Import a file with *content*, and return the report."""
-        path = self.cluster.folder / name
-        path.write_bytes(content.encode() if isinstance(content, str) else content)
-        done = self.bring(str(path), *words)
-        assert done.returncode == status, done.stdout + done.stderr
-        return done.stdout
-
-    def contents(self) -> list[str]:
-        """Return the settings, and the zones with their serials.  The revision would also count
-        the secrets that a new cluster makes for itself."""
-        return [self.cluster.done(0, verb).out for verb in ("SETTINGS", "ZONES")]
-
-    def wait_for(self, expected: dict[tuple[str, str], Any]) -> None:
-        """Wait until each pair of a name and a client gets the *expected* answer."""
-
-        def check() -> bool:
-            assert {key: ask(self.port, key[0], "A", key[1]) for key in expected} == expected
-            return True
-
-        eventually(check, 40, "the answers", ignore=(AssertionError,))
-
-
 @pytest.fixture(scope="module")
 def shared_home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Home]:
     with Upstream() as upstream, ExitStack() as stack:
@@ -181,11 +115,8 @@ def lists(tmp_path: Path) -> Iterator[str]:
     """The URL of a directory with block lists."""
     (tmp_path / "ads").write_text("0.0.0.0 ads.example\n0.0.0.0 cdn.shop.example\n")
     (tmp_path / "kids").write_text("||chat.example^\n||school.example^\n")
-    handler = partial(SimpleHTTPRequestHandler, directory=str(tmp_path))
-    with HTTPServer(("127.0.0.1", 0), handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-        yield f"http://127.0.0.1:{server.server_port}"
-        server.shutdown()
+    with serve_folder(tmp_path) as url:
+        yield url
 
 
 @pytest.mark.parametrize(("file", "text"), [
@@ -325,3 +256,57 @@ def test_a_name_inside_a_hosted_zone_is_only_for_the_clients_of_the_resolver(hom
             ("git.example.org", "127.0.0.1"): ("NOERROR", [address]),
             ("git.example.org", "127.0.1.1"): ("NOERROR", ["192.0.2.80"]),
         })  # fmt: skip
+
+
+@pytest.mark.parametrize("other_views", [0, 61], ids=["as views", "as device rules"])
+def test_groups_follow_later_lists_and_keep_their_exceptions(
+    home: Home, lists: str, tmp_path: Path, other_views: int
+) -> None:
+    views = [{"name": f"v{n}", "networks": [f"10.{n}.0.0/16"]} for n in range(other_views)]
+    home.cluster.done(0, "SETTINGS", "views", json.dumps(views))
+    tables = gravity(lists)
+    tables["client"][0]["comment"] = "Kim's tablet, #2 | $5"
+    tables["domainlist"].append({"id": 20, "type": 0, "domain": "ads.example", "enabled": 1})
+    tables["domainlist_by_group"].append({"domainlist_id": 20, "group_id": 1})
+    tables["client_by_group"][2]["group_id"] = 1  # The TV leaves the default group.
+    home.take("teleporter.zip", teleporter_6(tables, home.upstream.port))
+    (tmp_path / "later").write_text("||later.example^\n")
+    home.cluster.done(0, "LIST", "add", f"{lists}/later")
+    anybody = "127.0.0.1"
+    blocked_for = {
+        "later.example": (anybody, TABLET, TV), "ads.example": (anybody,),
+        "telemetry.tv.example": (anybody, TABLET), "chat.example": (TABLET, TV),
+        "games.example": (TABLET, TV), "www.school.example": (),
+    }  # fmt: skip
+    home.wait_for({
+        (name, client): BLOCKED if client in clients else RESOLVED
+        for name, clients in blocked_for.items()
+        for client in (anybody, TABLET, TV, LAPTOP)
+    })  # fmt: skip
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_the_copied_lists_of_an_earlier_import_give_way_unless_they_were_edited(
+    home: Home, lists: str, tmp_path: Path, is_edited: bool
+) -> None:
+    archive = teleporter_6(gravity(lists), home.upstream.port)
+    home.take("teleporter.zip", archive)
+    copy = ["pi-hole-kids.rpz", f"{lists}/ads", f"{lists}/kids", f"{lists}/old"]
+    earlier = {"name": "kids", "devices": ["Kim's tablet"], "block_lists": copy}
+    state = read_remembered(str(home.cluster.data_dir(0)))
+    state.views["pi-hole"] = {"kids": earlier}
+    save_remembered(str(home.cluster.data_dir(0)), state)
+    present = earlier | {"extra_block_lists": [f"{lists}/mine"]}
+    if is_edited:
+        present["block_lists"] = [each for each in copy if each != f"{lists}/ads"]
+    for name in ("mine", "later"):
+        (tmp_path / name).write_text(f"||{name}.example^\n")
+    home.cluster.done(0, "SETTINGS", "views", json.dumps([present]))
+    home.cluster.done(0, "LIST", "add", f"{lists}/later")
+    home.take("teleporter.zip", archive)
+    common = RESOLVED if is_edited else BLOCKED
+    home.wait_for({
+        ("later.example", TV): BLOCKED, ("later.example", TABLET): common,
+        ("ads.example", TV): BLOCKED, ("ads.example", TABLET): common,
+        ("mine.example", TABLET): BLOCKED, ("telemetry.tv.example", TABLET): BLOCKED,
+    })  # fmt: skip

@@ -1,0 +1,1 @@
+"""Compares imports with a running dnsmasq and AdGuard Home."""
