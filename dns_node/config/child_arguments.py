@@ -16,7 +16,7 @@ LOOPBACK: Final = ipaddress.ip_address("127.0.0.1")
 _DERIVED: Final = ("http_proxies", "ports")
 _SECTIONS: Final = [each.name for each in fields(WorkerSettings) if each.name not in _DERIVED]
 _INLINE_SIZE_OCTETS_MAX = 8 << 20
-"""Maximum size of a serialized launch: half the size limit of a supervisor message."""
+"""Maximum size of a serialized launch: well below the size limit of a supervisor message."""
 
 
 def node_arguments(launch: Launch) -> dict[str, Any]:

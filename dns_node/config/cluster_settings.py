@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from dns_node.config.repeated_keys import find_repeated_key
-from dns_node.config.stored_json import compose_value, parse_value
+from dns_node.config.stored_json import GrowingListDecoder, compose_value, parse_value
 from dns_node.config.typed_values import (
     UNREADABLE,
     ParseContext,
@@ -112,18 +112,20 @@ def parse_stored(setting: ClusterSetting, text: str) -> ParsedValue:
 
 @cache
 def _cached_parser(setting: ClusterSetting) -> Callable[[str], ParsedValue]:
+    decoder = GrowingListDecoder()
+
     @lru_cache(maxsize=4)
     def parse(text: str) -> ParsedValue:
         reading = ParseContext("/", schema=setting.since)
         try:
-            raw = msgspec.json.decode(text)
+            raw, is_compact = decoder.decode(text)
         except (ValueError, msgspec.DecodeError):  # This decoder accepts only valid UTF-8.
-            raw = json.loads(text)
+            raw, is_compact = json.loads(text), False
             if refuse_invalid_utf8(raw, setting.name, reading):
                 return ParsedValue(UNREADABLE, reading, False)
         value = setting.shape.read(raw, setting.name, reading)
         is_final = not (reading.problems or reading.stored_forms or raw == setting.default)
-        return ParsedValue(value, reading, is_final and compose_value(raw) == text)
+        return ParsedValue(value, reading, is_final and is_compact)
 
     return parse
 

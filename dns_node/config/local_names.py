@@ -2,8 +2,10 @@
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from typing import Any, Final
+
+import msgspec
 
 from dns_node.config.recursion import TTL_S_MAX
 from dns_node.config.section import read_section
@@ -87,7 +89,7 @@ class LocalNameSection:
     def as_json(self) -> dict[str, Any]:
         """Return the entry as it is stored, without the keys that have their default."""
         defaults = {"ttl_s": DEFAULT_TTL_S, "reverse": True}
-        values = asdict(self) | {"name": self.name.removesuffix(".")}
+        values = msgspec.to_builtins(self) | {"name": self.name.removesuffix(".")}
         return {key: value for key, value in values.items() if value != defaults.get(key)}
 
 

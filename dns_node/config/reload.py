@@ -137,4 +137,8 @@ def _to_json(value: Any) -> Any:
         for field in dataclasses.fields(value)
         if "default" in field.metadata
     }
-    return {name: part for name, part in found.items() if _shown(part) != defaults.get(name)}
+    return {
+        name: part
+        for name, part in found.items()
+        if name not in defaults or _beginning(part, len(defaults[name])) != defaults[name]
+    }

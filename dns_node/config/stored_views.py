@@ -1,11 +1,12 @@
 """Parses the stored `views` setting leniently, so that an error in it never makes a private zone
 public."""
 
-import json
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import lru_cache
 from typing import Any, Final
 
+from dns_node.config.stored_json import parse_value
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
@@ -59,9 +60,10 @@ def _clients(view: dict[str, Any]) -> tuple[frozenset[str], ...]:
     return *places, frozenset(map(canonical_key_name, _items(view, "keys")))
 
 
+@lru_cache(maxsize=4)
 def _views(stored: str | None) -> list[dict[str, Any]]:
     try:
-        found = json.loads(stored or "[]")
+        found = parse_value(stored or "[]")
     except (ValueError, RecursionError):
         return []
     return [each for each in found if isinstance(each, dict)] if isinstance(found, list) else []

@@ -17,7 +17,7 @@ from dns_node.system.memory_file import create_memory_file
 MESSAGE_SIZE_OCTETS_MAX = 64 * 1024
 """Maximum size of a message sent inline. A longer message is written to a memfd, whose descriptor
 is sent instead."""
-LONG_MESSAGE_OCTETS_MAX = 16 << 20
+LONG_MESSAGE_OCTETS_MAX = 64 << 20
 
 _encode = json.JSONEncoder(separators=(",", ":")).encode
 
@@ -90,6 +90,7 @@ def receive(end: socket.socket) -> dict[str, Any] | None:
         return None
     for descriptor in descriptors:
         with contextlib.suppress(OSError):
-            octets = os.pread(descriptor, LONG_MESSAGE_OCTETS_MAX, 0) or octets
+            size_octets = min(os.fstat(descriptor).st_size, LONG_MESSAGE_OCTETS_MAX)
+            octets = os.pread(descriptor, size_octets, 0) or octets
         os.close(descriptor)
     return parse_control_message(octets) if octets else None

@@ -60,7 +60,7 @@ CHECKED_OCTETS_MAX: Final = 16_384
 
 
 def undo_command_parts(
-    snapshot: StoreSnapshot, revision: int
+    snapshot: LmdbSnapshot, revision: int
 ) -> tuple[tuple[Operation, ...], tuple[Precondition, ...]]:
     """Return the operations that undo *revision*, and preconditions that report a conflict for
     everything that has changed again since.
@@ -80,7 +80,7 @@ def _changes_signing_keys(row: HistoryRow) -> bool:
     return any(isinstance(one, SecretChanged) and one.name.startswith(SIGNING) for one in events)
 
 
-def can_undo(snapshot: StoreSnapshot, row: HistoryRow) -> bool:
+def can_undo(snapshot: LmdbSnapshot, row: HistoryRow) -> bool:
     """Cheaply predict whether UNDO of *row* would succeed.  Return False if UNDO does not cover
     this kind of change, or if the data has changed again since.  Rights are not checked."""
     is_signing = _changes_signing_keys(row)
@@ -123,7 +123,7 @@ def _with_signatures(snapshot: StoreSnapshot, condition: Precondition) -> Precon
 
 
 def _reverse(
-    snapshot: StoreSnapshot, row: HistoryRow
+    snapshot: LmdbSnapshot, row: HistoryRow
 ) -> tuple[tuple[Operation, ...], tuple[Precondition, ...]]:
     operations: list[Operation] = []
     preconditions: list[Precondition] = []
@@ -144,7 +144,7 @@ def _reverse(
         preconditions.append(_key_is(snapshot, key.key, key.after))
     for name, diffs in by_setting(row.settings).items():
         if name in MERGED:
-            operations.append(PutSetting(name, revert_setting(snapshot, name, diffs)))
+            operations.append(PutSetting(name, revert_setting(snapshot, row, name)))
             preconditions.append(SettingIs(name, snapshot.setting(name)))
         else:
             operations.append(PutSetting(name, diffs[0].before))
@@ -188,13 +188,13 @@ def _key_is(snapshot: StoreSnapshot, key: str, value: str | None) -> KeyIs:
     return KeyIs(key, upgrade_note(key, value) if is_migrated else value)
 
 
-def is_undone(snapshot: StoreSnapshot, revision: int) -> bool:
+def is_undone(snapshot: LmdbSnapshot, revision: int) -> bool:
     """Return whether everything that *revision* changed is back in its previous state."""
     row = snapshot.history(revision)
     if row is None:
         return False
     before: list[Precondition] = [_key_is(snapshot, key.key, key.before) for key in row.keys]
-    if not all(is_reverted(snapshot, *each) for each in by_setting(row.settings).items()):
+    if not all(is_reverted(snapshot, row, name) for name in row.changed_settings()):
         return False
     for zone in row.zones:
         if zone.zone_id_before != zone.zone_id_after:

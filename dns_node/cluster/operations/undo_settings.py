@@ -1,19 +1,30 @@
 """Reverts a change of settings, and keeps later changes of their other entries."""
 
 import json
-from collections.abc import Sequence
+from itertools import islice
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from dns_node.cluster.operations.settings import EDITED_BY_ROW
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.device_rules import DEVICE_RULES
+from dns_node.config.devices_section import DEVICES
 from dns_node.config.local_names import LOCAL_NAMES
+from dns_node.config.shared_settings import read_shared
+from dns_node.config.stored_json import compose_value
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message
-from dns_node.store.entry_changes import KeyDiff, excerpt, whole_change
+from dns_node.store.entry_changes import KeyDiff, by_setting, excerpt, whole_change
 from dns_node.store.entry_lists import OWNER_KEYS, is_row
-from dns_node.store.rows import StoreSnapshot
+from dns_node.store.history import HistoryRow, parse_history
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.rows import compose_u64
 
-_DEVICE_RULES: Final = "device_rules"
-_NAME_KEYS: Final = {**OWNER_KEYS, "devices": "name"}
+SEARCHED_REVISIONS_MAX: Final = 10_000
+"""Number of later revisions in which UNDO looks for the new name of a view or a device."""
+
+_NAME_KEYS: Final = {**OWNER_KEYS, DEVICES: "name"}
 _RULE_LISTS: Final = (
     "allow_lists", "allowed_names", "blocked_names", "blocked_services", "disabled_lists",
     "exempt_services", "extra_block_lists", "filter_aaaa_names", "schedule",
@@ -32,36 +43,75 @@ class _ConflictError(Exception):
     """An entry has changed again. The arguments lead to it, from the outside in."""
 
 
-def revert_setting(snapshot: StoreSnapshot, name: str, diffs: Sequence[KeyDiff]) -> str | None:
-    """Return the value of the setting *name* without the change *diffs*. The value is not
+def revert_setting(snapshot: LmdbSnapshot, row: HistoryRow, name: str) -> str | None:
+    """Return the value of the setting *name* without the change *row*. The value is not
     validated. Raises InputError if one of the same entries has changed again."""
-    stored = snapshot.setting(name)
+    stored, diffs = snapshot.setting(name), by_setting(row.settings)[name]
     whole = whole_change(snapshot.entry_list(name), diffs) if is_row(diffs[0].key) else diffs[0]
     is_untouched = whole.after == stored
     if is_untouched and not is_row(diffs[0].key):
         return whole.before
     change = excerpt(name, diffs)
     earlier, now = _parse(whole.before), _parse(stored)
+    before, after = _parse(change.before), _parse(change.after)
     try:
-        merged = _revert_list(name, _parse(change.before), _parse(change.after), now, earlier)
+        _follow_owners(snapshot, row, name, before, after)
+        merged = _revert_list(name, before, after, now, earlier)
     except _ConflictError as error:
         raise _refusal(name, ", ".join(error.args)) from None
     if is_untouched and _unordered(merged) == _unordered(earlier):
         return whole.before  # This also restores the order.
     if merged == now:
         raise _refusal(name, "the order")
-    return json.dumps(merged, separators=(",", ":")) if merged else None
+    return compose_value(merged) if merged else None
 
 
-def is_reverted(snapshot: StoreSnapshot, name: str, diffs: Sequence[KeyDiff]) -> bool:
-    """Return whether all that *diffs* changed in the setting *name* is as it was before."""
+def is_reverted(snapshot: LmdbSnapshot, row: HistoryRow, name: str) -> bool:
+    """Return whether all that *row* changed in the setting *name* is as it was before."""
+    diffs = by_setting(row.settings)[name]
     if name not in MERGED:
         return snapshot.setting(name) == diffs[0].before
+    opposite = tuple(KeyDiff(each.key, each.after, each.before) for each in row.settings)
     try:
-        revert_setting(snapshot, name, [KeyDiff(one.key, one.after, one.before) for one in diffs])
+        revert_setting(snapshot, replace(row, settings=opposite), name)
     except InputError:
         return False
     return True
+
+
+def _follow_owners(
+    snapshot: LmdbSnapshot, row: HistoryRow, name: str, before: list[Any], after: list[Any]
+) -> None:
+    """Give their current names to the views or devices whose rules *row* has changed from *before*
+    to *after*. Raises _ConflictError if one of them has been removed."""
+    old, new = ({_identity(name, each) for each in items} for items in (before, after))
+    if name == VIEWS:
+        source, owners = VIEWS, old & new
+    elif name == DEVICE_RULES and DEVICES not in row.changed_settings():
+        source, owners = DEVICES, old | new
+    else:
+        return
+    owners -= {each.name.lower() for each in read_shared(source, snapshot.setting(source))}
+    if not owners:
+        return
+    items = [each for each in (*before, *after) if _identity(name, each) in owners]
+    later = snapshot.rows_of("history", compose_u64(row.revision + 1))
+    mark, removed = source.encode(), set[str]()
+    for _, stored in islice(later, SEARCHED_REVISIONS_MAX):
+        if mark in stored and (diffs := by_setting(parse_history(stored).settings).get(source)):
+            change = excerpt(source, diffs)
+            was, now = (_by_identity(source, _parse(one)) for one in (change.before, change.after))
+            removed = (removed | was.keys()) - now.keys()
+            if renamed := _find_renaming(source, was, now):
+                for item in (each for each in items if _identity(name, each) == renamed[0]):
+                    item[OWNER_KEYS[name]] = _label(now[renamed[1]])
+    for item in items:
+        if _identity(name, item) in removed:
+            raise _ConflictError(_label(item))
+
+
+def _by_identity(name: str, entries: list[Any]) -> dict[str, Any]:
+    return {_identity(name, each): each for each in entries}
 
 
 def _refusal(name: str, entry: str) -> InputError:
@@ -115,8 +165,7 @@ def _revert_list(
     """Return *now* without the change from *before* to *after*. An entry that returns gets the
     place that it has in *earlier*."""
     old, new, current, former = (
-        {_identity(name, each): each for each in entries}
-        for entries in (before, after, now, earlier)
+        _by_identity(name, entries) for entries in (before, after, now, earlier)
     )
     if renamed := _find_renaming(name, old, new):
         old[renamed[1]] = old.pop(renamed[0])
@@ -152,7 +201,7 @@ def _are_objects(*values: Any) -> bool:
 
 def _revert_entry(name: str, before: Any, after: Any, now: Any, earlier: Any) -> Any:
     """Return the entry *now* without the change from *before* to *after*. None is no entry."""
-    if name == _DEVICE_RULES and _are_objects(before or {}, after or {}, now or {}):
+    if name == DEVICE_RULES and _are_objects(before or {}, after or {}, now or {}):
         # The item exists only while the device has rules.
         bare = {"device": _label(after or before)}
         rules = _revert_item(before or bare, after or bare, now or bare, earlier or {})

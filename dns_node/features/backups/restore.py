@@ -1,4 +1,5 @@
 """``dns-node restore`` and ``dns-node recover``: start a new single-node cluster from a backup, or
+from dns_node.config.cached_settings import CHANGES_NAME
 from the data of one node.
 
 Both need a data directory on which no node is running.
@@ -158,6 +159,7 @@ def _copy_settings(directory: Path) -> None:
     with closing(LmdbReader(directory)) as reader:
         shared = {name: value for name, value in reader.settings() if name in LIVE}
     if shared:
+        (directory / CHANGES_NAME).unlink(missing_ok=True)
         save_file(directory / SETTINGS_COPY, compose_cached_settings(shared))
 
 

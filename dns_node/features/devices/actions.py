@@ -114,11 +114,12 @@ class _Draft:
     def __init__(self, values: SettingsDraft, name: str):
         self._values, self._name = values, name.strip()
         values.require_stored(DEVICES)
-        values[DEVICES] = list(values[DEVICES])
         self._before = Devices(read_shared(DEVICES, values.snapshot.setting(DEVICES)))
         self._device = self._before.with_name(name)
-        is_new = self._device is None and len(self._before.sections) == len(values[DEVICES])
-        stored = () if is_new else values[DEVICES]
+        items = values.unparsed(DEVICES)
+        is_new = self._device is None and len(self._before.sections) == len(items)
+        stored = [] if is_new else values[DEVICES]
+        self._items = stored or items
         entries = (each for each in stored if self._is_its_name(each["name"]))
         self._entry: dict[str, Any] | None = next(entries, None)
 
@@ -135,7 +136,7 @@ class _Draft:
             if not (change.addresses or change.macs or change.ids):
                 hint = "A new one needs an address, a MAC address or an id."
                 raise InputError([Problem("", f"There is no device {self._name[:64]}.", hint)])
-            self._values[DEVICES].append(entry := {"name": self._name})
+            self._items.append(entry := {"name": self._name})
         else:
             entry = self._entry
         for key, value in structs.asdict(change).items():
@@ -153,12 +154,15 @@ class _Draft:
             self._move(device, change.view.lower())
         elif self._device is not None:
             self._follow(device)
+        if device != self._device or not self._values.has_edits:
+            self._values[DEVICES] = self._items
 
     def remove(self) -> None:
         """Remove the device. Raises ActionError."""
         if self._device is None:
             raise _missing(self._name, [])
-        self._values[DEVICES].remove(self._entry)
+        self._items.remove(self._entry)
+        self._values[DEVICES] = self._items
         self._replace_ignored([*self._device.addresses, *self._device.macs])
         if not self._values.is_in_file(VIEWS):
             self._move(self._device, "")

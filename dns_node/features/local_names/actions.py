@@ -132,8 +132,7 @@ async def add_local_names(call: Call[object, NewLocalNames]) -> Answer:
     """Add local names, in one change."""
     names = call.body.names
     # Parsing is slow, so first refuse what can't fit even in its shortest form.
-    distinct = {(each.name, each.value or "", each.view) for each in names}
-    check_size(LOCAL_NAMES, sum(_ENTRY_OCTETS_MIN + len(name) for name, _, _ in distinct))
+    check_size(LOCAL_NAMES, sum(_ENTRY_OCTETS_MIN + len(each.name) for each in names))
     added, slices = list[LocalNameSection](), Slices()
     reading = ParseContext("/")
     for each in names:
@@ -217,7 +216,7 @@ def _change(
     removed = [index for index in removed if related.get(index) not in new]
     kept = {identity: index for index, identity in related.items() if index not in removed}
     draft.notes += islice(_doubts(new.values(), kept), NOTES_MAX)
-    items, free = draft[LOCAL_NAMES], list(removed)
+    items, free = draft.unparsed(LOCAL_NAMES), list(removed)
     for identity, entry in new.items():
         if identity in kept:
             items[kept[identity]] = entry.as_json()
@@ -262,7 +261,7 @@ def _stored_at(draft: SettingsDraft, names: Collection[str | None]) -> dict[int,
     if a file overrides them."""
     draft.require_stored(LOCAL_NAMES)
     entries = read_shared(LOCAL_NAMES, draft.snapshot.setting(LOCAL_NAMES))
-    if len(entries) != len(draft[LOCAL_NAMES]):  # Invalid entries were skipped.
+    if len(entries) != len(draft.unparsed(LOCAL_NAMES)):  # Invalid entries were skipped.
         entries = _parse(draft[LOCAL_NAMES])
     return {index: each.identity for index, each in enumerate(entries) if each.name in names}
 

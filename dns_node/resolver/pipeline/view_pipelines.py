@@ -117,7 +117,9 @@ class Pipelines:
         """Assign each pipeline its scope, the number of its partition of the message cache.
         Pipelines get the same scope if they have the same resolver and equal policy *rules*, which
         are keyed by view name."""
-        scopes: dict[object, int] = {}
+        scopes: list[object] = []  # Hashing the rules would visit every local name.
         for name, pipeline in self.by_view.items():
-            pipeline.scope = scopes.setdefault((pipeline.resolver, rules.get(name)), len(scopes))
+            if (key := (pipeline.resolver, rules.get(name))) not in scopes:
+                scopes.append(key)
+            pipeline.scope = scopes.index(key)
         self.devices.first_scope = len(scopes)

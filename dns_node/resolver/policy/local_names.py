@@ -57,7 +57,7 @@ class LocalNames:
         self, entries: tuple[LocalNameSection, ...] = (), routes: tuple[WireName, ...] = ()
     ):
         self._routes = frozenset(routes) - {ROOT}
-        self.source = entries, routes
+        self.source = len(entries), entries, routes
         entries = _without_hidden_pointers(entries)
         self._entries = _by_owner(entries)
         self._nodes: dict[WireName, _Node] = {}
@@ -207,7 +207,7 @@ def build_local_names(
 ) -> LocalNames:
     """Return the `LocalNames` of *entries*. Views and successive policies share the result."""
     for each in _recent:  # Comparing is faster than hashing, because most entries are identical.
-        if each.source == (entries, routes):
+        if each.source == (len(entries), entries, routes):
             return each
     _recent.appendleft(LocalNames(entries, routes))
     return _recent[0]

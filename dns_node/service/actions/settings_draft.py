@@ -4,6 +4,8 @@ changes are not lost."""
 from collections.abc import Callable, Iterable
 from typing import Any
 
+import msgspec
+
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import parse_setting, shown_value
@@ -45,6 +47,16 @@ class SettingsDraft:
     def __setitem__(self, name: str, value: object) -> None:
         self._values[name] = value
         self._written.add(name)
+
+    @property
+    def has_edits(self) -> bool:
+        """Whether any setting has been assigned."""
+        return bool(self._written)
+
+    def unparsed(self, name: str) -> list[Any]:
+        """Return the stored items of the long list *name* as `msgspec.Raw`, which is much faster.
+        The list can be edited with JSON values, and then assigned."""
+        return msgspec.json.decode(self.snapshot.setting(name) or "[]", type=list[msgspec.Raw])
 
     def is_in_file(self, name: str) -> bool:
         """Return whether this node's configuration file overrides the setting *name*."""

@@ -15,6 +15,7 @@ from dns_node.features.backups import restore as restoring
 from dns_node.features.backups.backup import back_up
 from dns_node.features.backups.restore import FirstNode
 from dns_node.store.audit import audit
+from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Member
 from tests.cluster.operations.commands import Store
@@ -34,10 +35,11 @@ def form(store):
 
 
 @contextmanager
-def store_in(directory):
+def store_in(directory, schema=STORE_SCHEMA):
     """Yield a store of a formed cluster in *directory*, which is closed at the end."""
     directory.mkdir(exist_ok=True)
     store = Store(directory)
+    store.schema = schema
     form(store)
     write_keys(directory, KEYS)
     try:

@@ -1,9 +1,11 @@
 """Local names on the console and over HTTP, and what happens to them in other changes."""
 
 import asyncio
+import json
 from dataclasses import replace
 
 import pytest
+from msgspec.json import encode
 
 from dns_node.config.devices_section import Sender
 from dns_node.config.shared_settings import in_force
@@ -141,3 +143,29 @@ def test_the_first_name_of_an_address_names_the_client(node):
     names, call, sender = DeviceNames(node), Call(node, ME), Sender("10.0.0.9")
     assert asyncio.run(names.find(call, [sender])) == {sender: "nas.lan"}
     assert names.search(call, "nas") == {"10.0.0.9"}
+
+
+def test_one_entry_is_edited_in_its_place_by_one_change(node, client):
+    do(node, ADD, "LOCAL add nas.lan 10.0.0.8", "LOCAL add tv.lan 10.0.0.7")
+    before, target = stored(node), "/v1/local-names/nas.lan?value=10.0.0.9"
+    new = NAS | {"name": "files.lan", "ttl_s": 5}
+    assert client.raw("PUT", target, encode({"name": "tv.lan", "value": "nas.lan"})).status == 422
+    assert client.raw("PUT", target, encode(new)).status == 200
+    assert stored(node) == [new, *before[1:]]
+    assert client.raw("PUT", target, encode(new)).status == 404
+    undo(node)
+    assert stored(node) == before
+
+
+def test_each_of_several_new_names_gets_its_notes(node, client):
+    do(node, ADD)
+    values = {"nas.lan": "10.0.0.8", "files.lan": "nas", "screen.lan": "tv", "tv": "10.0.0.7"}
+    names = [{"name": name, "value": value} for name, value in values.items()]
+    reply = client.raw("POST", "/v1/local-names", encode({"names": names})).octets
+    assert (reply.count(b"other_values_kept"), reply.count(b"short_alias")) == (1, 1)
+
+
+def test_the_list_is_searched_and_read_in_pages(node, client):
+    do(node, ADD, *(f"LOCAL add tv{n}.lan 10.0.1.{n}" for n in range(3)))
+    page = json.loads(client.raw("GET", "/v1/local-names?search=TV&offset=1&limit=1").octets)
+    assert ([each["name"] for each in page["names"]], page["total"]) == (["tv1.lan"], 3)

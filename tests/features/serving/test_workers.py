@@ -6,9 +6,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from dns_node.config.worker_settings import WorkerSettings
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
 from dns_node.features.serving.worker_keeper import WorkerManager
 from dns_node.service.workers import MISSED_CHECKS_MAX, Workers
+from dns_node.system import pipe
 from dns_node.system.memory_file import create_memory_file
 from dns_node.transports.worker_control import LAN_SETTINGS
 
@@ -100,3 +102,19 @@ def test_a_worker_hangs_once_its_ping_has_been_open_for_some_looks(three):
     assert look(three, 1) == [1]
     ready(three, 1)
     assert look(three, 1) == []
+
+
+@pytest.mark.parametrize("takes_changes", [True, False])
+def test_each_process_of_a_worker_gets_all_settings_before_their_changes(takes_changes):
+    pair, counters = pipe.make_pair(), create_memory_file("counters")
+    os.truncate(counters, BLOCK_SIZE_OCTETS)
+    workers = Workers([{"control": pair.near.detach(), "counters": counters}])
+    os.close(counters)
+    ready(workers, 0, takes_changes=takes_changes)
+    workers.send_settings(WorkerSettings())
+    workers.send_settings(WorkerSettings(round_robin=True))
+    ready(workers, 0, takes_changes=takes_changes, pid=200)
+    with pair.far:
+        first, second, third = iter(lambda: pipe.receive(pair.far), None)
+    assert "settings" in first and ("changes" in second) == takes_changes
+    assert third["settings"]["round_robin"]

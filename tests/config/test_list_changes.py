@@ -1,0 +1,78 @@
+"""What is derived from an earlier version of a long list equals what is built afresh."""
+
+import json
+from itertools import accumulate
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from dns_node.config.cached_settings import CHANGES_NAME, FILE_NAME, read_cached_settings
+from dns_node.config.cluster_settings import parse_setting, value_schema
+from dns_node.config.list_changes import ListIndex
+from dns_node.config.live_changes import find_changes, with_changes
+from dns_node.config.shared_settings import find_setting
+from dns_node.config.stored_json import GrowingListDecoder, compose_value
+from dns_node.diagnostics.errors import InputError
+from dns_node.features.settings.cache_writer import CacheWriter
+
+EDITS = st.lists(
+    st.tuples(st.integers(0, 150), st.integers(0, 3), st.lists(st.integers(0, 120), max_size=3)),
+    max_size=8,
+)
+
+
+def edited(items, edit):
+    start, length, new = edit
+    return (*items[:start], *new, *items[start + length :])
+
+
+@given(EDITS)
+def test_each_version_is_indexed_decoded_and_passed_on_as_it_is(edits):
+    def keys_of(number):
+        return number, number % 7
+
+    index, decoder, old = ListIndex(keys_of), GrowingListDecoder(), ()
+    for items in accumulate(edits, edited, initial=tuple(range(100))):
+        assert index(items) == ListIndex(keys_of)(items)
+        assert decoder.decode(compose_value(items)) == (list(items), True)
+        assert tuple(with_changes(old, find_changes(old, items))) == items
+        old = items
+
+
+@pytest.mark.parametrize(
+    "last",
+    [
+        '{"name":"new","ids":["id0"]}',
+        '{"name":"new"}',
+        '{"name":"new","ids":["new"],"roaming":0}',
+        '{"name":"new","name":"new","ids":["new"]}',
+        '{"name":"\\ud800","ids":["new"]}',
+        "",
+    ],
+)
+def test_a_mistake_after_many_known_entries_is_refused(last):
+    known = compose_value([{"name": f"Jörg {n}", "ids": [f"id{n}"]} for n in range(100)])
+    assert parse_setting(find_setting("devices"), known) == known
+    with pytest.raises(InputError):
+        parse_setting(find_setting("devices"), f"{known[:-1]},{last}]")
+
+
+def test_a_known_entry_still_needs_its_schema():
+    setting = find_setting("recursion.policy.allowed_names")
+    for count in (20, 21):
+        names = ["a.example keep-own-rules", *(f"n{n}.example" for n in range(count))]
+        assert value_schema(setting, json.dumps(names)) == 11
+
+
+def test_the_cached_settings_follow_every_change_and_survive_a_cut_line(tmp_path):
+    writer = CacheWriter(str(tmp_path))
+    for count in range(600, 640):
+        shared = {"list": compose_value(list(range(count))), f"key{count % 3}": "true"}
+        writer.save(shared)
+        assert read_cached_settings(str(tmp_path)) == shared
+    with open(tmp_path / CHANGES_NAME, "ab") as file:
+        file.write(b'[1, {"li')
+    assert read_cached_settings(str(tmp_path)) == shared
+    (tmp_path / FILE_NAME).write_text('{"list": [1]}')  # An older release knows only this file.
+    assert read_cached_settings(str(tmp_path)) == {"list": "[1]"}
