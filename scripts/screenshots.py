@@ -23,9 +23,15 @@ SCREENS = {
     "zone-settings": f"{ZONE}/settings", "views": "views", "pools": "pools",
     "activity": "activity", "queries": "activity/queries", "query": "activity/queries",
     "resolver": "resolver", "cluster": "cluster", "access": "access", "new-account": "access",
-    "blocking": "blocking",
+    "blocking": "blocking", "device": "blocking?device=Tablet",
     "new-node": "cluster", "import": "zones", "pending": ZONE, "settings": "settings", "login": "",
 }  # fmt: skip
+DEVICE_RULES = (
+    "DEVICE add Tablet 192.0.2.20",
+    "BLOCKING schedule add 21:00-07:00 sun-thu all device=Tablet",
+    "BLOCK add games.example",
+    "ALLOW add school.example device=Tablet",
+)
 LOOKS: dict[str, dict[str, Any]] = {
     "1280": {"viewport": {"width": 1280, "height": 800}},
     "1000": {"viewport": {"width": 1000, "height": 700}},
@@ -144,12 +150,13 @@ def take_with(data: str, folder: Path, looks: list[str], screens: list[str]) -> 
     """Take the pictures of a new cluster with so much *data*; return the flaws."""
     zones, records = DATA[data]
     in_zones = {each for each in SCREENS if SCREENS[each].startswith("zones/")}
-    needing_data = {"query", "replace", *in_zones}
+    needing_data = {"query", "replace", "device", *in_zones}
     there = [each for each in screens if zones or each not in needing_data]
     cluster = PageCluster(zones, records, has_past=data == "much")
     try:
         if zones:
             cluster.sign(SIGNED)
+            cluster.run(*DEVICE_RULES)
         if data == "much":
             cluster.add_views_and_pool()
         return [f"{data}/{flaw}" for flaw in take(cluster.link(), folder / data, looks, there)]

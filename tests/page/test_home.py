@@ -120,10 +120,18 @@ def test_block_for_everybody_includes_views_with_their_own_lists(
     person: Person, views: None
 ) -> None:
     explain(person, "ads.example.net", OWN_LISTS)
+    person.page.get_by_label("Also lift").check()
     person.click("Block for everybody")
     wait_blocked(person, "ads.example.net", {OWN_LISTS: True, NO_LISTS: True, NO_VIEW: True})
     person.click("Always allow in own")
     wait_blocked(person, "ads.example.net", {OWN_LISTS: False, NO_LISTS: True, NO_VIEW: True})
+
+
+def test_block_for_everybody_keeps_own_exceptions_by_default(person: Person, views: None) -> None:
+    person.cluster.done(0, "ALLOW", "add", "maps.example.net", "view=own")
+    explain(person, "maps.example.net", NO_VIEW)
+    person.click("Block for everybody")
+    wait_blocked(person, "maps.example.net", {OWN_LISTS: False, NO_LISTS: True, NO_VIEW: True})
 
 
 def test_a_name_below_an_exception_can_be_blocked(person: Person, views: None) -> None:

@@ -35,6 +35,8 @@ class Upstream(socketserver.BaseRequestHandler):
         if reply.question[0].rdtype == 1:
             name, address = reply.question[0].name, socket.getsockname()[0]
             reply.answer = [dns.rrset.from_text(name, 300, "IN", "A", address)]
+        elif reply.question[0].rdtype == 28:
+            reply.answer = [dns.rrset.from_text(reply.question[0].name, 300, "IN", "AAAA", "::1")]
         socket.sendto(reply.to_wire(), self.client_address)
 
 
@@ -285,8 +287,10 @@ def test_a_parent_starts_at_the_device(
     person.click(page.get_by_role("button", name="tablet.lan"))
     person.click("Continue")
     page.get_by_label("Safe search").select_option("withoutYoutube")
-    eventually(lambda: len(api("GET", "/v1/blocking")["views"]) == 2, 20, "the second view")
-    (rules,) = api("GET", f"/v1/blocking?device={neighbour['mac']}")["views"]
+    eventually(lambda: len(api("GET", "/v1/blocking")["devices"]) == 2, 20, "the second device")
+    overview = api("GET", "/v1/blocking")
+    assert not overview["views"]
+    (rules,) = (each for each in overview["devices"] if each["device"] == "tablet.lan")
     assert (rules["safe_search"], rules["safe_search_youtube"]) == (True, False)
     assert not person.faults
     person.context.close()

@@ -69,15 +69,18 @@ function errorOf({ status = 500, detail = "", problems = [] }: Failure): ApiErro
   return new ApiError(status, worded.length ? worded : [{ detail }]);
 }
 
-/** The latest warnings about a change, with its revision if that is known. drafts/results.ts shows them. */
-export const warned = signal<{ warnings: string[]; revision?: number; changed?: boolean }>({ warnings: [] });
+/** The latest warnings and notes about a change, with its revision if that is known. drafts/results.ts shows them. */
+export const warned = signal<{ warnings: string[]; notes?: string[]; revision?: number; changed?: boolean }>({ warnings: [] });
 
-/** Show the warnings in the *reply* to a request, unless that was a dry run. */
+/** Show the warnings and notes in the *reply* to a request, unless that was a dry run. */
 function announce<T>(reply: T, path: string, body: unknown): T {
   const isDryRun = new URL(path, location.href).searchParams.get("dry_run") === "true" || (body as { dry_run?: boolean } | undefined)?.dry_run;
   const { messages = [], revision = 0, changed = true } = (reply ?? {}) as Partial<Changed>;
   const warnings = messages.filter(({ severity }) => severity === "warning").map(({ text }) => text);
-  if (warnings.length && !isDryRun) warned.value = { warnings, revision, changed };
+  // The Blocking screen shows by itself which entries are gone, without the names of settings.
+  const isRepeated = (code: string) => code === "items_gone" && path.startsWith("/v1/blocking/");
+  const notes = messages.filter(({ severity, code }) => severity === "note" && !isRepeated(code)).map(({ text }) => text);
+  if (messages.length && !isDryRun) warned.value = { warnings, notes, revision, changed };
   return reply;
 }
 

@@ -1,18 +1,28 @@
 // Reads and changes what is blocked: for everybody, a view or a device. The node decides each change.
 import { useEffect, useState } from "preact/hooks";
 import { ask, get } from "./api";
-import { rulesLink } from "./devices";
+import { result } from "./drafts/results";
 import { changes } from "./live";
 import type { components } from "./openapi";
 import { useAction, useLoad } from "./parts/loading";
 import { time } from "./parts/revision";
-import { link } from "./route";
+import { nameOfSource } from "./parts/rule";
+import {
+  type Clients,
+  type DeviceRules,
+  type Group,
+  isOwnLayer,
+  isOwnRule,
+  type Layer,
+  layersOf,
+  type Overview,
+  type Rule,
+  rulesOf,
+  sourceOf,
+} from "./rules";
 import { texts } from "./texts/blocking";
 
 type Schemas = components["schemas"];
-export type Overview = Schemas["BlockingOverview"];
-/** With *device*, these are the rules that this device follows now, and changes are made for it. */
-export type Group = Schemas["BlockingGroup"] & { device?: string };
 export type KnownServices = Schemas["KnownServices"];
 export type KnownList = Schemas["KnownList"];
 export type Period = Schemas["SchedulePeriod"];
@@ -30,38 +40,29 @@ type Requests = {
   "more-time": Schemas["MoreTime"];
   services: Schemas["ServiceChange"];
   "services/source": Schemas["ServiceSource"];
+  "filter-aaaa": Schemas["AaaaFilter"];
   mode: Schemas["BlockingMode"];
 };
-type Clients = { view?: string | null | undefined; device?: string };
 
 /** Timers overflow after some weeks, and stand still while a computer sleeps. */
 const WAIT_MS_MAX = 60_000;
-/** The rules of a device that is in no view. */
-const NO_RULES: Group = {
-  view: null,
-  paused_until: null,
-  block_lists: [],
-  follows_lists: true,
-  allow_lists: [],
-  blocked_names: [],
-  allowed_names: [],
-  safe_search: null,
-  schedule: [],
-  devices: [],
-  has_only_devices: true,
-  blocked_services: [],
-  disabled_lists: [],
-  safe_search_youtube: null,
-  bedtime_lifted_until: null,
-};
+
+/** False while the cluster has a member of an older release, which knows no rules of devices. */
+let hasLayers = true;
+
+export async function loadOverview(): Promise<Overview> {
+  const all = await get<Overview>("/v1/blocking");
+  hasLayers = all.has_layers;
+  return all;
+}
 
 /** Load the state of blocking and the rules of a *device*, and keep both up to date. */
 export function useOverview(device?: string) {
   const revision = changes.value.find(({ settings }) => settings)?.revision;
   const found = useLoad(async () => {
     const [all, ofDevice] = await Promise.all([
-      get<Overview>("/v1/blocking"),
-      device ? loadRules(device) : undefined,
+      loadOverview(),
+      device ? get<DeviceRules>("/v1/blocking/rules", { device }) : undefined,
     ]);
     return { all, ofDevice };
   }, [revision, device]);
@@ -76,21 +77,25 @@ export function useOverview(device?: string) {
   return found;
 }
 
-async function loadRules(device: string): Promise<Group> {
-  const { views } = await get<Overview>("/v1/blocking", { device });
-  return { ...(views[0] ?? NO_RULES), device };
-}
-
 /** Make a change for a *device*, a *view* or everybody. */
 export async function changeBlocking<Kind extends keyof Requests>(
   kind: Kind,
   body: Partial<Requests[Kind]>,
   { view, device }: Clients = {},
 ): Promise<void> {
-  const clients = device ? { device } : view && { view };
-  const query = clients ? `?${new URLSearchParams(Object.entries(clients))}` : "";
-  await ask("POST", `/v1/blocking/${kind}${query}`, body);
+  const query = new URLSearchParams();
+  if (device) query.set("device", device);
+  else if (view) query.set("view", view);
+  if (device && hasLayers) query.set("alone", "true");
+  // The warnings about the previous change may no longer be true after this one.
+  result.value = null;
+  await ask("POST", `/v1/blocking/${kind}${query.size ? `?${query}` : ""}`, body);
 }
+
+/** Return the field that leaves the rules of higher layers alone, unless they are to be lifted. */
+export const ownRules = ({ device }: Clients, liftsOwnRules: boolean) => ({
+  keep_own_rules: hasLayers && !device && !liftsOwnRules,
+});
 
 /** Block or allow *names* for some *seconds*; 0: permanently. */
 export const setName = (
@@ -98,7 +103,20 @@ export const setName = (
   names: string[],
   seconds: number,
   clients: Clients,
-): Promise<void> => changeBlocking(kind, { names, duration_s: seconds || null }, clients);
+  liftsOwnRules: boolean,
+): Promise<void> =>
+  changeBlocking(
+    kind,
+    { names, duration_s: seconds || null, ...ownRules(clients, liftsOwnRules) },
+    clients,
+  );
+
+/** End the pauses and the extra time that only *group* has. */
+export async function resumeBlocking(group: Group): Promise<void> {
+  for (const layer of layersOf(group))
+    if (isOwnLayer(group, layer) && (layer.paused_until || layer.bedtime_lifted_until))
+      await changeBlocking("resume", undefined, layer);
+}
 
 /** Return the title of a list from the *catalog*, or else its address. */
 export const titleOf = (list: string, catalog: KnownList[]): string =>
@@ -107,37 +125,36 @@ export const titleOf = (list: string, catalog: KnownList[]): string =>
 export const serviceName = (id: string, known: KnownServices | undefined): string =>
   known?.services.find((each) => each.id === id)?.name ?? id;
 
-export const isForAll = ({ view, device }: Group): boolean => !view && !device;
+export const hasBedtime = ({ rules }: Group): boolean =>
+  rules.some(({ period }) => period?.block_all);
 
-export const hasBedtime = ({ schedule }: Group): boolean =>
-  schedule.some(({ period }) => period.block_all);
+/** Return the pause or the extra time that only *group* has, if any. */
+export const ownTimer = (group: Group, kind: "pause" | "more_time"): Rule | undefined =>
+  rulesOf(group, kind).find((rule) => isOwnRule(group, rule));
 
-export const blocksAnything = ({ everybody, views }: Overview): boolean =>
-  [everybody, ...views].some((each) =>
+/** Return the label of the option that follows the *choice* of a lower *layer*. */
+export const inheritedLabel = (layer: Layer | undefined, choice: string): string =>
+  texts.switches.follows(nameOfSource(sourceOf(layer ?? {})), choice);
+
+export const blocksAnything = ({ everybody, views, devices }: Overview): boolean =>
+  [everybody, ...views, ...devices].some((each) =>
     [each.block_lists, each.blocked_names, each.blocked_services, each.schedule].some(
       ({ length }) => length,
     ),
   );
 
-/** A view with only one device is shown as that device. */
-export const deviceOf = ({ device, devices, has_only_devices }: Group): string | undefined =>
-  device ?? (has_only_devices && devices.length === 1 ? devices[0] : undefined);
-
-export const labelOf = (group: Group): string => deviceOf(group) ?? group.view ?? texts.everybody;
-
-export function linkOf(group: Group): string {
-  const device = deviceOf(group);
-  if (device) return rulesLink(device);
-  return group.view ? link("blocking", group.view) : link("blocking");
-}
-
 /** Return a sentence on the pause, extra time or bedtime that *group* has now, if any. */
 export function timedStateOf(group: Group): string | undefined {
-  const { paused_until: paused, bedtime_lifted_until: lifted } = group;
-  if (paused) return texts.pause.paused(time(Date.parse(paused)));
-  if (lifted && hasBedtime(group)) return texts.pause.lifted(time(Date.parse(lifted)));
-  const bedtime = group.schedule.find(({ is_active, period }) => is_active && period.block_all);
-  return bedtime && texts.pause.bedtime(bedtime.period.to);
+  const words = texts.pause;
+  const endOf = ({ until }: Rule) => time(Date.parse(until ?? ""));
+  const pause = ownTimer(group, "pause");
+  const moreTime = hasBedtime(group) ? rulesOf(group, "more_time")[0] : undefined;
+  // A pause or extra time in the top layer lifts all bedtimes; one in a lower layer may not.
+  const isLifted = group.paused_until || group.bedtime_lifted_until;
+  const bedtime = group.rules.find(({ state, period }) => state === "active" && period?.block_all);
+  if (bedtime?.period && !isLifted) return words.bedtime(bedtime.period.to);
+  if (pause) return words.paused(endOf(pause));
+  return moreTime && words.lifted(endOf(moreTime));
 }
 
 /** Checkboxes that add to and remove from the *stored* items. A tick shows before it is saved. */

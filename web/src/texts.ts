@@ -44,13 +44,13 @@ export const t = {
     restorable: "You can restore deleted zones later, under “Zones”, “Deleted zones”.",
   },
   search: {
-    label: "Search", hint: "Zones, names, types, values, comments", zones: "Zones", records: "Records", explain: (name: string) => `Explain how ${name} is answered`,
+    label: "Search", hint: "Zones, names, values, devices, rules", zones: "Zones", records: "Records", explain: (name: string) => `Explain how ${name} is answered`,
     select: "Select all shown", replace: "Replace the value with", apply: "Add to pending changes",
     exactly: (value: string, changed: number, of: number) =>
       changed === of
         ? `${count(of, "record set")} will change.`
         : `${changed.toLocaleString("en")} of ${count(of, "record set")} will change. The others don’t have exactly the value ${value}.`,
-    elsewhere: "Matching records in all zones appear here.", selectFound: (number: number) => `Select all ${number.toLocaleString("en")}`,
+    elsewhere: "Matching records, devices, rules and local names appear here.", selectFound: (number: number) => `Select all ${number.toLocaleString("en")}`,
     many: (shown: number, found: number, hasMore: boolean) => `The first ${shown} of ${hasMore ? "more than " : ""}${count(found, "record set")} are shown.`,
   },
   login: {
@@ -205,7 +205,7 @@ export const t = {
     states: { own: "own", base: "base", hidden: "hidden" },
     hide: "Hide", hideName: "Hide the whole name", toBase: "Use the base zone’s", nameHidden: "This view hides all that the base zone has at this name.",
     inBase: (records?: string) => (records ? `The base zone has ${records}` : "The base zone has none of these."),
-    client: "As this client", clientHint: "address or view",
+    client: "As this client", clientHint: "address, device or view",
     blockedBy: (list: string) => `Blocked by ${list}.`,
     allow: (scope: string) => `Allow for 1 hour ${scope}`, allowAll: "Allow for 1 hour for everybody", block: (scope: string) => `Block ${scope}`,
     allowed: (name: string, scope: string) => `${name} is not blocked ${scope} for an hour.`,

@@ -131,7 +131,7 @@ export function resultOf(reply: Reply, drafts?: Draft[], titleOf = plainTitle): 
     on,
     missing: [...not_visible_on, ...unreachable],
     warnings: warnings.map(named),
-    notes: drafts ? notes.filter(isRelevant).map(named) : [],
+    notes: notes.filter(isRelevant).map(named),
     isLive: on.length > 0 && !warnings.length && isAnswered,
     hasDisabled,
   };

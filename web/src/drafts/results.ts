@@ -41,9 +41,9 @@ export async function tell(make: () => Promise<Changed>): Promise<void> {
 }
 
 // One click can make several changes, so warnings add up until the user closes them.
-warned.subscribe(({ warnings, revision = 0, changed = true }) => {
-  if (!warnings.length) return;
+warned.subscribe(({ warnings, notes = [], revision = 0, changed = true }) => {
+  if (!warnings.length && !notes.length) return;
   const all = new Set([...(result.peek()?.warnings ?? []), ...warnings]);
   const found = resultOf({ revision, changed });
-  showResult({ ...found, warnings: [...all] }, performance.now());
+  showResult({ ...found, warnings: [...all], notes }, performance.now());
 });

@@ -3,6 +3,7 @@ import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { Problems } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
+import { time } from "../parts/revision";
 import { parameters, route } from "../route";
 import { texts } from "../texts/drafts";
 import { keyOf } from "./content";
@@ -165,6 +166,11 @@ function Unfinished({ id, label, text, href, place, problem, hint }: Input) {
   );
 }
 
+const withLocalTimes = (text: string) =>
+  text.replace(/(?<=\b(?:at|until) )\d{4}-\d\d-\d\dT[\d:]{8}Z/g, (instant) =>
+    Date.parse(instant) ? time(Date.parse(instant)) : instant,
+  );
+
 function ResultBar() {
   const done = result.value;
   const bar = useRef<HTMLElement>(null);
@@ -197,8 +203,8 @@ function ResultBar() {
     >
       <div>
         <p>{sentences.filter(Boolean).join(" ")}</p>
-        {[...warnings.map(texts.warning), ...done.notes].map((line) => (
-          <p key={line}>{line}</p>
+        {[...warnings.map(texts.warning), ...done.notes.map(texts.remark)].map((line) => (
+          <p key={line}>{withLocalTimes(line)}</p>
         ))}
       </div>
       <button

@@ -10,30 +10,36 @@ import {
   ONLY_NEW,
   type PolicyZone,
 } from "../api";
+import { changeBlocking, type KnownList, titleOf, useTicks } from "../blocking";
+import { describe, preview } from "../preview";
 import {
-  changeBlocking,
   type Group,
   isForAll,
-  type KnownList,
+  isOwnLayer,
+  type Layer,
   labelOf,
+  layersOf,
   type Overview,
-  titleOf,
-  useTicks,
-} from "../blocking";
-import { describe, preview } from "../preview";
+  type Rule,
+  rulesOf,
+  sourceOf,
+} from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
 import { Progress } from "./backups";
 import { Dialog } from "./dialog";
 import { Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
+import { nameOfSource, RuleSource, RuleState } from "./rule";
 
 const LOADING_MS = 2000;
 /** How long the states are watched after an update was requested. */
 const UPDATE_MS = 30_000;
 /** The policy zones that are made from settings, which other parts of the screen show. */
 const GENERATED =
-  /(^|\.)((allowed|blocked|scheduled)-names|blocked-service)\.$|^(bedtime|canary-domains|safe-search)\.$/;
+  /(^|\.|^device-)((allowed|blocked|scheduled)-names|limited-exceptions|blocked-service)\.$|^(bedtime|canary-domains|safe-search)\.$/;
+
+const LIST_KINDS = ["block_list", "allow_list", "policy_zone"];
 
 const words = texts.lists;
 
@@ -44,11 +50,11 @@ type Props = {
   servicesUrl: string | undefined;
   onChanged: () => void;
 };
-/** A list that is not the group's *own* comes from the configuration, another group or a schedule. */
+/** A list without an *owner* comes from the configuration, another group or a schedule. */
 type Row = {
   list: string;
   zone: PolicyZone | undefined;
-  isOwn: boolean;
+  owner: Layer | undefined;
   isAllowList: boolean;
   isOn: boolean;
 };
@@ -59,39 +65,50 @@ const loadZones = async (): Promise<PolicyZone[]> =>
 const keyOf = (list: string) =>
   list.includes("://") ? list : list.toLowerCase().replace(/\.$/, "");
 const hasList = (lists: string[], list: string) => lists.map(keyOf).includes(keyOf(list));
-const scheduledLists = ({ schedule }: Group) =>
+const scheduledLists = ({ schedule }: Layer) =>
   schedule.flatMap(({ period }) => period.block_lists ?? []);
-const listsOf = (group: Group) => [
+const listsOf = (group: Layer) => [
   ...group.block_lists,
   ...group.allow_lists,
   ...scheduledLists(group),
 ];
+const followsLists = (group: Group) =>
+  layersOf(group).every((each) => !each.view || each.follows_lists);
+/** Return the lowest layer that switches off *list*, if any. */
+const disablingLayer = (group: Group, list: string) =>
+  layersOf(group).findLast((each) => hasList(each.disabled_lists, list));
 
 function rowsOf(
-  { of: group, all: { everybody, views }, servicesUrl }: Props,
+  { of: group, all: { views, devices }, servicesUrl }: Props,
   zones: PolicyZone[],
 ): Row[] {
   const rows = new Map<string, Row>();
-  const add = (lists: string[], isOwn: boolean, isAllowList: boolean) => {
+  const add = (lists: string[], owner: Layer | undefined, isAllowList: boolean) => {
     for (const list of lists) {
       const zone = zones.find(
         (each) =>
           hasList([each.url ?? "", each.name], list) && !each.is_allow_list === !isAllowList,
       );
-      const isOn = !hasList([...everybody.disabled_lists, ...group.disabled_lists], list);
+      const isOn = !disablingLayer(group, list);
       const key = `${isAllowList} ${keyOf(list)}`;
-      if (!rows.has(key)) rows.set(key, { list, zone, isOwn, isAllowList, isOn });
+      if (!rows.has(key)) rows.set(key, { list, zone, owner, isAllowList, isOn });
     }
   };
-  for (const each of [group, ...(isForAll(group) ? views : [everybody])]) {
-    const isOwn = each === group;
-    if (isOwn || isForAll(group) || group.follows_lists) add(each.block_lists, isOwn, false);
-    add(each.allow_lists, isOwn, true);
-    add(scheduledLists(each), false, false);
+  for (const each of isForAll(group) ? [group, ...views, ...devices] : layersOf(group)) {
+    const isOwn = isForAll(group) ? each === group : isOwnLayer(group, each);
+    const owner = isOwn ? each : undefined;
+    if (!isForAll(each) || followsLists(group)) add(each.block_lists, owner, false);
+    add(each.allow_lists, owner, true);
+    add(scheduledLists(each), undefined, false);
   }
+  add(
+    rulesOf(group, "policy_zone").map(({ value }) => value),
+    undefined,
+    false,
+  );
   for (const { name, url, is_allow_list } of isForAll(group) ? zones : [])
     if (!GENERATED.test(name) && !(url && url === servicesUrl))
-      add([url ?? name], false, Boolean(is_allow_list));
+      add([url ?? name], undefined, Boolean(is_allow_list));
   return [...rows.values()];
 }
 
@@ -127,7 +144,7 @@ export function BlockLists(props: Props) {
     const timer = setTimeout(() => setUpdated([]), UPDATE_MS);
     return () => clearTimeout(timer);
   }, [updated]);
-  const isMissing = ({ zone, isOn, isOwn }: Row) => isOn && (zone ? zone.serial === null : isOwn);
+  const isMissing = ({ zone, isOn, owner }: Row) => isOn && (zone ? zone.serial === null : owner);
   const isLoading = may("resolver") && (updated.length > 0 || rows.some(isMissing));
   useEffect(() => {
     // Workers take a moment to follow a change, so ask once more in any case.
@@ -160,29 +177,33 @@ export function BlockLists(props: Props) {
     });
     input.value = "";
   };
-  const remove = ({ list, zone, isAllowList }: Row) =>
+  const remove = ({ list, zone, owner, isAllowList }: Row) =>
     run(async () => {
       const title = words.removeSure(titleOf(list, catalog));
-      const lines = [words.removeMeans(zone?.rules ?? 0)];
+      const lines = [words.removeMeans(zone?.entries ?? 0)];
       if (!(await isConfirmed({ title, lines, yes: t.remove }))) return;
-      await changeBlocking("lists", { remove: [list], is_allow_list: isAllowList }, group);
+      await changeBlocking("lists", { remove: [list], is_allow_list: isAllowList }, owner);
       onChanged();
     });
   const turn = ({ list, isOn }: Row) =>
     run(() =>
-      changeBlocking("lists", { [isOn ? "disable" : "enable"]: [list] }, group).then(onChanged),
+      changeBlocking(
+        "lists",
+        { [isOn ? "disable" : "enable"]: [list] },
+        disablingLayer(group, list) ?? group,
+      ).then(onChanged),
     );
   const update = ({ list }: Row) =>
     run(async () => {
       await changeBlocking("lists/update", { lists: [list] });
       setUpdated((before) => [...before, list]);
     });
-  const hasUsers = isForAll(group) && all.views.length > 0;
+  const hasUsers = isForAll(group) && all.views.length + all.devices.length > 0;
   return (
     <>
       <h2>{words.title}</h2>
       <p class="dim">
-        {!isForAll(group) && (group.follows_lists ? words.inView : words.onlyOwn)}{" "}
+        {!isForAll(group) && (followsLists(group) ? words.inView : words.onlyOwn)}{" "}
         {rows.length ? may("resolver") && words.ofNode : words.none}
       </p>
       <Problems of={[...zones.problems, ...problems]} />
@@ -270,12 +291,15 @@ function ListRow(props: {
   hasUsers: boolean;
   onRemove: () => void;
 }) {
-  const { list, zone, isOwn, isAllowList, isOn } = props.of;
+  const { list, zone, owner, isAllowList, isOn } = props.of;
   const { group, all } = props;
-  const hasSwitch = hasList([all.everybody, ...all.views].flatMap(listsOf), list);
-  const isOffForAll = !isForAll(group) && hasList(all.everybody.disabled_lists, list);
-  const users = all.views.filter(({ view }) => view && zone?.views?.includes(view)).map(labelOf);
-  const isUsedByAll = zone?.is_default && users.length === all.views.length;
+  const hasSwitch = hasList([all.everybody, ...all.views, ...all.devices].flatMap(listsOf), list);
+  const disabling = disablingLayer(group, list);
+  const isOffElsewhere = disabling && !isOwnLayer(group, disabling);
+  const rules = group.rules.filter(
+    ({ kind, value }) => LIST_KINDS.includes(kind) && hasList([value], list),
+  );
+  const rule = rules.find(({ state }) => state === "active") ?? rules[0];
   const hits = Object.values(zone?.hits ?? {}).reduce((sum, number) => sum + number, 0);
   return (
     <tr>
@@ -286,6 +310,7 @@ function ListRow(props: {
             <small>{list}</small>
           </div>
         )}
+        {rule && <RuleSource of={rule} group={group} />}
         {zone?.left_out ? (
           <div class="dim">{words.leftOut(zone.left_out, zone.example ?? "")}</div>
         ) : null}
@@ -298,23 +323,24 @@ function ListRow(props: {
             aria-label={words.use(props.title)}
             checked={isOn}
             aria-checked={isOn}
-            disabled={isOffForAll || !may("settings")}
+            disabled={isOffElsewhere || !may("settings")}
             onChange={props.onTurn}
           />
         )}
-        {!isOn && <span class="badge">{isOffForAll ? words.offForAll : words.off}</span>}
-        {isOn && props.hasState && <State of={zone} view={group.view} />}
+        {!isOn && !rule && (
+          <span class="badge">
+            {isOffElsewhere ? words.offFor(nameOfSource(sourceOf(disabling))) : words.off}
+          </span>
+        )}
+        {isOn && props.hasState && <State of={zone} isUsed={isInUse(props.of, group, rule)} />}
+        {rule && <RuleState of={rule} />}
         <div class="dim" aria-live="polite">
           {props.isUpdated && words.updating}
         </div>
       </td>
-      {props.hasUsers && (
-        <td data-label={words.clients}>
-          {isUsedByAll ? words.allUsers : (zone && words.users(zone.is_default, users)) || "–"}
-        </td>
-      )}
+      {props.hasUsers && <td data-label={words.clients}>{usersOf(list, all)}</td>}
       <td class="number" data-label={words.rules}>
-        {zone && zone.serial !== null ? zone.rules.toLocaleString("en") : "–"}
+        {zone && zone.serial !== null ? zone.entries.toLocaleString("en") : "–"}
       </td>
       <td class="number" data-label={words.hits}>
         {zone ? hits.toLocaleString("en") : "–"}
@@ -330,7 +356,7 @@ function ListRow(props: {
             {words.update}
           </button>
         )}
-        {isOwn && may("settings") && (
+        {owner && may("settings") && (
           <button
             type="button"
             class="quiet"
@@ -345,11 +371,35 @@ function ListRow(props: {
   );
 }
 
+/** Return the clients that have subscribed to *list*, in words. */
+function usersOf(list: string, { everybody, views, devices }: Overview): string {
+  const layers = [...views, ...devices];
+  const users = layers.filter((each) => hasList(listsOf(each), list));
+  if (users.length && !hasList(listsOf(everybody), list)) return words.users(users.map(labelOf));
+  const isReplaced = (each: Layer) =>
+    each.view &&
+    !each.follows_lists &&
+    hasList(everybody.block_lists, list) &&
+    !users.includes(each);
+  const exempt = layers.filter((each) => hasList(each.disabled_lists, list) || isReplaced(each));
+  return exempt.length ? words.allExcept(words.users(exempt.map(labelOf))) : words.allUsers;
+}
+
+/** Return whether a list applies now to any client of *group*. A device may have a *rule* for it. */
+function isInUse({ list, zone }: Row, group: Group, rule?: Rule): boolean {
+  if (rule) return rule.state === "active";
+  if (group.device)
+    return group.rules.some(
+      ({ state, period }) => state === "active" && hasList(period?.block_lists ?? [], list),
+    );
+  if (group.view) return Boolean(zone?.views?.includes(group.view));
+  return Boolean(zone?.is_default || zone?.views?.length || zone?.devices);
+}
+
 /** Whether the node that was asked follows a list, and why it can't update it. */
-function State({ of: zone, view }: { of: PolicyZone | undefined; view: string | null }) {
+function State({ of: zone, isUsed }: { of: PolicyZone | undefined; isUsed: boolean }) {
   if (!zone) return <span class="badge">{words.states.waiting}</span>;
   const isLoaded = zone.serial !== null;
-  const isUsed = view ? zone.views?.includes(view) : zone.is_default || zone.views?.length;
   const good = isLoaded ? (isUsed ? "active" : "idle") : "waiting";
   const state = zone.problem ? (isLoaded ? "stale" : "failed") : good;
   const loaded = new Date((zone.loaded ?? 0) * 1000);
@@ -371,13 +421,17 @@ function State({ of: zone, view }: { of: PolicyZone | undefined; view: string | 
 }
 
 /** Each tick adds or removes a well-known list at once. */
-function Catalog({ of: group, all, catalog, onChanged, onClose }: Props & { onClose: () => void }) {
+function Catalog({ of: group, catalog, onChanged, onClose }: Props & { onClose: () => void }) {
   const { isTicked, toggle, problems } = useTicks(group.block_lists, (body) =>
     changeBlocking("lists", body, group).then(onChanged),
   );
   const item = ({ url, title, description }: KnownList) => {
     const isOwn = isTicked(url);
-    const isInherited = !isOwn && group.follows_lists && all.everybody.block_lists.includes(url);
+    const isInherited =
+      !isOwn &&
+      group.below.some(
+        (each) => (each.view || followsLists(group)) && each.block_lists.includes(url),
+      );
     return (
       <label key={url} title={url}>
         <input

@@ -1,7 +1,8 @@
 // The answer that all clients get for a blocked name.
 import { useEffect, useState } from "preact/hooks";
 import { may } from "../api";
-import { changeBlocking, type Overview } from "../blocking";
+import { changeBlocking } from "../blocking";
+import type { Overview } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
 import { Problems, useAction } from "./loading";

@@ -12,27 +12,30 @@ import {
   senderOf,
   withoutPath,
 } from "../devices";
-import { queriesLink } from "../route";
+import { link, queriesLink } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/devices";
 import { knownViews } from "../views";
 import { NameDevice } from "./device_picker";
 import { Dialog } from "./dialog";
+import { EntryActions, EntryList } from "./entries";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { wordsOf } from "./routes";
+import { ShareRules } from "./shared_rules";
+
+/** Remove a device, if the user confirms it. */
+async function removeDevice(name: string, onRemoved: () => void): Promise<void> {
+  const question = { title: texts.removeSure(name), lines: [texts.removeMeans], yes: t.remove };
+  if (await isConfirmed(question)) await ask("DELETE", pathOf(name)).then(onRemoved);
+}
 
 /** All devices that have a name. They are loaded again when *views* changes. */
 export function Devices({ views, onChanged }: { views: unknown; onChanged: () => void }) {
   const found = useLoad(listDevices, [views]);
   const [edited, setEdited] = useState<Device>();
   const { problems, run } = useAction();
-  const remove = (name: string) =>
-    run(async () => {
-      const question = { title: texts.removeSure(name), lines: [texts.removeMeans], yes: t.remove };
-      if (await isConfirmed(question)) await ask("DELETE", pathOf(name));
-      onChanged();
-    });
+  const remove = (name: string) => run(() => removeDevice(name, onChanged));
   return (
     <section class="devices" aria-label={texts.title}>
       <header>
@@ -46,39 +49,31 @@ export function Devices({ views, onChanged }: { views: unknown; onChanged: () =>
       <p class="dim">{texts.help}</p>
       <Problems of={problems} />
       <Contents of={found}>
-        {(devices) =>
-          devices.map((device) => (
-            <div class="device" key={device.name}>
-              <div>
-                <a href={rulesLink(device.name)}>
-                  <strong>{device.name}</strong>
-                </a>{" "}
-                {device.view && <span class="badge">{texts.inView(device.view)}</span>}
-                <div class="dim">{identifiersOf(device).join(", ")}</div>
-              </div>
-              {may("settings") && (
-                <>
-                  <button
-                    type="button"
-                    class="quiet"
-                    aria-label={`${t.edit} ${device.name}`}
-                    onClick={() => setEdited(device)}
-                  >
-                    {t.edit}
-                  </button>
-                  <button
-                    type="button"
-                    class="quiet"
-                    aria-label={`${t.remove} ${device.name}`}
-                    onClick={() => remove(device.name)}
-                  >
-                    {t.remove}
-                  </button>
-                </>
-              )}
-            </div>
-          ))
-        }
+        {(devices) => (
+          <EntryList
+            of={devices}
+            kind="devices"
+            textOf={(each) => [each.name, ...identifiersOf(each)].join(" ")}
+          >
+            {(device) => (
+              <li key={device.name}>
+                <div>
+                  <a href={rulesLink(device.name)}>
+                    <strong>{device.name}</strong>
+                  </a>{" "}
+                  {device.view && <span class="badge">{texts.inView(device.view)}</span>}
+                  <div class="dim">{identifiersOf(device).join(", ")}</div>
+                </div>
+                <EntryActions
+                  label={device.name}
+                  historyName={device.name}
+                  onEdit={() => setEdited(device)}
+                  onRemove={() => remove(device.name)}
+                />
+              </li>
+            )}
+          </EntryList>
+        )}
       </Contents>
       {edited && (
         <DeviceEditor
@@ -144,8 +139,12 @@ export function DeviceButton({
 export function DeviceDetails({ name }: { name: string }) {
   const found = useLoad(listDevices, [name]);
   const [isEditing, setEditing] = useState(false);
+  const [isSharing, setSharing] = useState(false);
+  const { problems, run } = useAction();
   const device = found.value?.find((each) => each.name.toLowerCase() === name.toLowerCase());
   if (!device) return null;
+  const remove = () =>
+    run(() => removeDevice(device.name, () => location.replace(link("blocking"))));
   const onChanged = (saved: string) => {
     found.reload();
     location.replace(rulesLink(saved));
@@ -156,17 +155,26 @@ export function DeviceDetails({ name }: { name: string }) {
       <p class="dim">{identifiersOf(device).join(" · ")}</p>
       <div class="tools">
         {may("settings") && (
-          <button type="button" onClick={() => setEditing(true)}>
-            {texts.editThis}
-          </button>
+          <>
+            <button type="button" onClick={() => setEditing(true)}>
+              {texts.editThis}
+            </button>
+            <button type="button" onClick={() => setSharing(true)}>
+              {texts.sharing.open}
+            </button>
+            <button type="button" class="danger" onClick={remove}>
+              {texts.removeThis}
+            </button>
+          </>
         )}
         <a href={queriesLink({ client: device.name })}>{t.queries.ofClient}</a>
       </div>
+      <Problems of={problems} />
+      {isSharing && <ShareRules of={device} onClose={() => setSharing(false)} />}
       {isEditing && (
         <DeviceEditor
           device={device}
           isNew={false}
-          hasViews={false}
           onChanged={onChanged}
           onClose={() => setEditing(false)}
         />
@@ -196,12 +204,11 @@ async function saveChanges(seen: Device, typed: Device): Promise<void> {
 type EditorProps = {
   device: Device;
   isNew: boolean;
-  hasViews?: boolean;
   onChanged: (name: string) => void;
   onClose: () => void;
 };
 
-function DeviceEditor({ device, isNew, hasViews = true, onChanged, onClose }: EditorProps) {
+function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
   const { problems, isBusy, run } = useAction();
   const [view, setView] = useState(device.view ?? "");
   const views = (knownViews.value ?? []).filter(({ configured }) => configured);
@@ -241,7 +248,7 @@ function DeviceEditor({ device, isNew, hasViews = true, onChanged, onClose }: Ed
     <Dialog title={isNew ? texts.new : texts.edit(device.name)} onClose={onClose} isWide>
       <form class="pairs" onSubmit={save}>
         {field("name", device.name)}
-        {hasViews && views.length > 0 && (
+        {views.length > 0 && (
           <label>
             {texts.view}
             <select value={view} onChange={(event) => setView(event.currentTarget.value)}>

@@ -89,7 +89,7 @@ export function NameDevice({ of: chosen, onClose }: { of: Candidate; onClose: ()
     const name = String(form.get("name")).trim();
     const body = details.length ? device : deviceAt(String(form.get("address")).trim());
     void run(async () => {
-      await ask("PUT", pathOf(name), { ...body, name }, ONLY_NEW);
+      await ask("PUT", pathOf(String(form.get("name"))), { ...body, name }, ONLY_NEW);
       onClose();
       location.hash = rulesLink(name);
     });
@@ -103,7 +103,6 @@ export function NameDevice({ of: chosen, onClose }: { of: Candidate; onClose: ()
             name="name"
             required
             autofocus
-            pattern=".*\S.*"
             placeholder={words.example}
             defaultValue={device.name}
           />

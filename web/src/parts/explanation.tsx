@@ -1,20 +1,33 @@
 // Why a name is answered as it is for a client, and the ways to let it through or to block it.
 import { useState } from "preact/hooks";
-import { get, may, type Explained } from "../api";
-import { deviceOf, setName, type Overview } from "../blocking";
+import { get, may, readsAll, type Explained } from "../api";
+import { loadOverview, setName } from "../blocking";
+import { identifiersOf, listDevices } from "../devices";
+import { deviceOf, isSameName, type Clients } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { knownViews } from "../views";
 import { Contents, Problems, useAction, useLoad } from "./loading";
+import { LiftOwnRules } from "./rule";
 
 /** A worker needs a moment to load a changed list. */
 const EFFECT_MS = 10_000;
 const CHECK_AGAIN_MS = 400;
 
-/** *client* is an address, or the name of a view.  *device* goes before it.  *view* is the one that its query had. */
-type Asked = { name: string; type?: string; client?: string; device?: string | null | undefined; view?: string | null | undefined };
+/** *client* is an address, or the name of a view or a device.  *device* goes before it.  *view* is the one that its query had,
+ * and *sender* the named device that sent it. */
+type Asked = { name: string; type?: string; client?: string; device?: string | null | undefined; view?: string | null | undefined; sender?: string | null | undefined };
+
+const loadDevices = async () => (readsAll() ? listDevices() : []);
+
+/** Return the name of the device with the name or identifier *client*, unless that is the name of a view. */
+async function findDevice(client: string): Promise<string | undefined> {
+  if (!client || knownViews.value.some(({ name }) => name === client)) return undefined;
+  return (await loadDevices()).find((each) => [each.name, ...identifiersOf(each)].some((key) => isSameName(key, client)))?.name;
+}
 
 async function explain({ name, type, client = "", device, view }: Asked): Promise<Explained> {
+  if (!device && isSameName(await findDevice(client), client)) device = client;
   const who = device ? { device } : { [/[.:]/.test(client) ? "from" : "view"]: client };
   const found = await get<Explained>("/v1/resolver/explain", { name, type, ...who });
   // A key or a Client Subnet option has chosen another view than the address does.
@@ -36,11 +49,17 @@ async function explainEffect(asked: Asked, isBlocked: boolean): Promise<Explaine
 function Steps(asked: Asked) {
   const { name } = asked;
   const first = useLoad(() => explain(asked), []);
-  const rules = useLoad(async () => (may("settings") ? get<Overview>("/v1/blocking") : undefined), []);
-  const scope = (view: string) => {
-    const group = rules.value?.views.find((each) => each.view === view);
-    return t.views.scope(view, group && deviceOf(group));
+  const all = useLoad(async () => (may("settings") ? loadOverview() : undefined), []).value;
+  const named = useLoad(async () => asked.sender ?? findDevice(asked.device ?? asked.client ?? ""), []).value;
+  const [liftsOwnRules, setLifting] = useState(false);
+  /** Return the client's device and its view, unless that is only for the device. */
+  const scopesIn = (view?: string | null): Clients[] => {
+    const group = all?.views.find((each) => each.view === view);
+    const only = group && deviceOf(group);
+    const device = named ?? only ?? all?.devices.find((each) => each.device === asked.client)?.device;
+    return [{ device }, { view: only ? null : view }].filter((each) => each.device || each.view);
   };
+  const scope = ({ view, device }: Clients) => t.views.scope(view ?? "", device);
   const [later, setLater] = useState<Explained>();
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
@@ -48,6 +67,7 @@ function Steps(asked: Asked) {
   const button = (label: string, action: () => Promise<unknown>, blocks: boolean, success: string, failure: string) => {
     const act = async () => {
       await action();
+      setLifting(false);
       setTold(texts.remedies.working);
       const found = await explainEffect(asked, blocks).finally(() => setTold(""));
       setLater(found);
@@ -55,32 +75,34 @@ function Steps(asked: Asked) {
     };
     return <button disabled={isBusy} onClick={() => run(act)}>{label}</button>;
   };
-  const allowing = (label: string, hours: number, success: string, view?: string) =>
-    button(label, () => setName("allow", [name], hours * 3600, { view }), false, success, texts.remedies.stillBlocked(name));
-  const blocking = (label: string, view?: string) =>
-    button(label, () => setName("block", [name], 0, { view }), true, texts.remedies.blocked(name, view && scope(view)), texts.remedies.stillAnswered(name));
+  const allowing = (label: string, hours: number, success: string, clients: Clients = {}) =>
+    button(label, () => setName("allow", [name], hours * 3600, clients, liftsOwnRules), false, success, texts.remedies.stillBlocked(name));
+  const blocking = (label: string, clients?: Clients) =>
+    button(label, () => setName("block", [name], 0, clients ?? {}, liftsOwnRules), true, texts.remedies.blocked(name, clients && scope(clients)), texts.remedies.stillAnswered(name));
   if (first.problems.length) return <Problems of={first.problems} />;
+  const scopes = scopesIn((later ?? first.value)?.view);
   return (
     <Contents of={later ? { ...first, value: later } : first}>
-      {({ lines, view, blocked_by: list, block_reason: reason, is_resolved: isResolved, failure, cure }) => (
+      {({ lines, blocked_by: list, block_reason: reason, is_resolved: isResolved, failure, cure }) => (
         <>
           {told && <p role="status">{told}</p>}
           {list && <p class="warning">{t.views.blockedBy(reason ?? list)}</p>}
           {failure && <p class="failure"><b class="warning">{failure}</b> {cure}</p>}
           {may("settings") && list && (
             <div class="tools">
-              {view && allowing(t.views.allow(scope(view)), 1, t.views.allowed(name, scope(view)), view)}
-              {allowing(view ? t.views.allowAll : t.activity.allowHour, 1, t.activity.allowed(name))}
-              {view && allowing(t.queries.allowIn(scope(view)), 0, t.queries.allowed(name, scope(view)), view)}
-              {allowing(view ? t.queries.allowAll : t.queries.allow, 0, t.queries.allowed(name))}
+              {scopes.map((each) => allowing(t.views.allow(scope(each)), 1, t.views.allowed(name, scope(each)), each))}
+              {allowing(scopes.length ? t.views.allowAll : t.activity.allowHour, 1, t.activity.allowed(name))}
+              {scopes.map((each) => allowing(t.queries.allowIn(scope(each)), 0, t.queries.allowed(name, scope(each)), each))}
+              {allowing(scopes.length ? t.queries.allowAll : t.queries.allow, 0, t.queries.allowed(name))}
             </div>
           )}
           {may("settings") && !list && isResolved && (
             <div class="tools">
-              {view && blocking(t.views.block(scope(view)), view)}
+              {scopes.map((each) => blocking(t.views.block(scope(each)), each))}
               {blocking(t.queries.block)}
             </div>
           )}
+          {all && (list || isResolved) && <LiftOwnRules of={{}} all={all} isChecked={liftsOwnRules} onChange={setLifting} />}
           <Problems of={problems} />
           <pre class="explanation">{lines.join("\n")}</pre>
         </>
@@ -89,15 +111,17 @@ function Steps(asked: Asked) {
   );
 }
 
-/** Asks for whom to explain, if there are views. */
+/** Asks for whom to explain, if there are views or devices. */
 export function ClientField() {
-  if (!knownViews.value.length) return null;
+  const devices = useLoad(loadDevices, []).value ?? [];
+  if (!knownViews.value.length && !devices.length) return null;
   return (
     <label>
       {t.views.client}
       <input name="client" list="views" placeholder={t.views.clientHint} autocapitalize="none" />
       <datalist id="views">
         {knownViews.value.map(({ name, configured }) => configured && <option key={name} value={name} />)}
+        {devices.map(({ name }) => <option key={`device ${name}`} value={name} />)}
       </datalist>
     </label>
   );

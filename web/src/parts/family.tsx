@@ -3,16 +3,16 @@ import { may } from "../api";
 import {
   blocksAnything,
   changeBlocking,
-  type Group,
   hasBedtime,
-  labelOf,
-  linkOf,
-  type Overview,
+  ownTimer,
+  resumeBlocking,
   timedStateOf,
   useOverview,
 } from "../blocking";
+import { deviceOf, familyOf, type Group, labelOf, linkOf, type Overview } from "../rules";
 import { texts } from "../texts/blocking";
 import { PickDeviceButton } from "./device_picker";
+import { EntryList } from "./entries";
 import { Problems, useAction } from "./loading";
 import { whenOf } from "./schedule";
 
@@ -27,12 +27,12 @@ export function HomeFamily() {
 }
 
 function summaryOf(group: Group): string {
-  const bedtimes = group.schedule.map(({ period }) => period).filter(({ block_all }) => block_all);
+  const bedtimes = group.rules.flatMap(({ period }) => (period?.block_all ? [period] : []));
   return bedtimes.length ? words.bedtimes(bedtimes.map(whenOf)) : texts.schedule.none;
 }
 
 export function Family({ all, onChanged }: { all: Overview; onChanged: () => void }) {
-  const groups = all.views.filter((group) => group.devices.length || hasBedtime(group));
+  const groups = familyOf(all);
   if (!groups.length && !may("settings")) return null;
   return (
     <section class="card family" aria-label={words.title}>
@@ -43,27 +43,29 @@ export function Family({ all, onChanged }: { all: Overview; onChanged: () => voi
         </div>
         <PickDeviceButton />
       </div>
-      {groups.map((group) => (
-        <div key={group.view}>
-          <div>
-            <a href={linkOf(group)}>{labelOf(group)}</a>
-            <p class="dim" aria-live="polite">
-              {timedStateOf(group) ?? summaryOf(group)}
-            </p>
-          </div>
-          <MoreTime of={group} onChanged={onChanged} />
-        </div>
-      ))}
+      <EntryList of={groups} kind="devices" textOf={labelOf}>
+        {(group) => (
+          <li key={linkOf(group)}>
+            <div>
+              <a href={linkOf({ view: group.view, device: deviceOf(group) })}>{labelOf(group)}</a>
+              <p class="dim" aria-live="polite">
+                {timedStateOf(group) ?? summaryOf(group)}
+              </p>
+            </div>
+            <MoreTime of={group} onChanged={onChanged} />
+          </li>
+        )}
+      </EntryList>
     </section>
   );
 }
 
 export function MoreTime({ of: group, onChanged }: { of: Group; onChanged: () => void }) {
   const { problems, isBusy, run } = useAction();
-  if (!may("settings") || !hasBedtime(group) || group.paused_until) return null;
+  if (!may("settings") || !hasBedtime(group) || ownTimer(group, "pause")) return null;
   const give = () =>
     run(() => changeBlocking("more-time", { duration_s: MORE_TIME_S }, group).then(onChanged));
-  const end = () => run(() => changeBlocking("resume", undefined, group).then(onChanged));
+  const end = () => run(() => resumeBlocking(group).then(onChanged));
   const button = (text: string, onClick: () => void, kind = "") => (
     <button
       type="button"
@@ -78,7 +80,7 @@ export function MoreTime({ of: group, onChanged }: { of: Group; onChanged: () =>
   return (
     <div class="tools">
       {button(words.moreTime, give, "main")}
-      {group.bedtime_lifted_until && button(words.endMoreTime, end)}
+      {ownTimer(group, "more_time") && button(words.endMoreTime, end)}
       <Problems of={problems} />
     </div>
   );

@@ -11,7 +11,7 @@ import { Problems, useAction } from "./loading";
 export const showsAutomatic = signal(false);
 
 /** Return the address of the changes of a zone or of all zones, or of one `name` in them. */
-function historyLink(zone: string | undefined, name = ""): string {
+export function historyLink(zone: string | undefined, name = ""): string {
   const list = zone ? link("zones", zone, "history") : link("activity", "changes");
   return name ? `${list}?${new URLSearchParams({ name })}` : list;
 }

@@ -338,7 +338,7 @@ function Opened({ query, onNamed }: RowProps) {
       {name && may("resolver") && (
         <>
           <h3>{t.queries.today}</h3>
-          <Explanation key={changes} name={name} type={type ?? "A"} client={client} device={asDevice} view={changes ? null : view} />
+          <Explanation key={changes} name={name} type={type ?? "A"} client={client} device={asDevice} sender={query.is_named ? device : undefined} view={changes ? null : view} />
         </>
       )}
     </div>

@@ -43,7 +43,7 @@ export function Changes({ zone, children }: { zone?: string; children?: Componen
 function ChangeList({ zone, name, automatic }: { zone: string | undefined; name: string | undefined; automatic: boolean }) {
   const latest = changes.value.find((change) => automatic || !change.automatic)?.revision;
   const pages = usePages<Revision>(async (after) => {
-    const { revisions, next } = await get<Revisions>("/v1/history", { zone, name, automatic: String(automatic), before: after, limit: 50, lines: LINES });
+    const { revisions, next } = await get<Revisions>("/v1/history", { zone, [zone ? "name" : "entry"]: name, automatic: String(automatic), before: after, limit: 50, lines: LINES });
     return { rows: revisions, next: next === null || next === undefined ? null : String(next) };
   }, [latest]);
   const none = pages.hasMore ? texts.noneYet : name ? texts.noneOf(shownName(name)) : t.activity.none;
@@ -70,6 +70,13 @@ function isSmall({ change: { extent }, isGuarded }: Preview): boolean {
   return Boolean(extent) && !isGuarded && !extent?.zones_deleted && (extent?.records_removed ?? 0) + (extent?.records_added ?? 0) <= SHOWN;
 }
 
+/** Return the first lines of the whole change, of which a filtered history shows only a part. */
+async function summarize({ revision }: Revision): Promise<string[]> {
+  const { revisions } = await get<Revisions>("/v1/history", { before: revision + 1, limit: 1, lines: LINES });
+  const lines = revisions[0]?.description ?? [];
+  return lines.length > SHOWN ? [...lines.slice(0, SHOWN), texts.andMore] : lines;
+}
+
 export function RevisionRow({ of: revision, zone }: { of: Revision; zone?: string | undefined }) {
   const [problems, setProblems] = useState<Problem[]>([]);
   const [whole, setWhole] = useState<string[]>();
@@ -79,7 +86,8 @@ export function RevisionRow({ of: revision, zone }: { of: Revision; zone?: strin
     try {
       const path = `/v1/history/${revision.revision}/undo`;
       const found = await preview((force) => ask("POST", `${path}?dry_run=true&force=${force}`));
-      const lines = [...(isPartial ? [texts.undoesWhole] : []), ...describe(found.change)];
+      const effects = isPartial && !revision.zones.length && isSmall(found) ? await summarize(revision) : describe(found.change);
+      const lines = [...(isPartial ? [texts.undoesWhole] : []), ...effects];
       const question = { title: t.activity.undoSure(revision.revision), lines, yes: t.undo };
       if ((isPartial || !isSmall(found)) && !(await isConfirmed(question))) return;
       await tell(() => ask<Changed>("POST", `${path}?wait=all&force=${found.isGuarded}`));

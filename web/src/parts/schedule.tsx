@@ -1,28 +1,34 @@
 // The schedule of a view or a device: bedtimes, and periods that block services, sites or lists.
 import { useState } from "preact/hooks";
-import { ApiError, may } from "../api";
+import { may } from "../api";
 import {
   changeBlocking,
-  type Group,
   type KnownList,
   type KnownServices,
-  type Overview,
   type Period,
   serviceName,
   titleOf,
 } from "../blocking";
+import { type Group, isOwnRule, layerAt, type Overview, type Rule, rulesOf } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
 import { Dialog } from "./dialog";
+import { EntryActions, EntryList } from "./entries";
 import { type Loaded, Problems, useAction } from "./loading";
 import { wordsOf } from "./routes";
+import { keyOfRule, RuleRow } from "./rule";
 import { ServiceChoices } from "./services";
 
 const words = texts.schedule;
 const DAYS = Object.entries(words.days);
 const OTHER = "other";
+const NEW_PERIODS: Record<Kind, Partial<Period>> = {
+  bedtime: { from: "21:00", to: "07:00" },
+  period: { from: "15:00", to: "17:00" },
+};
 
 type Kind = keyof typeof words.open;
+type Scheduled = Rule & { period: Period };
 type Props = {
   of: Group;
   all: Overview;
@@ -40,8 +46,14 @@ export function Schedule(props: Props) {
   const { of: group, all, catalog, onChanged } = props;
   const { problems, run } = useAction();
   const [adding, setAdding] = useState<Kind>();
-  const remove = (period: Period) =>
-    run(() => changeBlocking("schedule", { remove: [period] }, group).then(onChanged));
+  const [edited, setEdited] = useState<Scheduled>();
+  const rules = rulesOf(group, "schedule").filter((rule): rule is Scheduled =>
+    Boolean(rule.period),
+  );
+  const remove = ({ period, source }: Scheduled) =>
+    run(() =>
+      changeBlocking("schedule", { remove: [period] }, layerAt(group, source)).then(onChanged),
+    );
   const whatOf = ({
     block_all,
     block_lists = [],
@@ -55,35 +67,37 @@ export function Schedule(props: Props) {
           ...blocked_names,
           ...block_lists.map((list) => titleOf(list, catalog)),
         ].join(", ");
+  const textOf = ({ period }: Scheduled) => `${whenOf(period)}: ${whatOf(period)}`;
+  const row = (rule: Scheduled) => {
+    const title = (
+      <>
+        <b>{whenOf(rule.period)}:</b> {whatOf(rule.period)}{" "}
+        {rule.state === "active" && <span class="badge own">{words.active}</span>}
+      </>
+    );
+    return (
+      <RuleRow key={keyOfRule(rule)} of={rule} group={group} title={title}>
+        {isOwnRule(group, rule) && (
+          <EntryActions
+            label={textOf(rule)}
+            historyName={rule.source.name ?? ""}
+            onEdit={() => setEdited(rule)}
+            onRemove={() => remove(rule)}
+          />
+        )}
+      </RuleRow>
+    );
+  };
   return (
     <>
       <h2>{words.title}</h2>
       <p class="dim">
-        {group.schedule.length ? words.inZone(all.time_zone ?? "UTC") : words.none} {words.means}
+        {rules.length ? words.inZone(all.time_zone ?? "UTC") : words.none} {words.means}
       </p>
       <Problems of={problems} />
-      {group.schedule.length > 0 && (
-        <ul class="card entries periods">
-          {group.schedule.map(({ period, is_active }) => (
-            <li key={JSON.stringify(period)}>
-              <span>
-                <b>{whenOf(period)}:</b> {whatOf(period)}{" "}
-                {is_active && <span class="badge own">{words.active}</span>}
-              </span>
-              {may("settings") && (
-                <button
-                  type="button"
-                  class="quiet"
-                  aria-label={`${t.remove} ${whenOf(period)}: ${whatOf(period)}`}
-                  onClick={() => remove(period)}
-                >
-                  {t.remove}
-                </button>
-              )}
-            </li>
-          ))}
-        </ul>
-      )}
+      <EntryList of={rules} kind="schedule" textOf={(rule) => textOf(rule).replace("–", "-")}>
+        {row}
+      </EntryList>
       {may("settings") && (
         <div class="tools">
           {(["bedtime", "period"] as const).map((kind) => (
@@ -93,17 +107,27 @@ export function Schedule(props: Props) {
           ))}
         </div>
       )}
-      {adding && <NewPeriod {...props} kind={adding} onClose={() => setAdding(undefined)} />}
+      {edited && (
+        <PeriodEditor
+          {...props}
+          kind={edited.period.block_all ? "bedtime" : "period"}
+          edited={edited}
+          onClose={() => setEdited(undefined)}
+        />
+      )}
+      {adding && <PeriodEditor {...props} kind={adding} onClose={() => setAdding(undefined)} />}
     </>
   );
 }
 
-function NewPeriod(props: Props & { kind: Kind; onClose: () => void }) {
-  const { of: group, all, kind } = props;
+/** Adds a period, or replaces the *edited* one in one change. */
+function PeriodEditor(props: Props & { kind: Kind; edited?: Scheduled; onClose: () => void }) {
+  const { of: group, all, kind, edited } = props;
+  const before = edited?.period ?? NEW_PERIODS[kind];
   const { problems, isBusy, run } = useAction();
   const isBedtime = kind === "bedtime";
   // Another time zone would move the periods that exist, which are in UTC.
-  const hasPeriods = all.views.some(({ schedule }) => schedule.length > 0);
+  const hasPeriods = [...all.views, ...all.devices].some(({ schedule }) => schedule.length > 0);
   const local = Intl.DateTimeFormat().resolvedOptions().timeZone;
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
@@ -114,43 +138,51 @@ function NewPeriod(props: Props & { kind: Kind; onClose: () => void }) {
       to: text("to"),
       days: given.getAll("day").map(String),
       block_all: isBedtime,
-      block_lists: [text("url") || text("list")].filter(Boolean),
+      block_lists: [...given.getAll("kept").map(String), text("url") || text("list")].filter(
+        Boolean,
+      ),
       blocked_names: wordsOf(text("names")),
       blocked_services: wordsOf(text("services")),
     };
     const time_zone = text("zone") === all.time_zone ? null : text("zone");
     void run(async () => {
-      if (!period.days.length) throw new ApiError(0, [{ detail: words.noDays }]);
-      if (!isBedtime && !["list", "names", "services"].some(text))
-        throw new ApiError(0, [{ detail: words.nothing }]);
-      await changeBlocking("schedule", { add: [period], time_zone }, group);
+      const remove = edited ? [edited.period] : [];
+      const layer = edited ? layerAt(group, edited.source) : group;
+      await changeBlocking("schedule", { remove, add: [period], time_zone }, layer);
       props.onChanged();
       props.onClose();
     });
   };
   return (
-    <Dialog title={words.open[kind]} onClose={props.onClose}>
+    <Dialog title={edited ? words.edit[kind] : words.open[kind]} onClose={props.onClose}>
       <form onSubmit={submit}>
         <div class="fields">
           <label>
             {words.from}
-            <input name="from" type="time" required defaultValue={isBedtime ? "21:00" : "15:00"} />
+            <input name="from" type="time" required defaultValue={before.from} />
           </label>
           <label>
             {words.to}
-            <input name="to" type="time" required defaultValue={isBedtime ? "07:00" : "17:00"} />
+            <input name="to" type="time" required defaultValue={before.to} />
           </label>
         </div>
         <fieldset class="days">
-          <legend>{words.beginsOn}</legend>
+          <legend>
+            {words.beginsOn} <small>{words.noDays}</small>
+          </legend>
           {DAYS.map(([day, label]) => (
             <label key={day}>
-              <input type="checkbox" name="day" value={day} defaultChecked />
+              <input
+                type="checkbox"
+                name="day"
+                value={day}
+                defaultChecked={before.days?.includes(day) ?? true}
+              />
               {label}
             </label>
           ))}
         </fieldset>
-        {!isBedtime && <BlockedInPeriod {...props} />}
+        {!isBedtime && <BlockedInPeriod {...props} before={before} />}
         <label>
           {words.timeZone}
           <input
@@ -167,7 +199,7 @@ function NewPeriod(props: Props & { kind: Kind; onClose: () => void }) {
         </label>
         <Problems of={problems} />
         <button type="submit" class="main" disabled={isBusy}>
-          {words.add}
+          {edited ? t.save : words.add}
         </button>
       </form>
     </Dialog>
@@ -175,9 +207,9 @@ function NewPeriod(props: Props & { kind: Kind; onClose: () => void }) {
 }
 
 /** The fields for the services, sites and list that a period blocks. */
-function BlockedInPeriod({ catalog, services }: Props) {
+function BlockedInPeriod({ catalog, services, before }: Props & { before: Partial<Period> }) {
   const [list, setList] = useState("");
-  const [ids, setIds] = useState<string[]>([]);
+  const [ids, setIds] = useState(before.blocked_services ?? []);
   const toggle = (id: string, isWanted: boolean) =>
     setIds(isWanted ? [...ids, id] : ids.filter((each) => each !== id));
   return (
@@ -192,8 +224,19 @@ function BlockedInPeriod({ catalog, services }: Props) {
       </fieldset>
       <label>
         {words.sites}
-        <input name="names" placeholder="games.example chat.example" autocapitalize="none" />
+        <input
+          name="names"
+          defaultValue={before.blocked_names?.join(" ")}
+          placeholder="games.example chat.example"
+          autocapitalize="none"
+        />
       </label>
+      {before.block_lists?.map((each) => (
+        <label key={each} class="kept-list">
+          <input type="checkbox" name="kept" value={each} defaultChecked />
+          {titleOf(each, catalog)}
+        </label>
+      ))}
       <label>
         {texts.lists.list}
         <select name="list" value={list} onChange={(event) => setList(event.currentTarget.value)}>
@@ -209,7 +252,7 @@ function BlockedInPeriod({ catalog, services }: Props) {
       {list === OTHER && (
         <label>
           {texts.lists.url}
-          <input name="url" required pattern=".*\S.*" autocapitalize="none" />
+          <input name="url" required autocapitalize="none" />
         </label>
       )}
     </>

@@ -12,6 +12,7 @@ import { texts } from "../texts/history";
 import { knownViews } from "../views";
 import { Dialog } from "./dialog";
 import { ClientField, clientIn, Explanation } from "./explanation";
+import { FoundEntries, NO_ENTRIES, searchEntries, type Entries } from "./found_entries";
 import { Problems, problemsOf, useLoad } from "./loading";
 import { ReplaceForm, type Hit } from "./replace_form";
 
@@ -24,13 +25,13 @@ const SHOWN_MAX = 200;
 const FOUND_MAX = 2000;
 const TYPING_MS = 120;
 
-type Found = { zones: Zones["zones"]; records: Hit[]; isDone: boolean; problems: Problem[] };
-const NOTHING: Found = { zones: [], records: [], isDone: false, problems: [] };
+type Found = { zones: Zones["zones"]; entries: Entries; records: Hit[]; isDone: boolean; problems: Problem[] };
+const NOTHING: Found = { zones: [], entries: NO_ENTRIES, records: [], isDone: false, problems: [] };
 
 /** Yield what there is for *text*, more each time: the node looks at so many records per request. */
 async function* search(text: string): AsyncGenerator<Found> {
   if (text.length < 2) return yield { ...NOTHING, isDone: true };
-  const { zones } = await get<Zones>("/v1/zones", { search: text, limit: 8 });
+  const [{ zones }, entries] = await Promise.all([get<Zones>("/v1/zones", { search: text, limit: 8 }), searchEntries(text)]);
   const records = new Map<string, Hit>();
   const views = [undefined, ...knownViews.value.filter((each) => each.zones.length).map(({ name }) => name)];
   // Enter opens the first one: that with this name, if there is one.
@@ -44,10 +45,10 @@ async function* search(text: string): AsyncGenerator<Found> {
         if (rrset.type !== "SOA" && !isClutter(rrset.type, text) && rrset.state !== "hidden") records.set(keyOf({ ...rrset, view }), { ...rrset, view });
       }
       after = page.next ?? undefined;
-      yield { ...NOTHING, zones, records: sorted() };
+      yield { ...NOTHING, zones, entries, records: sorted() };
     } while (after && records.size <= FOUND_MAX);
   }
-  yield { ...NOTHING, zones, records: sorted(), isDone: true };
+  yield { ...NOTHING, zones, entries, records: sorted(), isDone: true };
 }
 
 /** Return what was found so far, and for which *text*: for a moment, that is the one before. */
@@ -154,14 +155,14 @@ export function Search() {
   );
 }
 
-function Results({ of: { zones, records, isDone, problems }, text, isAlone }: { of: Found; text: string; isAlone: boolean }) {
+function Results({ of: { zones, entries, records, isDone, problems }, text, isAlone }: { of: Found; text: string; isAlone: boolean }) {
   const secondaries = useLoad(async () => (may("read") ? loadSecondaries() : new Set<string>()), []);
   const isEditable = ({ zone }: Hit) => secondaries.value?.has(zone) === false && may("update", zone);
   const told = text.length < 2 ? t.search.elsewhere : isDone ? t.nothingFound : t.loading;
   return (
     <>
       <Problems of={problems.length ? problems : secondaries.problems} />
-      {!zones.length && !records.length && isAlone && !problems.length && <p class="dim">{told}</p>}
+      {!zones.length && !records.length && !entries.entries.length && isAlone && !problems.length && <p class="dim">{told}</p>}
       {zones.length > 0 && <h3>{t.search.zones}</h3>}
       {zones.map((zone) => (
         <a class="result" key={zone.name} href={link("zones", zone.name)} onClick={close}>
@@ -170,6 +171,7 @@ function Results({ of: { zones, records, isDone, problems }, text, isAlone }: { 
       ))}
       {records.length > 0 && <Records key={text} of={records.slice(0, FOUND_MAX)} text={text} isEditable={isEditable} />}
       {records.length > SHOWN_MAX && <p class="dim">{t.search.many(SHOWN_MAX, Math.min(records.length, FOUND_MAX), records.length > FOUND_MAX)}</p>}
+      {isDone && <FoundEntries of={entries} onOpen={close} />}
     </>
   );
 }

@@ -1,19 +1,22 @@
 // The services, such as YouTube, that are blocked for a group of clients.
 import { useEffect, useState } from "preact/hooks";
 import { may } from "../api";
+import { changeBlocking, type KnownServices, serviceName, useTicks } from "../blocking";
 import {
-  changeBlocking,
   type Group,
   isForAll,
-  type KnownServices,
+  isOwnRule,
+  layerAt,
   type Overview,
-  serviceName,
-  useTicks,
-} from "../blocking";
+  type Rule,
+  rulesOf,
+} from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
 import { Dialog } from "./dialog";
+import { EntryList } from "./entries";
 import { Contents, type Loaded, Problems, useAction } from "./loading";
+import { keyOfRule, RuleRow } from "./rule";
 
 const LOADING_MS = 1500;
 
@@ -22,64 +25,71 @@ const words = texts.services;
 type Props = { of: Group; all: Overview; services: Loaded<KnownServices>; onChanged: () => void };
 
 export function Services(props: Props) {
-  const { of: group, all, services, onChanged } = props;
+  const { of: group, services, onChanged } = props;
   const { problems, run } = useAction();
   const [isPicking, setPicking] = useState(false);
   const nameOf = (id: string) => serviceName(id, services.value);
-  const remove = (id: string) =>
-    run(() => changeBlocking("services", { remove: [id] }, group).then(onChanged));
-  const inherited = isForAll(group) ? [] : all.everybody.blocked_services;
+  const row = (rule: Rule) => {
+    const { value: id, state, source } = rule;
+    const isOff = state === "off";
+    // Removing an inherited service exempts the group from it, and adding it ends the exemption.
+    const isRemovable = isOwnRule(group, rule) && !isOff;
+    const layer = isRemovable ? layerAt(group, source) : group;
+    const turn = () =>
+      run(() =>
+        changeBlocking("services", { [isOff ? "add" : "remove"]: [id] }, layer).then(onChanged),
+      );
+    const text = isOff ? words.endExemption : words.exempt;
+    return (
+      <RuleRow key={keyOfRule(rule)} of={rule} group={group} title={nameOf(id)}>
+        {may("settings") && (
+          <div class="entry-actions">
+            <button
+              type="button"
+              class="quiet"
+              aria-label={isRemovable ? words.unblock(nameOf(id)) : `${text}: ${nameOf(id)}`}
+              onClick={turn}
+            >
+              {isRemovable ? "✕" : text}
+            </button>
+          </div>
+        )}
+      </RuleRow>
+    );
+  };
   return (
     <>
       <h2>{words.title}</h2>
-      <p class="dim">
-        {isForAll(group) ? words.means : words.meansInView}{" "}
-        {inherited.length > 0 && words.inherited(inherited.map(nameOf))}
-      </p>
+      <p class="dim">{isForAll(group) ? words.means : words.meansInView}</p>
       <Problems of={problems} />
-      {group.blocked_services.length > 0 && (
-        <ul class="entries blocked-services">
-          {group.blocked_services.map((id) => (
-            <li key={id}>
-              {nameOf(id)}
-              {may("settings") && (
-                <button
-                  type="button"
-                  class="quiet"
-                  aria-label={words.unblock(nameOf(id))}
-                  onClick={() => remove(id)}
-                >
-                  ✕
-                </button>
-              )}
-            </li>
-          ))}
-        </ul>
-      )}
+      <EntryList
+        of={rulesOf(group, "service")}
+        kind="blocked_service"
+        textOf={({ value }) => `${value} ${nameOf(value)}`}
+      >
+        {row}
+      </EntryList>
       {may("settings") && (
         <button type="button" onClick={() => setPicking(true)}>
           {words.open}
         </button>
       )}
-      {isPicking && <Picker {...props} inherited={inherited} onClose={() => setPicking(false)} />}
+      {isPicking && <Picker {...props} onClose={() => setPicking(false)} />}
     </>
   );
 }
 
 /** Each tick blocks or unblocks a service at once. */
-function Picker(props: Props & { inherited: string[]; onClose: () => void }) {
+function Picker(props: Props & { onClose: () => void }) {
   const { of: group, onChanged, onClose } = props;
-  const { isTicked, toggle, problems } = useTicks(group.blocked_services, (body) =>
-    changeBlocking("services", body, group).then(onChanged),
+  const blocked = rulesOf(group, "service").filter(({ state }) => state !== "off");
+  const { isTicked, toggle, problems } = useTicks(
+    blocked.map(({ value }) => value),
+    (body) => changeBlocking("services", body, group).then(onChanged),
   );
   return (
     <Dialog title={words.open} onClose={onClose} isWide>
-      <ServiceChoices
-        of={props.services}
-        inherited={props.inherited}
-        isTicked={isTicked}
-        onToggle={toggle}
-      />
+      <ServiceChoices of={props.services} isTicked={isTicked} onToggle={toggle} />
       <Problems of={problems} />
       <button type="button" class="main" onClick={onClose}>
         {texts.lists.done}
@@ -88,22 +98,19 @@ function Picker(props: Props & { inherited: string[]; onClose: () => void }) {
   );
 }
 
-/** A checkbox for each service. The *inherited* ones are blocked for all clients. */
+/** A checkbox for each service. */
 export function ServiceChoices(props: {
   of: Loaded<KnownServices>;
-  inherited?: string[];
   isTicked: (id: string) => boolean;
   onToggle: (id: string, isWanted: boolean) => void;
 }) {
   const [filter, setFilter] = useState("");
   const choice = ({ id, name }: KnownServices["services"][number]) => {
-    const isInherited = !props.isTicked(id) && Boolean(props.inherited?.includes(id));
     return (
       <label key={id}>
         <input
           type="checkbox"
-          checked={isInherited || props.isTicked(id)}
-          disabled={isInherited}
+          checked={props.isTicked(id)}
           onChange={(event) => props.onToggle(id, event.currentTarget.checked)}
         />
         {name}

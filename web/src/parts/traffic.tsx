@@ -22,6 +22,9 @@ const short = (value: number) => value.toLocaleString("en", { notation: "compact
 const percent = (value: number | null) => (value === null ? "–" : `${value.toLocaleString("en", { maximumFractionDigits: 1 })} %`);
 const share = (part: number, whole: number) => (whole ? (100 * part) / whole : null);
 const cached = ({ cache_hits, cache_misses }: Counts) => share(cache_hits, cache_hits + cache_misses);
+/** The RRset cache answers some of the queries that the message cache misses. */
+const hitsOfBoth = ({ cache_hits, rrset_cache_hits }: Counts) => cache_hits + rrset_cache_hits;
+const cachedInBoth = (counts: Counts) => share(hitsOfBoth(counts), Math.max(hitsOfBoth(counts), counts.cache_hits + counts.cache_misses));
 const blockedShare = ({ blocked, queries }: Counts) => share(Math.min(blocked, queries), queries);
 const duration = (us: number | null) => (us === null ? "–" : t.duration(us));
 
@@ -86,7 +89,7 @@ function Figures({ of: { sum, points }, rate }: { of: History; rate: number }) {
   const figures: [string, string, ComponentChildren, Series["read"]][] = [
     [t.home.queries, short(sum.queries), t.home.now(short(rate)), ({ queries }, seconds) => queries / seconds],
     [t.home.blocked, short(sum.blocked), sum.queries ? t.home.ofQueries(percent(share(sum.blocked, sum.queries))) : "", blockedShare],
-    [t.home.cache, percent(cached(sum)), t.home.hits(short(sum.cache_hits)), cached],
+    [t.home.cache, percent(cachedInBoth(sum)), t.home.hits(short(hitsOfBoth(sum))), cachedInBoth],
     [t.home.median, duration(sum.latency_p50_us), p99 && (p99 < MEASURED_US_MAX ? t.home.slowest(duration(p99)) : t.home.slow), ({ latency_p50_us }) => latency_p50_us],
   ];
   return (

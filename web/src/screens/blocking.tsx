@@ -1,29 +1,46 @@
 // What is blocked: #/blocking for all clients, #/blocking/VIEW, or #/blocking?device=NAME.
+import { useState } from "preact/hooks";
 import { ask, get, may } from "../api";
 import {
   blocksAnything,
   changeBlocking,
-  type Group,
   hasBedtime,
-  isForAll,
+  inheritedLabel,
   type KnownList,
   type KnownServices,
-  labelOf,
-  linkOf,
-  type Overview,
+  ownRules,
+  ownTimer,
+  resumeBlocking,
   timedStateOf,
   useOverview,
 } from "../blocking";
+import { AaaaFilter } from "../parts/aaaa_filter";
 import { BlockLists } from "../parts/block_lists";
 import { BlockedNames } from "../parts/blocked_names";
 import { BlockingMode } from "../parts/blocking_mode";
 import { DeviceDetails } from "../parts/device";
+import { HistoryLink } from "../parts/entries";
 import { Family, MoreTime } from "../parts/family";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { time } from "../parts/revision";
+import { LiftOwnRules, nameOfSource } from "../parts/rule";
 import { Schedule } from "../parts/schedule";
 import { Services } from "../parts/services";
 import { parameters, route } from "../route";
+import {
+  deviceOf,
+  type Group,
+  groupOf,
+  groupOfDevice,
+  isForAll,
+  isOwnLayer,
+  type Layer,
+  labelOf,
+  layersOf,
+  linkOf,
+  type Overview,
+  sourceOf,
+} from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
 
@@ -42,13 +59,18 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
   const known = useLoad(() => get<{ lists: KnownList[] }>("/v1/blocking/catalog"), []);
   const services = useLoad(() => get<KnownServices>("/v1/blocking/services"), []);
   const catalog = known.value?.lists ?? [];
-  const groups = found.value ? [found.value.all.everybody, ...found.value.all.views] : [];
-  const group = found.value?.ofDevice ?? groups.find((each) => each.view === view);
+  const { all: overview, ofDevice } = found.value ?? {};
+  const layers = overview ? [overview.everybody, ...overview.views] : [];
+  const layer = layers.find((each) => each.view === view);
+  const group =
+    overview && (ofDevice ? groupOfDevice(ofDevice, overview) : layer && groupOf(layer, overview));
+  const name = group?.device ?? group?.view;
   return (
     <section class="screen scroll blocking">
       <header>
         <h1>{device || t.screens.blocking}</h1>
-        <Tabs groups={groups} shown={group} />
+        {name && <HistoryLink name={name} />}
+        <Tabs groups={layers.filter((each) => !deviceOf(each))} shown={group} />
       </header>
       <Contents of={found}>
         {({ all }) => {
@@ -58,12 +80,14 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
           return (
             <div key={view}>
               <State {...props} />
+              {ofDevice?.is_view_certain === false && <p class="dim">{texts.rules.uncertain}</p>}
               {isForAll(group) ? <Family {...props} /> : <Schedule {...props} />}
               {isForAll(group) && lists}
               <Services {...props} />
               <BlockedNames {...props} />
               <Switches {...props} />
               {isForAll(group) ? <BlockingMode {...props} /> : lists}
+              {all.has_layers && <AaaaFilter {...props} />}
               {device && <DeviceDetails name={device} />}
             </div>
           );
@@ -73,14 +97,14 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
   );
 }
 
-function Tabs({ groups, shown }: { groups: Group[]; shown: Group | undefined }) {
+function Tabs({ groups, shown }: { groups: Layer[]; shown: Group | undefined }) {
   const tabs = new Map([...groups, ...(shown ? [shown] : [])].map((each) => [linkOf(each), each]));
   if (tabs.size < 2) return null;
   return (
     <nav class="tabs" aria-label={texts.groups}>
       {[...tabs].map(([href, group]) => (
         <a key={href} href={href} aria-current={group === shown ? "page" : undefined}>
-          {labelOf(group)}
+          {group.device ?? group.view ?? texts.everybody}
         </a>
       ))}
     </nav>
@@ -90,31 +114,51 @@ function Tabs({ groups, shown }: { groups: Group[]; shown: Group | undefined }) 
 /** Return one sentence on the state of *group*. */
 function stateOf(group: Group, all: Overview): string {
   const words = texts.pause;
-  const [timed, common] = [timedStateOf(group), all.everybody.paused_until];
+  const timed = timedStateOf(group);
   if (timed) return timed;
-  if (common) return words.pausedForAll(time(Date.parse(common)));
+  if (group.below.some(({ paused_until }) => paused_until)) return words.partly;
   return blocksAnything(all) ? words.on(isForAll(group) ? null : labelOf(group)) : words.nothing;
 }
 
 function State(props: Props) {
   const { of: group, all } = props;
-  const { devices, has_only_devices, paused_until } = group;
   const words = texts.pause;
-  const others = isForAll(group) ? all.views.filter((each) => each.paused_until) : [];
-  const isShared = devices.length > (has_only_devices ? 1 : 0);
+  const isPaused = Boolean(ownTimer(group, "pause"));
+  const others = isForAll(group)
+    ? [...all.views, ...all.devices].filter((each) => each.paused_until)
+    : [];
+  const paused = layersOf(group).filter((each) => each.paused_until);
+  const view = group.below.find((each) => each.view && !isOwnLayer(group, each));
   // A pause lifts much more than extra time does, so its buttons are one step further away.
-  const isPauseFolded = !paused_until && (hasBedtime(group) || Boolean(group.device));
+  const isPauseFolded = !isPaused && (hasBedtime(group) || Boolean(group.device));
   const means = <p class="dim">{isForAll(group) ? words.means : words.meansInView}</p>;
   return (
-    <div
-      class={`card blocking-state ${paused_until || all.everybody.paused_until ? "paused" : ""}`}
-    >
+    <div class={`card blocking-state ${paused.length ? "paused" : ""}`}>
       <div>
         <p role="status">
           <b>{stateOf(group, all)}</b>{" "}
           {others.length > 0 && words.pausedViews(others.map(labelOf).join(", "))}
         </p>
-        {isShared && <p>{texts.family.shared(devices, !has_only_devices)}</p>}
+        {paused
+          .filter((each) => !isOwnLayer(group, each))
+          .map((each) => (
+            <p key={each.view}>
+              {words.pausedFor(
+                nameOfSource(sourceOf(each)),
+                time(Date.parse(each.paused_until ?? "")),
+              )}
+            </p>
+          ))}
+        {group.paused_until && group.pause_keeps_own_rules && <p>{words.keepsOwnRules}</p>}
+        {!group.device && group.devices.length > 0 && (
+          <p>{texts.family.shared(group.devices, !group.has_only_devices)}</p>
+        )}
+        {view && (
+          <p>
+            {texts.family.follows} <a href={linkOf(view)}>{view.view}</a>.{" "}
+            {all.has_layers && texts.family.alone}
+          </p>
+        )}
         {isPauseFolded
           ? hasBedtime(group) && <p class="dim">{texts.family.moreTimeMeans}</p>
           : means}
@@ -134,23 +178,29 @@ function State(props: Props) {
   );
 }
 
-function Pause({ of: group, onChanged }: Props) {
+function Pause({ of: group, all, onChanged }: Props) {
   const words = texts.pause;
   const { problems, isBusy, run } = useAction();
+  const [liftsOwnRules, setLifting] = useState(false);
+  const isPaused = Boolean(ownTimer(group, "pause"));
   const pause = (duration_s: number) =>
-    run(() => changeBlocking("pause", { duration_s }, group).then(onChanged));
-  const resume = () => run(() => changeBlocking("resume", undefined, group).then(onChanged));
+    run(async () => {
+      await changeBlocking("pause", { duration_s, ...ownRules(group, liftsOwnRules) }, group);
+      setLifting(false);
+      onChanged();
+    });
+  const resume = () => run(() => resumeBlocking(group).then(onChanged));
   return (
     <div class="tools">
       <button
         type="button"
         class="main"
         disabled={isBusy}
-        onClick={group.paused_until ? resume : () => pause(PAUSE_S)}
+        onClick={isPaused ? resume : () => pause(PAUSE_S)}
       >
-        {group.paused_until ? words.resume : words.start}
+        {isPaused ? words.resume : words.start}
       </button>
-      {!group.paused_until &&
+      {!isPaused &&
         Object.entries(words.longer).map(([seconds, label]) => (
           <button
             key={seconds}
@@ -162,6 +212,9 @@ function Pause({ of: group, onChanged }: Props) {
             {label}
           </button>
         ))}
+      {!isPaused && (
+        <LiftOwnRules of={group} all={all} isChecked={liftsOwnRules} onChange={setLifting} />
+      )}
       <Problems of={problems} />
     </div>
   );
@@ -170,15 +223,19 @@ function Pause({ of: group, onChanged }: Props) {
 function Switches({ of: group, all, onChanged }: Props) {
   const words = texts.switches;
   const { problems, run } = useAction();
-  const hasYoutube = (each: Group) => each.safe_search_youtube ?? all.everybody.safe_search_youtube;
-  const choiceOf = (each: Group) => {
-    if (!(each.safe_search ?? all.everybody.safe_search)) return "off";
-    return hasYoutube(each) ? "on" : "withoutYoutube";
+  const isOn = (layers: Layer[], key: "safe_search" | "safe_search_youtube") =>
+    layers.find((each) => each[key] !== null)?.[key];
+  const hasYoutube = (layers: Layer[]) => isOn(layers, "safe_search_youtube");
+  const choiceOf = (layers: Layer[]) => {
+    if (!isOn(layers, "safe_search")) return "off";
+    return hasYoutube(layers) ? "on" : "withoutYoutube";
   };
+  const inherited = group.below.find((each) => each.safe_search !== null);
   const setSafeSearch = (choice: string) => {
     const enabled = choice ? choice !== "off" : null;
     // Older nodes in the cluster don't know the setting for YouTube, so send it only if it changes.
-    const youtube = enabled && hasYoutube(group) !== (choice === "on") ? choice === "on" : null;
+    const youtube =
+      enabled && hasYoutube(layersOf(group)) !== (choice === "on") ? choice === "on" : null;
     return run(() => changeBlocking("safe-search", { enabled, youtube }, group).then(onChanged));
   };
   const setCanary = (value: boolean) =>
@@ -192,12 +249,16 @@ function Switches({ of: group, all, onChanged }: Props) {
         <label>
           {words.safeSearch}
           <select
-            value={(group.safe_search ?? group.safe_search_youtube) === null ? "" : choiceOf(group)}
+            value={
+              (group.safe_search ?? group.safe_search_youtube) === null
+                ? ""
+                : choiceOf(layersOf(group))
+            }
             disabled={!may("settings")}
             onChange={(event) => setSafeSearch(event.currentTarget.value)}
           >
             {!isForAll(group) && (
-              <option value="">{words.follows(words[choiceOf(all.everybody)])}</option>
+              <option value="">{inheritedLabel(inherited, words[choiceOf(group.below)])}</option>
             )}
             <option value="on">{words.on}</option>
             <option value="withoutYoutube">{words.withoutYoutube}</option>

@@ -4,7 +4,35 @@ import { t } from "../texts";
 export const texts = {
   everybody: "All clients",
   groups: "Clients",
+  rules: {
+    sources: {
+      everybody: () => "all clients",
+      view: (name: string) => `the view ${name}`,
+      device: () => "this device",
+    },
+    isFor: (clients: string) => `for ${clients}`,
+    states: { paused: "Paused", off: "Switched off", overridden: "Overridden by a rule" },
+    lifted: (state: string, clients?: string | null) =>
+      clients ? `${state} for ${clients}.` : `${state}.`,
+    exception: (name: string, clients: string) => `${name} is allowed for ${clients}.`,
+    moreExceptions: (count: number) => `And ${t.count(count, "more exception")}.`,
+    liftOfDevices: "Also lift the devices’ own rules",
+    liftOfViews: "Also lift the rules of devices and views",
+    uncertain: "Depending on its address, this device may follow the rules of another view.",
+  },
+  aaaa: {
+    title: "IPv6 addresses (AAAA)",
+    means:
+      "If IPv6 does not work in your network, or for one site, leave its addresses out of the answers.",
+    all: "AAAA records",
+    on: "left out",
+    off: "answered",
+    domains: "Leave out only for a domain",
+    add: "Add domain",
+  },
   family: {
+    follows: "It also follows the rules of the view",
+    alone: "Changes here are for this device alone.",
     title: "Bedtime and rules",
     means: "Give a device a bedtime, or block apps and sites on it.",
     bedtimes: (times: string[]) => `Bedtime ${times.join("; ")}`,
@@ -13,14 +41,15 @@ export const texts = {
     endMoreTime: "End extra time",
     forWhom: (action: string, clients: string) => `${action} for ${clients}`,
     shared: (devices: string[], hasMore: boolean) =>
-      `These rules are shared by ${devices.join(", ")}${hasMore ? " and other clients" : ""}.`,
+      `These rules are for ${devices.join(", ")}${hasMore ? " and other clients" : ""}.`,
   },
   services: {
     title: "Apps and services",
     means:
       "Block a whole service, such as YouTube or TikTok. For certain hours only, choose a device.",
     meansInView: "Block a whole service, such as YouTube or TikTok, at all times.",
-    inherited: (names: string[]) => `Blocked for all clients: ${names.join(", ")}.`,
+    exempt: "Allow here",
+    endExemption: "Block again",
     open: "Block services",
     unblock: (name: string) => `Unblock ${name}`,
     filter: "Find a service",
@@ -49,7 +78,9 @@ export const texts = {
     lifted: (end: string) => `No bedtime until ${end}.`,
     title: "Pause blocking",
     paused: (end: string) => `Blocking is paused until ${end}.`,
-    pausedForAll: (end: string) => `Lists are paused for all clients until ${end}.`,
+    partly: "A pause lifts some rules.",
+    pausedFor: (clients: string, end: string) => `Paused for ${clients} until ${end}.`,
+    keepsOwnRules: "The devices’ own rules stay in force.",
     pausedViews: (views: string) => `Paused for ${views}.`,
     means: "A pause lifts lists, services and sites. Schedules and safe search stay in force.",
     meansInView:
@@ -77,13 +108,16 @@ export const texts = {
       waiting: "not loaded yet",
     },
     off: "off",
-    offForAll: "off for all clients",
+    offFor: (clients: string) => `off for ${clients}`,
     use: (list: string) => `Use ${list}`,
     update: "Update",
     updating: "Update requested.",
     loaded: (time: string) => `loaded ${time}`,
-    users: (isDefault = true, views: string[] = []) =>
-      [...(isDefault ? ["clients without their own rules"] : []), ...views].join(", "),
+    users: (names: string[]) =>
+      names.length > 5
+        ? `${names.slice(0, 4).join(", ")} and ${names.length - 4} others`
+        : names.join(", "),
+    allExcept: (clients: string) => `all clients except ${clients}`,
     allUsers: "all clients",
     ofNode: "States and matches are those of this node.",
     leftOut: (lines: number, example: string) =>
@@ -92,7 +126,7 @@ export const texts = {
     pick: "Choose from well-known lists",
     known: "Well-known lists",
     knownMeans: "Others publish these lists. Every node downloads the ones that you choose.",
-    inherited: "In use for all clients.",
+    inherited: "Already in the table of lists.",
     done: "Done",
     url: "Web address or policy zone",
     kind: "Kind of list",
@@ -114,10 +148,11 @@ export const texts = {
     block: "Block",
     allow: "Allow",
     blocked: "Blocked",
-    allowed: "Never blocked",
+    allowed: "Allowed",
+    keepsOwnRules: (hasViews: boolean) =>
+      `Bedtimes and other rules of devices${hasViews ? " and views" : ""} still apply.`,
+    liftsOwnRules: "Also lifts devices’ bedtimes, services and lists.",
     none: "None.",
-    filter: "Filter the names",
-    more: (names: number) => `${t.count(names, "earlier name")} not shown. Use the filter.`,
   },
   schedule: {
     title: "Bedtime and schedule",
@@ -126,18 +161,18 @@ export const texts = {
     days: { mon: "Mon", tue: "Tue", wed: "Wed", thu: "Thu", fri: "Fri", sat: "Sat", sun: "Sun" },
     everyDay: "every day",
     beginsOn: "Days on which it begins",
-    noDays: "Choose at least one day.",
+    noDays: "(none: every day)",
     from: "From",
     to: "To",
     all: "everything (bedtime)",
     sites: "Sites",
     noList: "none",
     other: "another list",
-    nothing: "Choose a service, a site or a list to block.",
     active: "now",
     timeZone: "Time zone of all schedules",
     inZone: (zone: string) => `Times are in ${zone}.`,
     open: { bedtime: "Add a bedtime", period: "Block at certain hours" },
+    edit: { bedtime: "Change the bedtime", period: "Change the period" },
     add: "Add to the schedule",
   },
   switches: {
@@ -147,7 +182,7 @@ export const texts = {
     on: "on",
     withoutYoutube: "on, but YouTube is not restricted",
     off: "off",
-    follows: (choice: string) => `as for all clients (${choice})`,
+    follows: (clients: string, choice: string) => `as for ${clients} (${choice})`,
     canary: "Tell Firefox and iCloud Private Relay not to bypass the lists",
   },
 };

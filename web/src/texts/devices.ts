@@ -9,6 +9,13 @@ export const texts = {
   name: "Name this device",
   one: "This device",
   rules: "Bedtime and blocking for this device",
+  removeThis: "Remove this device",
+  sharing: {
+    open: "Share rules with other devices",
+    means:
+      "Devices in the same view, such as those of one child, follow its rules. This device keeps its own rules too, but leaves the view that it is in now.",
+    name: "New or existing view",
+  },
   picker: {
     open: "Choose a device",
     named: "Your devices",
@@ -43,5 +50,5 @@ export const texts = {
     `Since you opened this device, “${was}” was changed to “${theirs}”. You entered “${yours}”.`,
   overwrite: "Overwrite",
   removeSure: (name: string) => `Remove the device ${name}?`,
-  removeMeans: "It loses its name, and gets the view of its network.",
+  removeMeans: "It loses its name and its own rules, and gets the view of its network.",
 };

@@ -71,6 +71,7 @@ export const texts = {
     `${names.map((name) => `“${name}”`).join(", ")}.`,
   notAnswered: "Disabled records are not answered.",
   leftOver: (what: string) => `Not published: ${what}.`,
+  remark: (text: string) => `Note: ${text.replace(/^note: /, "")}`,
   warning: (text: string) => `Warning: ${text}`,
 
   text: {

@@ -2,7 +2,7 @@
 
 export const texts = {
   name: "Changes of one name",
-  nameHint: (isInZone: boolean) => (isInZone ? "www" : "www.example.com"),
+  nameHint: (isInZone: boolean) => (isInZone ? "www" : "domain, device or view"),
   filter: "Filter",
   automatic: "Show automatic changes",
   automaticMeans: "The node's own changes for pools, DNSSEC and ALIAS records",
@@ -18,5 +18,6 @@ export const texts = {
       : "Part of a larger change.",
   showWhole: "Show all of it",
   undoesWhole: "This undoes the whole change, not only the part that is shown.",
+  andMore: "… and more.",
   disabled: "disabled",
 };

@@ -20,7 +20,5 @@ export const texts = {
   clients: "For",
   everybody: "All clients",
   add: "Add local name",
-  filter: "Search local names",
   problem: (reason: string) => `Warning: ${reason}`,
-  more: (count: number) => `And ${count} more. Search to find them.`,
 };

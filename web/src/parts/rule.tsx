@@ -1,0 +1,94 @@
+// One blocking rule: where it comes from, and why it does not apply now.
+import type { ComponentChildren } from "preact";
+import {
+  type Clients,
+  type Group,
+  isOwnRule,
+  layerAt,
+  linkOf,
+  type Overview,
+  type Rule,
+  type Source,
+} from "../rules";
+import { t } from "../texts";
+import { texts } from "../texts/blocking";
+import { time } from "./revision";
+
+const EXCEPTIONS_SHOWN = 3;
+
+const words = texts.rules;
+
+export const nameOfSource = ({ layer, name }: Source): string => words.sources[layer](name ?? "");
+
+export const keyOfRule = ({ source, value, until, period }: Rule): string =>
+  JSON.stringify([source, value, until, period]);
+
+type Props = { of: Rule; group: Group };
+
+/** A row of a list of rules. The *children* are its buttons. */
+export function RuleRow(
+  props: Props & {
+    title: ComponentChildren;
+    remark?: string | undefined;
+    children: ComponentChildren;
+  },
+) {
+  const { state, until } = props.of;
+  return (
+    <li data-state={state}>
+      <div>
+        <span class="rule-title">{props.title}</span>{" "}
+        {until && <small>{t.until(time(Date.parse(until)))}</small>}
+        <RuleSource of={props.of} group={props.group} />
+      </div>
+      {props.children}
+      {props.remark && <small class="rule-remark">{props.remark}</small>}
+      <RuleState of={props.of} />
+    </li>
+  );
+}
+
+/** The layer that has a rule, as a link if the rule is edited on another screen. */
+export function RuleSource({ of: rule, group }: Props) {
+  if (!group.device && isOwnRule(group, rule)) return null;
+  const layer = layerAt(group, rule.source);
+  const text = words.isFor(nameOfSource(rule.source));
+  return (
+    <small class="rule-source">{layer === group ? text : <a href={linkOf(layer)}>{text}</a>}</small>
+  );
+}
+
+/** The pause, switch or exceptions that lift a rule, if any. */
+export function RuleState({ of: { state, cause, exceptions } }: { of: Rule }) {
+  const sentences = exceptions
+    .slice(0, EXCEPTIONS_SHOWN)
+    .map(({ name, source }) => words.exception(name, nameOfSource(source)));
+  if (exceptions.length > EXCEPTIONS_SHOWN)
+    sentences.push(words.moreExceptions(exceptions.length - EXCEPTIONS_SHOWN));
+  if (state !== "active" && state !== "waiting")
+    sentences.unshift(words.lifted(words.states[state], cause && nameOfSource(cause)));
+  return sentences.length ? <p class="rule-state">{sentences.join(" ")}</p> : null;
+}
+
+type ChoiceProps = {
+  of: Clients;
+  all: Overview;
+  isChecked: boolean;
+  onChange: (isChecked: boolean) => void;
+};
+
+/** The choice to let a change for everybody or a view lift the rules of higher layers too. */
+export function LiftOwnRules({ of: { view, device }, all, isChecked, onChange }: ChoiceProps) {
+  const hasViews = !view && all.views.length > 0;
+  if (device || !all.has_layers || !(hasViews || all.devices.length)) return null;
+  return (
+    <label class="lift-own-rules">
+      <input
+        type="checkbox"
+        checked={isChecked}
+        onChange={(event) => onChange(event.currentTarget.checked)}
+      />
+      {hasViews ? words.liftOfViews : words.liftOfDevices}
+    </label>
+  );
+}
