@@ -20,6 +20,7 @@ from dns_node.config.typed_values import ParseContext
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.local_names.alias_check import check_alias
 from dns_node.features.local_names.unused import Obstacles
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
@@ -245,15 +246,8 @@ def _doubts(added: Collection[LocalNameSection], old: Collection[_Identity]) -> 
                 name=name,
                 type=str(new.type),
             )
-        target = new.value or ""
-        if new.type == "CNAME" and target.count(".") == 1 and target not in names:
-            yield Message.warning(
-                "short_alias",
-                '{name:public} is now an alias of "{target:public}", which is taken as a complete '
-                "name",
-                name=name,
-                target=target,
-            )
+        if new.type == "CNAME":
+            yield from check_alias(name, new.value or "", names)
 
 
 def _stored_at(draft: SettingsDraft, names: Collection[str | None]) -> dict[int, _Identity]:

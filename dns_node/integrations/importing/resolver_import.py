@@ -147,7 +147,7 @@ class ResolverImport:
         ]
         return Destination(
             has_layers=self._node.has_layers(),
-            other_views=len(present.keys() - earlier.keys() - {NOBODY["name"]}),
+            other_views=[present[name] for name in present.keys() - {*earlier, NOBODY["name"]}],
             earlier_views=earlier,
             edited_copies=() if self._node.is_replacing else edited,
             ruled_devices={each["device"] for each in self._last.settings.get(DEVICE_RULES, ())},

@@ -459,3 +459,15 @@ def test_an_alias_of_an_unknown_single_word_is_reported(tmp_path: Path) -> None:
     assert "photos.lan" in Imported(tmp_path, "dnsmasq.conf", text).report
     text += "host-record=nas,10.0.0.1"
     assert "photos.lan" not in Imported(tmp_path, "dnsmasq.conf", text).report
+
+
+@pytest.mark.parametrize(("client", "views"), [
+    ("PC", [{"devices": ["pc"]}]),
+    ("192.168.1.0/24", [{"networks": ["192.168.0.0/16"]}]),
+    ("192.168.1.0/24", [{"devices": []}] * 63),
+])  # fmt: skip
+def test_a_rewrite_stays_a_rule_if_its_client_can_get_no_view(tmp_path: Path, client, views):
+    rule = f"|a.lan^$dnsrewrite=10.0.0.1,client={client}"
+    done = adguard(tmp_path, [rule], [PC], other_views=views)
+    assert not done.views and not done.names
+    assert rule in str(done.zones) and "PC" in done.report

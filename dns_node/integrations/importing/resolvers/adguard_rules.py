@@ -98,7 +98,7 @@ class _Converter:
                 continue
             outer = find_group(groups, str(network)) or ClientGroup("")
             group = replace(outer, name=f"net-{network}", networks=[str(network)], devices=[])
-            groups.append(replace(group, settings=dict(outer.settings), records={}))
+            groups.append(replace(group, records={}, allowed_names=[], is_implied=True))
 
     def _list_rewrites(self) -> Iterator[tuple[str, FilterLine]]:
         """Yield the ``$dnsrewrite`` rules that decide local names; report those that can't."""
@@ -160,6 +160,8 @@ class _Converter:
             self._moved.discard(line)
             what = "for some clients, this rewrite stays a blocking rule, which a pause lifts."
             self._found.leave(line, what, "Add a local name to their view.")
+        elif rule.filter.clients:
+            self._filters.client_lines.append(line)
 
     def _is_for_whole_groups(self, clients: Choice) -> bool:
         """Return whether *clients* are all known, and no group has only some of them."""
@@ -180,17 +182,25 @@ class _Converter:
         if self._filters.allow_lists:
             what = "allow lists don't lift blocked services."
             found.leave("Lists", what, "Use ALLOW add for the names that you need.")
+        strong = [
+            rule
+            for line, rule in self._rules.items()
+            if rule.filter.action != EXEMPT
+            and not rule.filter.is_standard
+            and line not in self._moved
+        ]
         for line, rule in self._rules.items():
             is_exception = rule.filter.action == EXEMPT and rule.filter.rewrite is None
             if not is_exception or rule.identity in self._cancelled:
                 continue
-            if self._is_like_allowed_name(rule):
+            if self._is_like_allowed_name(rule, strong):
                 yield line, rule
             else:
                 self._report_exception(line)
 
-    def _is_like_allowed_name(self, rule: FilterLine) -> bool:
-        """Return whether the exception *rule* covers a whole domain, and no rule overrides it."""
+    def _is_like_allowed_name(self, rule: FilterLine, strong: Iterable[FilterLine]) -> bool:
+        """Return whether the exception *rule* covers a whole domain, and none of the *strong*
+        rules overrides it."""
         own = rule.filter
         owners = _owners(rule.keys)
         if not owners or not owners[-1].startswith(WILDCARD) or WILDCARD + ROOT in owners:
@@ -198,9 +208,8 @@ class _Converter:
         if own.types or own.views or own.spared or (own.clients and not own.clients.included):
             return False
         stronger = _owners(self._found.common_rules.actions)
-        for line, other in self._rules.items():
-            is_stronger = other.filter.rank > own.rank or other.filter.rewrite is not None
-            if is_stronger and other.filter.action != EXEMPT and line not in self._moved:
+        for other in strong:
+            if other.filter.rank > own.rank or other.filter.rewrite is not None:
                 stronger += _owners(other.keys) or [WILDCARD + ROOT]
         return not any(
             owner in matching_owners(other) or other in matching_owners(owner)
@@ -219,11 +228,11 @@ class _Converter:
         if not clients and found.filters is self._filters:
             found.allowed_names.append(name)
             return
+        self._filters.client_lines.append(line)
         for group in found.groups:
             is_filtered = (group.filters or found.filters) is self._filters
             if is_filtered and all(_verdicts(clients, group)):
-                names = (*group.settings.get("allowed_names", ()), name)
-                group.settings["allowed_names"] = list(dict.fromkeys(names))
+                group.allowed_names.append(name)
 
     def _report_exception(self, line: str) -> None:
         what = f"{line} lifts lists, but no blocked service."

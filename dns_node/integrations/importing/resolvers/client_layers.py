@@ -4,7 +4,7 @@ A group with its own settings becomes a view. Its devices get these settings as 
 instead if there would be too many views, or if the view would have to copy the common schedule.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_network
 from typing import Final
@@ -37,14 +37,57 @@ class Destination:
 
     has_layers: bool = True
     """Whether all members know device rules, exemptions from services and the AAAA filter."""
-    other_views: int = 0
-    """The number of views that did not come from this source."""
+    other_views: Sequence[Keys] = ()
+    """The views that did not come from this source."""
     earlier_views: Mapping[str, Keys] = field(default_factory=dict)
     """The views that the last import made, by name."""
     edited_copies: Collection[str] = ()
     """The names of those views whose `block_lists` were edited afterwards."""
     ruled_devices: Collection[str] = ()
     """The names of the devices that got rules from the last import."""
+
+    @property
+    def room(self) -> int:
+        """The number of views that the import may make for groups."""
+        return VIEWS_MAX - _SPARE_VIEWS - len(self.other_views)
+
+    def has_other_view(self, group: ClientGroup) -> bool:
+        """Return whether one of the other views has clients of *group*."""
+        addresses = Addresses.of(*group.networks, *group.device_addresses)
+        names = {
+            each.lower() for d in group.devices for each in (d.name, *d.addresses, *d.macs, *d.ids)
+        }
+        for view in self.other_views:
+            networks = view.get("networks", ())
+            if "any" in networks or addresses & Addresses.of(*networks):
+                return True
+            if any(each.lower() in names for each in view.get("devices", ())):
+                return True
+        return False
+
+
+def fit_client_rules(found: OtherResolver, destination: Destination) -> None:
+    """Return the rules for certain clients to the policy zone if their groups can't get views:
+    there is no room, or the clients belong to other views."""
+    groups = [g for g in found.groups if g.records or g.allowed_names or g.is_implied]
+    if destination.has_layers:  # Devices with the same local names can share a view.
+        needed = {str((g.networks, g.records)) for g in found.groups}
+    else:
+        needed = {g.name for g in found.groups}
+    if len(needed) < destination.room:
+        groups = [each for each in groups if destination.has_other_view(each)]
+    if not groups:
+        return
+    for group in groups:
+        what = "without a view, a pause lifts its rewrites, and its exceptions lift only lists."
+        found.leave(group.name, what, "Use LOCAL add and ALLOW add with the view that it is in.")
+        group.records = {}
+        group.allowed_names = []
+        if group.is_implied:
+            found.groups.remove(group)
+    for filters in filter(None, (found.filters, *(each.filters for each in found.groups))):
+        filters.rules.lines += filters.client_lines
+        filters.client_lines = []
 
 
 class ClientLayers:
@@ -74,7 +117,7 @@ class ClientLayers:
             for group, addresses in zip(self._groups, self._owned_addresses(), strict=True)
             if (addresses or group.devices) and self._needs_layer(group)
         ]
-        is_crowded = len(needed) + self._destination.other_views + _SPARE_VIEWS > VIEWS_MAX
+        is_crowded = len(needed) > self._destination.room
         for group, addresses in needed:
             name = self._take_name(group.name)
             if self._gets_device_rules(group, is_crowded):
@@ -113,6 +156,9 @@ class ClientLayers:
     def _assign_allowed_names(self) -> None:
         """Allow the common exceptions. They leave the rules of views and devices alone, such as a
         later bedtime, unless they have to lift services there."""
+        for group in self._groups:
+            if group.allowed_names:
+                group.settings["allowed_names"] = list(dict.fromkeys(group.allowed_names))
         names = list(dict.fromkeys(self._found.allowed_names))
         has_own_services = self._general or any(group.services for group in self._groups)
         if self._destination.has_layers and not has_own_services:

@@ -12,7 +12,11 @@ from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
 )
-from dns_node.integrations.importing.resolvers.client_layers import ClientLayers, Destination
+from dns_node.integrations.importing.resolvers.client_layers import (
+    ClientLayers,
+    Destination,
+    fit_client_rules,
+)
 from dns_node.integrations.importing.resolvers.group_lists import GroupLists
 from dns_node.integrations.importing.resolvers.local_names import (
     check_aliases,
@@ -97,6 +101,7 @@ class _Planner:
     def plan(self) -> ClusterPlan:
         found = self._found
         local_names = compose_local_names(found)
+        fit_client_rules(found, self._destination)
         lists = GroupLists(found)
         layers = ClientLayers(found, lists, self._destination)
         layers.plan()

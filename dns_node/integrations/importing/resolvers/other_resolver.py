@@ -104,6 +104,8 @@ class Filters:
     block_lists: list[str] = field(default_factory=list)
     allow_lists: list[str] = field(default_factory=list)
     rules: Rules = field(default_factory=Rules)
+    client_lines: list[str] = field(default_factory=list)
+    """The rules for certain clients that became local or allowed names of their groups."""
 
 
 @dataclass(slots=True)
@@ -130,6 +132,9 @@ class ClientGroup:
     """The keys for the services that are blocked in place of the common ones."""
     records: dict[WireName, Records] = field(default_factory=dict)
     """The local names that differ from the common ones. A name without records is resolved."""
+    allowed_names: list[str] = field(default_factory=list)
+    is_implied: bool = False
+    """Whether the group exists only because a rule names its network."""
     client: str = ""
     """The name by which the old server's rules refer to these clients."""
 
