@@ -87,7 +87,7 @@ def _find_within(value: Any, path: str) -> Iterator[Problem]:
     """Yield the unmet dependencies in the *value* of a key, which may be a list of sections."""
     if dataclasses.is_dataclass(value):
         yield from find_unmet_dependencies(value, path)
-    elif isinstance(value, tuple) and value and _may_have_dependencies(type(value[0])):
+    elif isinstance(value, tuple) and value and _may_have_dependencies(value[0].__class__):
         for number, item in enumerate(value):
             yield from find_unmet_dependencies(item, f"{path}.{number}")
 

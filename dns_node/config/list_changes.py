@@ -52,6 +52,7 @@ class ListIndex(Generic[_Entry, _Key]):
             if old is entries:
                 return index
         similar = [each for each in recent if each[0][0] == entries[0]] or recent
+        similar.sort(key=lambda each: each[0][0] is entries[0])  # Identical entries compare faster.
         found = (similar and self._derive(*similar[-1], entries)) or self._group(entries)
         self._recent.append((entries, found))
         return found

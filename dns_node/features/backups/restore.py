@@ -1,5 +1,4 @@
 """``dns-node restore`` and ``dns-node recover``: start a new single-node cluster from a backup, or
-from dns_node.config.cached_settings import CHANGES_NAME
 from the data of one node.
 
 Both need a data directory on which no node is running.
@@ -35,8 +34,8 @@ from dns_node.cluster.replication.recovery_journal import (
     set_journal_aside,
     unapplied,
 )
+from dns_node.config.cached_settings import CHANGES_NAME, compose_cached_settings
 from dns_node.config.cached_settings import FILE_NAME as SETTINGS_COPY
-from dns_node.config.cached_settings import compose_cached_settings
 from dns_node.config.cluster_settings import QUIET
 from dns_node.config.shared_settings import LIVE
 from dns_node.diagnostics.errors import InputError, Problem, StoreError, user_name

@@ -44,7 +44,7 @@ from dns_node.store.history import (
     ZoneDiff,
     parse_event,
 )
-from dns_node.store.rows import StoreSnapshot
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.display import display_text
 from dns_node.wire.names import ParseError, name_text, parse_name
 
@@ -132,7 +132,7 @@ def _affected(row: HistoryRow) -> Iterator[str]:
 
 
 def _describe(
-    snapshot: StoreSnapshot,
+    snapshot: LmdbSnapshot,
     row: HistoryRow,
     part: HistoryRow,
     shown: ReadFilter,

@@ -83,11 +83,8 @@ class WorkerManager:
                 self._sent = launch if self._supervisor.send(message) else None
                 return
         arguments = node_arguments(launch)
-        messages = (
-            {"settings": worker_settings(launch), "workers": workers},
-            {"arguments": arguments},
-        )
-        is_sent = all(map(self._supervisor.send, messages))
+        is_sent = self._supervisor.send({"settings": worker_settings(launch), "workers": workers})
+        is_sent = self._supervisor.send({"arguments": arguments}) and is_sent
         self._sent = launch if is_sent and "launch" in arguments else None
 
     def replace(self, worker: int, why: str) -> None:
