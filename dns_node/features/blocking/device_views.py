@@ -2,7 +2,7 @@
 
 import re
 import unicodedata
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ from dns_node.dns.answer.views import Views
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.store.rows import StoreSnapshot
-from dns_node.system.lan import read_neighbours
+from dns_node.system.lan import Neighbour, read_neighbours
 
 CLIENTS_NOTED: Final = 5
 _CLIENT_KEYS: Final = ("devices", "networks", "countries", "continents", "keys")
@@ -45,14 +45,16 @@ class PlacedDevice:
 
 
 class DeviceLocator:
-    """Finds devices in *settings*."""
+    """Finds devices in *settings*. *neighbours* reads the kernel's neighbour table."""
 
-    def __init__(self, settings: Settings):
+    def __init__(
+        self, settings: Settings, neighbours: Callable[[], Iterable[Neighbour]] = read_neighbours
+    ):
         self._devices = Devices(settings.devices)
         self._views = Views(
             settings.views, devices=self._devices, device_rules=settings.device_rules
         )
-        self._neighbours = cache(lambda: list(read_neighbours()))
+        self._neighbours = cache(lambda: list(neighbours()))
 
     def locate(self, text: str, *, may_read: bool = True) -> PlacedDevice:
         """Return the device with the name, address or id *text*. Raises ActionError, whose hint
@@ -67,7 +69,20 @@ class DeviceLocator:
                 page="Give its address, or name it first.",
             )
             raise ActionError.of(Code.NOT_FOUND, f"There is no device {text[:64]}.", hint)
-        return self.place(name)
+        device = self.place(name)
+        if parse_address(name) and not (device.rules or device.is_listed):
+            return self._known_by_mac(name) or device
+        return device
+
+    def _known_by_mac(self, address: str) -> PlacedDevice | None:
+        """Return the device that now has *address*, if the settings list its MAC address."""
+        with suppress(OSError):
+            for each in self._neighbours():
+                if each.address == address and each.mac:
+                    device = self.place(self.name_of(each.mac))
+                    if device.name != each.mac or device.rules or device.is_listed:
+                        return device
+        return None
 
     def name_of(self, text: str) -> str:
         """Return the name of the device that *text* refers to, or else *text* in canonical form."""

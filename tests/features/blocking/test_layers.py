@@ -1,6 +1,7 @@
 """Rules for everybody, a view and a device: from the commands to the answers and the report."""
 
 import json
+from types import SimpleNamespace
 
 import pytest
 
@@ -191,3 +192,10 @@ def test_the_aaaa_filter_has_layers_and_is_not_lifted(home):
     assert types_in_answer(home, "Tablet", "a.example") == [5, 1]
     home.do("BLOCKING filter-aaaa off a.example", "BLOCKING filter-aaaa default device=Phone")
     assert filtered("a.example") == ["Tablet", "Phone"]
+
+
+def test_an_address_stands_for_the_device_whose_mac_address_is_seen_there(home):
+    home.do("DEVICE add TV 02:00:00:00:00:01")
+    seen = [SimpleNamespace(address=f"10.9.0.{n}", mac=f"02:00:00:00:00:0{n}") for n in (1, 2)]
+    locator = DeviceLocator(in_force(home.node.settings, home.stored()), lambda: seen)
+    assert [locator.locate(each.address).name for each in seen] == ["TV", "10.9.0.2"]
