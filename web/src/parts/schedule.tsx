@@ -125,6 +125,8 @@ function PeriodEditor(props: Props & { kind: Kind; edited?: Scheduled; onClose: 
   const { of: group, all, kind, edited } = props;
   const before = edited?.period ?? NEW_PERIODS[kind];
   const { problems, isBusy, run } = useAction();
+  // A time field cannot show 24:00. As an end, 00:00 means the same.
+  const end = before.to === "24:00" ? "00:00" : before.to;
   const isBedtime = kind === "bedtime";
   // Another time zone would move the periods that exist, which are in UTC.
   const hasPeriods = [...all.views, ...all.devices].some(({ schedule }) => schedule.length > 0);
@@ -163,7 +165,7 @@ function PeriodEditor(props: Props & { kind: Kind; edited?: Scheduled; onClose: 
           </label>
           <label>
             {words.to}
-            <input name="to" type="time" required defaultValue={before.to} />
+            <input name="to" type="time" required defaultValue={end} />
           </label>
         </div>
         <fieldset class="days">
