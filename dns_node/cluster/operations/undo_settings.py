@@ -1,6 +1,7 @@
 """Reverts a change of settings, and keeps later changes of their other entries."""
 
 import json
+from collections.abc import Iterator
 from itertools import islice
 from typing import Any, Final
 
@@ -25,6 +26,13 @@ SEARCHED_REVISIONS_MAX: Final = 10_000
 """Number of later revisions in which UNDO looks for the new name of a view or a device."""
 
 _NAME_KEYS: Final = {**OWNER_KEYS, DEVICES: "name"}
+_REFERRING_KEYS: Final = {
+    (VIEWS, VIEWS): "name",
+    (VIEWS, DEVICES): "devices",
+    (DEVICE_RULES, DEVICES): "device",
+    (LOCAL_NAMES, VIEWS): "view",
+}
+"""The key by which an entry of one setting names an item of another."""
 _RULE_LISTS: Final = (
     "allow_lists", "allowed_names", "blocked_names", "blocked_services", "disabled_lists",
     "exempt_services", "extra_block_lists", "filter_aaaa_names", "schedule",
@@ -38,6 +46,9 @@ MERGED: Final = frozenset((
 ))  # fmt: skip
 """The settings in which a change can be undone after other entries have changed."""
 
+_Reference = tuple[Any, Any]
+"""A JSON object or list, and the key or index at which it has the name of a view or a device."""
+
 
 class _ConflictError(Exception):
     """An entry has changed again. The arguments lead to it, from the outside in."""
@@ -49,13 +60,15 @@ def revert_setting(snapshot: LmdbSnapshot, row: HistoryRow, name: str) -> str | 
     stored, diffs = snapshot.setting(name), by_setting(row.settings)[name]
     whole = whole_change(snapshot.entry_list(name), diffs) if is_row(diffs[0].key) else diffs[0]
     is_untouched = whole.after == stored
-    if is_untouched and not is_row(diffs[0].key):
-        return whole.before
     change = excerpt(name, diffs)
     earlier, now = _parse(whole.before), _parse(stored)
     before, after = _parse(change.before), _parse(change.after)
     try:
-        _follow_owners(snapshot, row, name, before, after)
+        for source in (VIEWS, DEVICES):
+            references = [*_references(name, source, before), *_references(name, source, after)]
+            _follow_renamings(snapshot, row, source, references)
+        if is_untouched and not is_row(diffs[0].key) and before == _parse(change.before):
+            return whole.before
         merged = _revert_list(name, before, after, now, earlier)
     except _ConflictError as error:
         raise _refusal(name, ", ".join(error.args)) from None
@@ -79,35 +92,54 @@ def is_reverted(snapshot: LmdbSnapshot, row: HistoryRow, name: str) -> bool:
     return True
 
 
-def _follow_owners(
-    snapshot: LmdbSnapshot, row: HistoryRow, name: str, before: list[Any], after: list[Any]
+def _references(name: str, source: str, entries: list[Any]) -> Iterator[_Reference]:
+    """Yield the places where the *entries* of the setting *name* name an item of *source*."""
+    key = _REFERRING_KEYS.get((name, source))
+    for entry in entries:
+        value = entry.get(key) if isinstance(entry, dict) else None
+        if isinstance(value, list):
+            yield from ((value, index) for index in range(len(value)))
+        elif value is not None:
+            yield entry, key
+
+
+def _name_at(reference: _Reference) -> str:
+    holder, key = reference
+    return str(holder[key]).strip().lower()
+
+
+def _follow_renamings(
+    snapshot: LmdbSnapshot, row: HistoryRow, source: str, references: list[_Reference]
 ) -> None:
-    """Give their current names to the views or devices whose rules *row* has changed from *before*
-    to *after*. Raises _ConflictError if one of them has been removed."""
-    old, new = ({_identity(name, each) for each in items} for items in (before, after))
-    if name == VIEWS:
-        source, owners = VIEWS, old & new
-    elif name == DEVICE_RULES and DEVICES not in row.changed_settings():
-        source, owners = DEVICES, old | new
-    else:
+    """Update the *references* to views or devices (*source*) that have been renamed since *row*.
+    Raises _ConflictError if one of them has been removed."""
+    if not references:
         return
-    owners -= {each.name.lower() for each in read_shared(source, snapshot.setting(source))}
-    if not owners:
+    old, new = _changed_items(row, source)
+    known = {each.name.lower() for each in read_shared(source, snapshot.setting(source))}
+    known |= old.keys() ^ new.keys()
+    if not (stale := [each for each in references if _name_at(each) not in known]):
         return
-    items = [each for each in (*before, *after) if _identity(name, each) in owners]
     later = snapshot.rows_of("history", compose_u64(row.revision + 1))
     mark, removed = source.encode(), set[str]()
     for _, stored in islice(later, SEARCHED_REVISIONS_MAX):
-        if mark in stored and (diffs := by_setting(parse_history(stored).settings).get(source)):
-            change = excerpt(source, diffs)
-            was, now = (_by_identity(source, _parse(one)) for one in (change.before, change.after))
-            removed = (removed | was.keys()) - now.keys()
-            if renamed := _find_renaming(source, was, now):
-                for item in (each for each in items if _identity(name, each) == renamed[0]):
-                    item[OWNER_KEYS[name]] = _label(now[renamed[1]])
-    for item in items:
-        if _identity(name, item) in removed:
-            raise _ConflictError(_label(item))
+        if mark not in stored:
+            continue
+        old, new = _changed_items(parse_history(stored), source)
+        removed = (removed | old.keys()) - new.keys()
+        if renamed := _find_renaming(source, old, new):
+            for holder, key in (each for each in stale if _name_at(each) == renamed[0]):
+                holder[key] = _label(new[renamed[1]])
+    if gone := removed.intersection(map(_name_at, stale)):
+        raise _ConflictError(*sorted(gone))
+
+
+def _changed_items(row: HistoryRow, name: str) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the items of the setting *name* that *row* has changed, before and after."""
+    if not (diffs := by_setting(row.settings).get(name)):
+        return {}, {}
+    change = excerpt(name, diffs)
+    return _by_identity(name, _parse(change.before)), _by_identity(name, _parse(change.after))
 
 
 def _by_identity(name: str, entries: list[Any]) -> dict[str, Any]:

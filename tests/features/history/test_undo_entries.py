@@ -57,6 +57,8 @@ RELEASED = [
     ([], "DEVICE remove TV", "DEVICE add PC 10.0.0.3 view=kids"),
     ([], "DEVICE add PC 10.0.0.3 view=kids", "DEVICE set Tablet view=kids"),
     ([], "DEVICE rename TV Screen", "DEVICE add PC 10.0.0.3 view=kids"),
+    ([], "DEVICE set TV no-view", "DEVICE rename TV Screen"),
+    (["LOCAL add a.lan ::2 view=kids"], "LOCAL remove a.lan view=kids", "VIEW rename kids teens"),
     (["LOCAL add a.lan ::2"], "LOCAL add a.lan ::3", "LOCAL add a.lan ::4"),
 ]
 OWN_RULE = "BLOCK add a.example device=Tablet"
@@ -95,6 +97,7 @@ def test_undo_leaves_the_settings_as_if_the_change_had_not_been_made(
     [
         ("DEVICE remove TV", "DEVICE add PC 10.0.0.2"),
         ("DEVICE remove TV", "DEVICE add tv 10.0.0.3"),
+        ("DEVICE set TV no-view", "DEVICE remove TV"),
         ("DEVICE set TV 10.0.0.3", "DEVICE set TV 10.0.0.4"),
         ("BLOCKING pause for 1h view=kids", "BLOCKING pause for 2h view=kids"),
         ("BLOCK add b.example", "ALLOW add b.example"),

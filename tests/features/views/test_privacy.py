@@ -33,6 +33,7 @@ from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
 from dns_node.features.transfers.processes.responder import KeysAndRules, Responder
 from dns_node.integrations.backends.ledger import Ledger
 from dns_node.integrations.backends.store_source import StoreSource
+from dns_node.store.entry_lists import MARK
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.transports.framing import frame, take_message
 from dns_node.wire.names import name_text
@@ -175,7 +176,7 @@ class Site:
             core.configure(msgspec.json.encode(self._config))
             core.renew()
             with self.node.store.snapshot() as snapshot:
-                core.configure_private(snapshot.setting("views"), [])
+                core.configure_private(snapshot.setting("views" + MARK), [])
         found, native_count = {}, 0
         for question, octets in QUERIES.items():
             reply = self._respond(octets, address)
