@@ -69,6 +69,8 @@ def _read_id(text: str) -> str:
 
 
 def _read_scheduled(text: str) -> str:
+    if _DAYS.fullmatch(text.rstrip(",")):
+        raise bad_line(f'"{text[:40]}" is not a list.', "Write the days directly after the hours.")
     return ALL if text.lower() == ALL else list_entry(text)
 
 
