@@ -164,8 +164,17 @@ class _Report:
 
     def _reaching(self, layer: Layer) -> list[Rule[Entry]]:
         """Return the exceptions in force that can lift the schedules and services of *layer*."""
-        active = (each for each in self._allowed if each.is_active)
+        active = (each for each in self._allowed if each.is_active or self._is_uncovered(each))
         return [each for each in active if each.layer >= layer or not each.value.keeps_own_rules]
+
+    def _is_uncovered(self, overridden: Rule[Entry]) -> bool:
+        """Return whether an *overridden* exception still applies to some names, because one with
+        keep-own-rules removes the block that overrides it."""
+        return any(
+            each.is_active and overlap(each.value.name, overridden.value.name)
+            for each in self._allowed
+            if each.value.keeps_own_rules
+        )
 
     def _shown(self, exceptions: list[Rule[Entry]]) -> list[RuleException]:
         first = exceptions[:EXCEPTIONS_SHOWN]

@@ -199,3 +199,13 @@ def test_an_address_stands_for_the_device_whose_mac_address_is_seen_there(home):
     seen = [SimpleNamespace(address=f"10.9.0.{n}", mac=f"02:00:00:00:00:0{n}") for n in (1, 2)]
     locator = DeviceLocator(in_force(home.node.settings, home.stored()), lambda: seen)
     assert [locator.locate(each.address).name for each in seen] == ["TV", "10.9.0.2"]
+
+
+@pytest.mark.parametrize(
+    "entry", ["www.video.example", "video.example for 1h", "video.example view=young"]
+)
+def test_keeping_own_rules_warns_if_another_exception_lifts_them(home, entry):
+    home.do("SERVICE add video device=Tablet", "ALLOW add video.example")
+    [warning] = home.do(f"ALLOW add {entry} keep-own-rules")
+    assert "Tablet" in warning
+    assert not home.do("ALLOW add video.example keep-own-rules")

@@ -13,6 +13,7 @@ from dns_node.resolver.feeds.name_entries import (
     current_entries,
     overlap,
     parse_entry,
+    texts_for,
 )
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -51,7 +52,28 @@ def note_exception(draft: Draft, names: Collection[WireName], *, keeps_own_rules
             for name in names
         )
 
-    _note_own_rules(draft, filter(may_block, draft.higher), are_kept=keeps_own_rules)
+    affected = list(filter(may_block, draft.higher))
+    if affected and keeps_own_rules and (plain := _find_plain_exception(draft, names)):
+        text = "the exception for {name} still overrides the rules of {clients}"
+        message = Message.warning(
+            "own_rules_lifted", text, name=plain, clients=draft.labels(affected)
+        )
+        draft.notes.append(message.replace(fallback="another exception overrides some rules"))
+    else:
+        _note_own_rules(draft, affected, are_kept=keeps_own_rules)
+
+
+def _find_plain_exception(draft: Draft, names: Iterable[WireName]) -> str | None:
+    """Return an exception without keep-own-rules that covers any of *names* after the edit."""
+    covering = [each for name in names for each in covering_names(name)]
+    for section in draft.layers.sections.values():
+        for text in texts_for(section.allowed_names, covering):
+            entry = parse_entry(text)
+            if entry.keeps_own_rules or entry.until_s <= draft.now_s:
+                continue
+            if section is not draft.target or text in draft.get("allowed_names"):
+                return entry.label
+    return None
 
 
 def _own_lists(draft: Draft, group: Group) -> list[str]:
