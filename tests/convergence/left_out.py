@@ -9,45 +9,38 @@ LEFT_OUT = {
     ),
     "They change nothing, and need a right for the whole cluster, which no limited account has.": (
         "GET /v1/accounts", "show_account", "GET /v1/kerberos", "GET /v1/debug/profile",
-        "GET /v1/status", "GET /metrics", "GET /v1/members", "show_member", "GET /v1/settings",
+        "GET /v1/status", "GET /metrics", "GET /v1/members", "show_member",
         "GET /v1/setting-topics", "GET /v1/setting-authors", "GET /v1/alarms", "GET /v1/stats",
         "GET /v1/statistics", "GET /v1/queries", "GET /v1/queries/csv", "GET /v1/backends",
         "GET /v1/secondaries", "GET /v1/certificate", "show_view", "history", "zones",
     ),
     "They are other forms of actions that take part.": (
         "search_everywhere",
-        "list_wanted", "show", "list_shown", "export", "edit_setting", "PUT /v1/accounts/{name}",
+        "list_wanted", "show", "list_shown", "export", "PUT /v1/accounts/{name}",
     ),
     "They change nothing, and return fixed content, defaults, or the caller's own input.": (
         "GET /", "GET /page.js", "GET /openid", "GET /v1/openapi.json", "GET /health/live",
         "GET /health/ready", "GET /health/write", "GET /v1/name-servers", "POST /v1/read/zone",
         "POST /v1/read/replacement", "POST /v1/read/display", "GET /v1/jobs", "GET /v1/jobs/{id}",
     ),
-    "They control the resolver, which is simulated here.": (
-        "PUT /v1/block-lists/{zone}", "GET /v1/blocking", "GET /v1/blocking/catalog",
-        "POST /v1/blocking/pause", "POST /v1/blocking/resume", "POST /v1/blocking/block",
-        "POST /v1/blocking/allow", "POST /v1/blocking/remove", "POST /v1/blocking/lists",
-        "POST /v1/blocking/more-time", "POST /v1/blocking/mode", "POST /v1/blocking/lists/update",
-        "GET /v1/blocking/services", "POST /v1/blocking/services",
-        "POST /v1/blocking/services/source",
-        "POST /v1/blocking/schedule", "POST /v1/blocking/safe-search", "GET /v1/resolver/cache",
+    "They list entries; the test checks answers, and the report of each device's rules.": (
+        "GET /v1/blocking", "GET /v1/blocking/catalog", "GET /v1/blocking/services",
+        "GET /v1/devices", "show_device", "GET /v1/local-names", "show_local_name",
+        "GET /v1/entries",
+    ),
+    "They set the contents of lists or the form of a blocked answer, not who is blocked.": (
+        "PUT /v1/block-lists/{zone}", "POST /v1/blocking/lists/update", "POST /v1/blocking/mode",
+    ),
+    "They control how names are resolved, which is simulated here.": (
+        "GET /v1/resolver/cache",
         "dump_cache", "load_cache", "GET /v1/resolver/upstreams", "GET /v1/resolver/policy",
         "POST /v1/resolver/policy/update", "POST /v1/resolver/trials", "POST /v1/resolver/flush",
         "GET /v1/resolver/negative-trust-anchors", "PUT /v1/resolver/negative-trust-anchors/{name}",
         "DELETE /v1/resolver/negative-trust-anchors/{name}", "show_routes", "change_route",
     ),
-    "Devices decide which view a client is in, not what a view publishes.": (
-        "GET /v1/devices", "show_device", "add_device", "PUT /v1/devices/{device}",
-        "DELETE /v1/devices/{device}", "GET /v1/lan",
-    ),
     "They set up the resolver for the networks of a real machine.": (
         "GET /v1/setup", "GET /v1/setup/refused", "POST /v1/setup/ads", "POST /v1/setup/allow",
-        "POST /v1/setup/ignore",
-    ),
-    "Only the resolver uses local names; no zone publishes them.": (
-        "GET /v1/local-names", "show_local_name", "set_local_name", "POST /v1/local-names",
-        "DELETE /v1/local-names/{name}",
-        "PUT /v1/local-names/{name}",
+        "POST /v1/setup/ignore", "GET /v1/lan",
     ),
     "Nothing is derived from the key-value store.": (
         "change_key", "GET /v1/keys/{key}", "PUT /v1/keys/{key}", "DELETE /v1/keys/{key}",

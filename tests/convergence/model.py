@@ -63,6 +63,10 @@ class Model:
         self.cluster.applied.add_listener(self.note_pool_answers)
         self.signing = SigningInvariants(self.cluster, lambda: self.entered)
 
+    def close(self):
+        """Stop the cluster."""
+        self.cluster.stop()
+
     # Requests
 
     def say(self, line):
@@ -82,13 +86,14 @@ class Model:
         return True
 
     def send(self, account, route, body=None):
-        """Send an HTTP request, and check the reply for leaks. End the step if it is refused."""
+        """Send an HTTP request, and return the reply's text. End the step if it is refused."""
         status, text = self.ask(account, route, body)
         self.transcript += [
             f"    > {account}: {route} {body or ''!r}",
             f"    < {status} {text[:400]}",
         ]
         require(status < 300)
+        return text
 
     def ask(self, account, route, body=None):
         """Return the status and the text of an HTTP reply, which must not leak anything."""

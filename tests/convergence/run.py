@@ -3,6 +3,7 @@
 import random
 import tempfile
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -36,11 +37,23 @@ WITHOUT_UNDO = (
 """The steps whose last revision is not a person's whole change that UNDO covers."""
 
 
+@dataclass(frozen=True)
+class Part:
+    """A part of the model test, with its own *model* and its own steps."""
+
+    name: str
+    model: type[Model]
+    set_up: Callable[..., None]
+    draw: Callable[[int, int], list[str]]
+    take_step: Callable[..., bool]
+
+
 @dataclass
 class Outcome:
     """The steps that were *played*, the number of those *done* by kind, and the *invariant* that
     the last step broke, or ''."""
 
+    part: Part
     played: list[str] = field(default_factory=list)
     done: Counter[str] = field(default_factory=Counter)
     transcript: list[str] = field(default_factory=list)
@@ -49,7 +62,8 @@ class Outcome:
 
     def report(self) -> str:
         """Return the dialog that led to the violation, and the command that replays it."""
-        replay = f"replay: .venv/bin/python -m tests.convergence --play '{'; '.join(self.played)}'"
+        command = f".venv/bin/python -m tests.convergence --part {self.part.name}"
+        replay = f"replay: {command} --play '{'; '.join(self.played)}'"
         return "\n".join([*self.transcript, f"VIOLATED: {self.invariant}: {self.details}", replay])
 
 
@@ -68,29 +82,6 @@ def draw(seed: int, count: int) -> list[str]:
     weights = [weight * factor(function) for function, weight, _ in STEPS.values()]
     names = [*OPENING, *rng.choices(list(STEPS), weights, k=count - len(OPENING))]
     return [" ".join([name, *map(choose, STEPS[name][2])]) for name in names]
-
-
-def play(lines: list[str]) -> Outcome:
-    """Play *lines* on a new cluster, up to the first violation."""
-    outcome = Outcome()
-    with tempfile.TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as monkeypatch:
-        model = Model(Path(folder), monkeypatch, outcome.transcript)
-        try:
-            set_up(model)
-            outcome.transcript.clear()
-            for line in lines:
-                outcome.played.append(line)
-                outcome.transcript.append(line)
-                outcome.done[line.split()[0]] += _take_step(model, *line.split())
-            model.rest()
-        except ViolationError as violation:
-            outcome.invariant, outcome.details = violation.args
-        except Exception as error:
-            error.add_note(outcome.report())
-            raise
-        finally:
-            model.cluster.stop()
-    return outcome
 
 
 def _take_step(model: Model, name: str, *arguments: str) -> bool:
@@ -116,13 +107,39 @@ def _take_step(model: Model, name: str, *arguments: str) -> bool:
     return True
 
 
+ZONES = Part("zones", Model, set_up, draw, _take_step)
+
+
+def play(lines: list[str], part: Part = ZONES) -> Outcome:
+    """Play *lines* on a new cluster, up to the first violation."""
+    outcome = Outcome(part)
+    with tempfile.TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as monkeypatch:
+        model = part.model(Path(folder), monkeypatch, outcome.transcript)
+        try:
+            part.set_up(model)
+            outcome.transcript.clear()
+            for line in lines:
+                outcome.played.append(line)
+                outcome.transcript.append(line)
+                outcome.done[line.split()[0]] += part.take_step(model, *line.split())
+            model.rest()
+        except ViolationError as violation:
+            outcome.invariant, outcome.details = violation.args
+        except Exception as error:
+            error.add_note(outcome.report())
+            raise
+        finally:
+            model.close()
+    return outcome
+
+
 def shorten(outcome: Outcome) -> Outcome:
     """Return the outcome of a shorter sequence that breaks the same invariant."""
     size = len(outcome.played)
     while size > 1:
         size = (size + 1) // 2
         for start in reversed(range(0, len(outcome.played), size)):
-            shorter = play(outcome.played[:start] + outcome.played[start + size :])
+            shorter = play(outcome.played[:start] + outcome.played[start + size :], outcome.part)
             if shorter.invariant == outcome.invariant:
                 outcome = shorter
     return outcome

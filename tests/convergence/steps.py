@@ -53,11 +53,11 @@ AGES = "1", "1", "2", "3", "5", "8"
 NAME_SERVERS = records(3600, NAME_SERVER)
 
 
-def step(weight, *choices):
+def step(weight, *choices, among=STEPS):
     """Declare a step that is drawn with *weight*, with one argument from each of *choices*."""
 
     def declare(function):
-        STEPS[function.__name__] = function, weight, choices
+        among[function.__name__] = function, weight, choices
         return function
 
     return declare

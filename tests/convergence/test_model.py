@@ -7,8 +7,10 @@ import pytest
 from dns_node.processes.node.features import FEATURES
 from dns_node.service.actions.action import Action
 from dns_node.service.features import declarations
+from tests.convergence.blocking import steps as blocking_steps
+from tests.convergence.blocking.run import BLOCKING
 from tests.convergence.left_out import LEFT_OUT
-from tests.convergence.run import draw, play, shorten
+from tests.convergence.run import ZONES, Part, draw, play, shorten
 from tests.convergence.steps import STEPS
 
 TOUR = """
@@ -34,6 +36,20 @@ TOUR = """
     set_clock 1 -30d running; correct_clocks restart; lose_majority 20 recover
 """
 """A sequence in which every kind of step is accepted."""
+
+BLOCKING_TOUR = """
+    view kids; device tablet 10.7.0.3; move tablet kids; toggle_list everybody adverts;
+    switch_list tablet adverts; service add everybody video; service remove kids video;
+    name block everybody news.example - -; name_again 0 allow 10 keep-own-rules;
+    name_for_listed 0 block chat.example; edit_name 2 ads.example 120; remove_name 1 one;
+    period tablet 21:00-07:00 sat,sun all; more_time tablet 10; pause kids 10 -; resume 0;
+    edit_period 0 09:00-23:00 mon-fri; wait 10; remove_period 0; switch safe-search kids on;
+    toggle_aaaa_name tablet video.example; local add kids ads.example A=10.0.0.1;
+    local set kids ads.example A=10.0.0.2; edit_local 0 *.video.example NXDOMAIN; remove_local 0;
+    rename tablet; undo 2; reorder device_rules; overwrite device_rules tablet ads.example;
+    restart 30; restore 2; remove tablet
+"""
+"""The same for the steps about blocking, devices and local names."""
 
 RARE_SEQUENCES = {
     "turning signing off under a slow clock does not prolong the wait of a rollover": """
@@ -128,9 +144,9 @@ RARE_SEQUENCES = {
 }
 
 
-def assert_invariants(lines: list[str]) -> Counter[str]:
+def assert_invariants(lines: list[str], part: Part = ZONES) -> Counter[str]:
     """Play *lines*, and return the steps that were done. Fail with a short replay otherwise."""
-    outcome = play([each.strip() for each in lines])
+    outcome = play([each.strip() for each in lines], part)
     if outcome.invariant:
         pytest.fail(shorten(outcome).report(), pytrace=False)
     return outcome.done
@@ -148,6 +164,8 @@ def test_every_action_takes_part_or_is_left_out_for_a_reason(monkeypatch) -> Non
 
     monkeypatch.setattr(Action, "authorize", note_call)
     assert set(+assert_invariants(TOUR.split(";"))) == set(STEPS), "Add new steps to TOUR."
+    done = assert_invariants(BLOCKING_TOUR.split(";"), BLOCKING)
+    assert set(+done) == set(blocking_steps.STEPS), "Add new steps to BLOCKING_TOUR."
     listed = {name for group in LEFT_OUT.values() for name in group}
     assert set(names.values()) - called == listed, "Add a step, or a reason to LEFT_OUT."
 

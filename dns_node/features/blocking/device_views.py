@@ -45,16 +45,17 @@ class PlacedDevice:
 
 
 class DeviceLocator:
-    """Finds devices in *settings*. *neighbours* reads the kernel's neighbour table."""
+    """Finds devices in *settings*. *neighbours* replaces the kernel's neighbour table."""
 
     def __init__(
-        self, settings: Settings, neighbours: Callable[[], Iterable[Neighbour]] = read_neighbours
+        self, settings: Settings, neighbours: Callable[[], Iterable[Neighbour]] | None = None
     ):
         self._devices = Devices(settings.devices)
         self._views = Views(
             settings.views, devices=self._devices, device_rules=settings.device_rules
         )
-        self._neighbours = cache(lambda: list(neighbours()))
+        read = neighbours or read_neighbours
+        self._neighbours = cache(lambda: list(read()))
 
     def locate(self, text: str, *, may_read: bool = True) -> PlacedDevice:
         """Return the device with the name, address or id *text*. Raises ActionError, whose hint

@@ -1,0 +1,1 @@
+"""The part of the model test about blocking, devices and local names."""

@@ -1,0 +1,63 @@
+"""Whatever people do, each client gets what its rules say, and its report shows those rules."""
+
+import pytest
+
+from tests.convergence.blocking.run import BLOCKING, OPENING, draw
+from tests.convergence.test_model import assert_invariants
+
+RARE_SEQUENCES = {
+    "a period with several days needs no list": """
+        period tablet 21:00-07:00 mon-fri service=video;
+        period kids 01:00-14:00 sat,sun name=video.example; wait 60""",
+    "temporary entries end one after the other": """
+        toggle_list everybody adverts; name allow kids ads.example - -;
+        name block kids ads.example 120 -; name allow kids ads.example 10 -; wait 10; wait 180""",
+    "an exception that keeps own rules does not narrow another": """
+        service add tablet video; name allow everybody video.example - -;
+        name allow everybody www.video.example - keep-own-rules; undo 2""",
+    "an exception for an alias keeps the device's rules for its target": """
+        toggle_list everybody leisure; name block tablet video.example - -;
+        name allow everybody news.example - keep-own-rules; pause kids 10 keep-own-rules;
+        pause everybody 10 -""",
+    "an allow list lifts lists, but no schedule or service": """
+        toggle_list tablet adverts; toggle_list kids harmless; service add tablet video;
+        period kids 21:00-07:00 mon-sun list=adverts; pause kids 10 keep-own-rules; wait 10;
+        switch_list tablet adverts""",
+    "extra time adds up, also during a pause": """
+        period kids 21:00-07:00 mon-sun all; period tablet 01:00-14:00 mon-sun all;
+        more_time kids 120; more_time tablet 10; pause tablet 120 -; more_time tablet 120;
+        wait 180; wait 60""",
+    "a shorter block lies on top of an exception that lies on top of a block": """
+        name block tablet ads.example - -; name allow tablet ads.example 120 -;
+        name block tablet ads.example 10 -; undo 2; wait 10""",
+    "an overridden exception is shown where another one removes the block": """
+        service add tablet video; name allow everybody *.video.example - -;
+        name block kids video.example - -; name allow kids www.video.example - keep-own-rules""",
+    "UNDO follows a renamed device": """
+        name block tablet ads.example - -; remove_name 0 all; rename tablet; undo 2; undo 2""",
+    "UNDO follows renamings in a view's devices and in local names": """
+        local add kids ads.example A=10.0.0.1; remove_local 0; rename kids; undo 2;
+        move phone kids; move phone -; rename phone; undo 2""",
+    "UNDO of a removal brings back a device's rules and its view": """
+        move phone kids; service add phone chat; remove phone; move laptop kids;
+        service add laptop video; undo 3""",
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", RARE_SEQUENCES)
+def test_rules_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
+    lines = [*OPENING, *RARE_SEQUENCES[name].split(";")]
+    assert assert_invariants(lines, BLOCKING).total() == len(lines)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", range(1, 5))
+def test_rules_hold_after_random_steps(seed: int) -> None:
+    assert assert_invariants(draw(seed, 120), BLOCKING).total() > 60
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(100, 140))
+def test_rules_hold_after_many_random_steps(seed: int) -> None:
+    assert assert_invariants(draw(seed, 200), BLOCKING).total() > 100
