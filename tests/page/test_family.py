@@ -230,7 +230,7 @@ def test_a_view_for_one_device_is_edited_on_its_page(parent: Person, api: Ask) -
     }
     api("PUT", "/v1/settings/views", {"value": [view]})
     expect(parent, news=[PHONE, LAPTOP])
-    parent.click("30 more minutes for Tablet")
+    parent.click("30 more minutes before bedtime for Tablet")
     expect(parent, news=CLIENTS)
     open_rules(parent, "Tablet")
     parent.click("End extra time for Tablet")

@@ -313,7 +313,9 @@ def test_allow_and_forget_the_name_of_a_query(person, finish):
     person.click("Remove from the cache")
     person.page.get_by_text("Removed from the caches").wait_for()
     person.open("blocking")
-    assert "Z" not in person.page.locator(".entry-list li", has_text="bad.example until").inner_text()
+    assert (
+        "Z" not in person.page.locator(".entry-list li", has_text="bad.example until").inner_text()
+    )
 
 
 def test_make_a_backup(person, finish):

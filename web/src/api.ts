@@ -77,8 +77,8 @@ function announce<T>(reply: T, path: string, body: unknown): T {
   const isDryRun = new URL(path, location.href).searchParams.get("dry_run") === "true" || (body as { dry_run?: boolean } | undefined)?.dry_run;
   const { messages = [], revision = 0, changed = true } = (reply ?? {}) as Partial<Changed>;
   const warnings = messages.filter(({ severity }) => severity === "warning").map(({ text }) => text);
-  // The Blocking screen shows by itself which entries are gone, without the names of settings.
-  const isRepeated = (code: string) => code === "items_gone" && path.startsWith("/v1/blocking/");
+  // Blocking and Undo show by themselves which entries are gone, without the names of settings.
+  const isRepeated = (code: string) => code === "items_gone" && /^\/v1\/blocking\/|\/undo/.test(path);
   const notes = messages.filter(({ severity, code }) => severity === "note" && !isRepeated(code)).map(({ text }) => text);
   if (messages.length && !isDryRun) warned.value = { warnings, notes, revision, changed };
   return reply;

@@ -120,6 +120,8 @@ def _state_text(rule: EffectiveRule) -> str:
     text = _STATES[rule.state]
     if rule.cause is not None:
         text += f" for {_source_text(rule.cause)}"
+    elif rule.keep_own_rules:
+        text += ", but higher layers keep their rules"
     if rule.exceptions:
         text += f"; allowed: {', '.join(each.name for each in rule.exceptions)}"
     return text

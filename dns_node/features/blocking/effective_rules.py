@@ -1,6 +1,7 @@
 """The API's report of all rules that apply to one device, and where each comes from."""
 
 from collections.abc import Iterator
+from functools import cached_property
 from math import inf
 from typing import Any, Final, Literal
 
@@ -48,7 +49,8 @@ class EffectiveRule(Struct):
     *value* is the name, the id of the service, the list, or the hours of the *period*. For safe
     search it is `on` or `without-youtube`, and for the AAAA filter a domain, or empty for all.
     *cause* is the layer that has paused, switched off or overridden the rule. *exceptions* are the
-    first 20 allowed names that lift a part of a name, a service or a period.
+    first 20 allowed names that lift a part of a name, a service or a period. An allowed name with
+    *keep_own_rules* does not lift the rules of higher layers.
     """
 
     kind: RuleKind
@@ -59,6 +61,7 @@ class EffectiveRule(Struct):
     state: RuleState
     cause: RuleSource | None
     exceptions: list[RuleException]
+    keep_own_rules: bool = False
 
 
 class EffectiveRules(Struct):
@@ -156,11 +159,44 @@ class _Report:
                 below.setdefault(name, []).append(rule)
         for layer in self._decided:
             for rule in (each for each in self._allowed if each.layer is layer):
-                yield self._row("allowed_name", rule.value.label, rule, rule.value.until_s)
+                yield self._exception(rule)
             for rule in (each for each in self._blocked if each.layer is layer):
                 row = self._row("blocked_name", rule.value.label, rule, rule.value.until_s)
                 row.exceptions = self._shown(below.get(rule.value.name, []))
                 yield row
+
+    def _exception(self, rule: Rule[Entry]) -> EffectiveRule:
+        """Return the row of an allowed name, which may lose against the rules of higher layers."""
+        entry = rule.value
+        if rule.is_active and entry.keeps_own_rules:
+            names = covering_names(entry.name)
+            for layer in self._blocking_layers(entry.name):
+                if self._lifted[layer].isdisjoint(names):
+                    rule = Rule(entry, rule.layer, RuleState.OVERRIDDEN, layer)
+        row = self._row("allowed_name", entry.label, rule, entry.until_s)
+        row.keep_own_rules = entry.keeps_own_rules
+        return row
+
+    @cached_property
+    def _lifted(self) -> dict[Layer, set[WireName]]:
+        """The allowed names that lift the schedules and services of each layer."""
+        return {layer: {each.value.name for each in self._reaching(layer)} for layer in Layer}
+
+    def _blocking_layers(self, name: WireName) -> Iterator[Layer]:
+        """Yield the layers of the services and periods in force that cover *name*."""
+        for service in self._layers.services:
+            if service.is_active and self._domains.covers(service.value, name):
+                yield service.layer
+        for rule in filter(lambda each: each.is_active, self._layers.periods):
+            names = {
+                each.name for each in current_entries(rule.value.blocked_names, self._layers.now_s)
+            }
+            if (
+                rule.value.block_all
+                or names.intersection(covering_names(name))
+                or any(self._domains.covers(each, name) for each in rule.value.blocked_services)
+            ):
+                yield rule.layer
 
     def _reaching(self, layer: Layer) -> list[Rule[Entry]]:
         """Return the exceptions in force that can lift the schedules and services of *layer*."""

@@ -45,7 +45,9 @@ def concerns_own_rules(
             return _has_hours(rules, body.old)
         case requests.SafeSearch():
             return rules.safe_search is not None
-    return isinstance(body, requests.AaaaFilter)
+        case requests.AaaaFilter():
+            return rules.filter_aaaa is not None or bool(rules.filter_aaaa_names)
+    return False
 
 
 def _has_name(rules: DeviceRules, texts: list[str], now_s: float) -> bool:

@@ -40,6 +40,10 @@ class ServiceDomains:
         domains = self._domains_of(service_id)
         return not domains or any(overlap(name, each) for each in domains)
 
+    def covers(self, service_id: str, name: WireName) -> bool:
+        """Return whether *name* is in one of the domains of a service."""
+        return not set(covering_names(name)).isdisjoint(self._domains_of(service_id))
+
     def is_covered(self, service_id: str, names: set[WireName]) -> bool:
         """Return whether the entries for *names* cover all domains of a service."""
         domains = self._domains_of(service_id)

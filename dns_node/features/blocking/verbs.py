@@ -6,6 +6,7 @@ from itertools import chain
 from typing import Final, Literal
 
 from dns_node.config.block_lists import KEEP_OWN_RULES
+from dns_node.config.schedules import DAYS
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.catalog import list_label
@@ -284,7 +285,8 @@ def period_text(period: requests.SchedulePeriod) -> str:
     """Return the hours and the days of *period*, and what it blocks."""
     services = (f"service={one}" for one in period.blocked_services)
     lists = " ".join([*map(list_label, period.block_lists), *period.blocked_names, *services])
-    return f"{period.start}-{period.end} {','.join(period.days)} {lists or 'all'}"
+    days = "daily" if len(set(period.days)) == len(DAYS) else ",".join(period.days)
+    return f"{period.start}-{period.end} {days} {lists or 'all'}"
 
 
 def with_reach(text: str, entry: NameEntry) -> str:

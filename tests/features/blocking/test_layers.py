@@ -124,7 +124,7 @@ def test_the_report_shows_which_rules_an_exception_lifts(home):
     home.do("ALLOW b.example keep-own-rules")
     assert report(home, "Tablet") == [
         ("allowed_name", "view", "active"),
-        ("allowed_name", "everybody", "active"),
+        ("allowed_name", "everybody", "overridden"),
         ("blocked_name", "everybody", "overridden"),
         ("schedule", "device", "active"),
     ]

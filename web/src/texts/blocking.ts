@@ -36,7 +36,7 @@ export const texts = {
     title: "Bedtime and rules",
     means: "Give a device a bedtime, or block apps and sites on it.",
     bedtimes: (times: string[]) => `Bedtime ${times.join("; ")}`,
-    moreTime: "30 more minutes",
+    moreTime: "30 more minutes before bedtime",
     moreTimeMeans: "Extra time puts off the bedtime. All other blocking stays on.",
     endMoreTime: "End extra time",
     forWhom: (action: string, clients: string) => `${action} for ${clients}`,
@@ -82,7 +82,7 @@ export const texts = {
     pausedFor: (clients: string, end: string) => `Paused for ${clients} until ${end}.`,
     keepsOwnRules: "The devices’ own rules stay in force.",
     pausedViews: (views: string) => `Paused for ${views}.`,
-    means: "A pause lifts lists, services and sites. Schedules and safe search stay in force.",
+    means: "A pause lifts the common lists, services and sites, but no schedule or safe search.",
     meansInView:
       "A pause lifts lists, services, sites and the schedule. Safe search stays in force.",
     start: "Pause for 5 minutes",
@@ -156,7 +156,7 @@ export const texts = {
   },
   schedule: {
     title: "Bedtime and schedule",
-    means: "At bedtime, only the sites that you allow work.",
+    means: "At bedtime, only the sites that you allow here work.",
     none: "No bedtime yet.",
     days: { mon: "Mon", tue: "Tue", wed: "Wed", thu: "Thu", fri: "Fri", sat: "Sat", sun: "Sun" },
     everyDay: "every day",
