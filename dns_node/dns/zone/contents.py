@@ -13,6 +13,7 @@ from dns_node.dns.zone.comment_lines import Comments
 from dns_node.dns.zone.logical_lines import LineParseError, LogicalLines
 from dns_node.dns.zone.nodes import PlainNodes, ZoneNodes
 from dns_node.dns.zone.reading_limits import ReadBudget
+from dns_node.system.systemd_service import describe_file_error
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import covered_type, type_text
 from dns_node.wire.rrset import RRset, WireName
@@ -94,6 +95,9 @@ def read_text(path: str, allowance: ReadBudget | None = None) -> str:
 
 def read_octets(path: str, allowance: ReadBudget | None = None) -> bytes:
     """Return the contents of the file at *path*; raises InputError like `read_text`."""
+    if allowance is not None and (sent := allowance.sent.find(path)) is not None:
+        allowance.take_file(path, len(sent))
+        return sent
     try:
         # O_NONBLOCK: opening a named pipe must not wait for a writer.
         descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
@@ -106,7 +110,7 @@ def read_octets(path: str, allowance: ReadBudget | None = None) -> bytes:
             # Read no more than the allowance was charged for: the file may be growing.
             return file.read(status.st_size)
     except OSError as error:
-        reason = error.strerror or str(error)
+        reason = describe_file_error(error)
         raise InputError([Problem(path, f"cannot read it: {reason}.")]) from None
 
 

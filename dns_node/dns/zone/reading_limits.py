@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from math import inf
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 
 RECORD_CHARACTERS_MAX = 300_000
 r"""Maximum length of a record's text: enough for 65,535 octets of rdata (RFC 1035 section 3.2.1),
@@ -36,12 +37,13 @@ class ReadBudget:
     """Enforces resource *limits* while one zone file is read; *seconds* returns the time.
 
     *is_postponed* is called from time to time with the seconds and octets used so far.  If it
-    returns true, `PostponedError` ends the reading.
+    returns true, `PostponedError` ends the reading.  The files in *sent* are not read from disk.
     """
 
     limits: FileLimits = FileLimits()
     seconds: Callable[[], float] = lambda: 0.0
     is_postponed: Callable[[float, int], bool] = lambda used_s, octets: False
+    sent: SentFiles = NOT_SENT
     _octets: int = 0
     _records: int = 0
     _unchecked_characters: int = 0

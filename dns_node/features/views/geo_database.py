@@ -15,6 +15,7 @@ from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.store.generation import GEO_COPY
 from dns_node.store.geo_copy import GeoContents, Stamp, stamp_of, take_copy
+from dns_node.system.systemd_service import describe_file_error
 
 GEO_DATABASE: Final = AlarmKind("geo database", place=Place("setting", "geo_database")).about()
 RETRY_POLLS: Final = 60
@@ -72,7 +73,7 @@ class GeoWatch:
         try:
             stamp = stamp_of(path)
         except OSError as error:
-            self._tried, self._failure = None, error.strerror or str(error)
+            self._tried, self._failure = None, describe_file_error(error)
             return
         # A file that has changed since the last poll may still be being written.
         is_settled, self._seen = self._seen in (None, stamp), stamp

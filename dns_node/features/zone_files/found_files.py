@@ -18,6 +18,7 @@ import msgspec
 
 from dns_node.config.nodes import ZoneFile
 from dns_node.diagnostics.errors import Problem
+from dns_node.dns.zone.sent_files import SentFiles
 from dns_node.features.zone_files.listing import Listing, is_copy, is_pattern
 from dns_node.features.zone_files.readings import FileReadings, Stamp
 from dns_node.features.zone_files.report import Findings
@@ -113,6 +114,12 @@ def find_files(
         found.waiting += _in_order(waiting)
     found.waiting = _with_large_last(found.waiting)
     return found
+
+
+def queue_sent(file: ZoneFile, sent: SentFiles) -> deque[WaitingFile]:
+    """Return the files that a client has *sent* for the name or pattern *file*, large ones last."""
+    paths = [path for path in sent.sizes if not (is_pattern(file.file) and is_copy(path))]
+    return _with_large_last([WaitingFile(path, file.origin, sent.sizes[path]) for path in paths])
 
 
 def note_loaded(

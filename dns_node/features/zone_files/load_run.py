@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from dns_node.diagnostics.errors import Problem
 from dns_node.dns.zone.chunks import clear_in_steps
 from dns_node.dns.zone.owner import Owner
+from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 from dns_node.features.zone_files.listing import Listing
 from dns_node.features.zone_files.report import Findings
 from dns_node.service.jobs import ProgressCallback, ignore_progress
@@ -38,6 +39,7 @@ class LoadRun:
     - *note_progress*: receives the names written and the total names of a large zone.
     - *sending*: set if the zone was pushed by a server.
     - *is_forced*: files may replace zones that have other owners.
+    - *sent*: the files that the client has sent.
     - *read*: the paths that were read, with their zones.
     - *unchanged*: the paths that were skipped because they are already loaded, with their warnings.
     """
@@ -51,6 +53,7 @@ class LoadRun:
     note_progress: ProgressCallback = ignore_progress
     sending: ZonePush | None = None
     is_forced: bool = False
+    sent: SentFiles = NOT_SENT
     read: dict[str, tuple[WireName, ...]] = field(default_factory=dict)
     unchanged: dict[str, tuple[Problem, ...] | None] = field(default_factory=dict)
     findings: Findings = field(default_factory=Findings)

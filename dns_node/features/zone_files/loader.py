@@ -27,7 +27,8 @@ from dns_node.diagnostics.errors import NeedsForce, Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.apex import template
-from dns_node.features.zone_files.found_files import WaitingFile, find_files
+from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
+from dns_node.features.zone_files.found_files import WaitingFile, find_files, queue_sent
 from dns_node.features.zone_files.grouping import group_zones
 from dns_node.features.zone_files.import_plan import STAGED_NAMES_MIN
 from dns_node.features.zone_files.listing import Listing
@@ -118,6 +119,7 @@ class Loader:
         note_progress: ProgressCallback = ignore_progress,
         sending: ZonePush | None = None,
         is_forced: bool = False,
+        sent: SentFiles = NOT_SENT,
     ) -> LoadReport:
         """Load *files* (globs are expanded), *propose* the differences, and return a report.
 
@@ -132,11 +134,13 @@ class Loader:
           written.
         - *sending*: set if the zone was pushed by a server.
         - *is_forced*: a file may replace a zone that has another owner.
+        - *sent*: the client's files for the only item of *files*, if the node can't read its own.
         """
         listing, managed = Listing(listed), Listing(files)
         load = LoadRun(
-            zone_dir, mode, may_stage, listing, managed, is_asked, note_progress, sending, is_forced
-        )
+            zone_dir, mode, may_stage, listing, managed, is_asked, note_progress, sending,
+            is_forced, sent,
+        )  # fmt: skip
         waiting = await self._find(files, load)
         if (files_found := len(waiting)) > 1:
             load.note_progress = ignore_progress
@@ -173,6 +177,8 @@ class Loader:
 
     async def _find(self, files: Sequence[ZoneFile], load: LoadRun) -> deque[WaitingFile]:
         """Expand *files*, and return those that need to be read."""
+        if load.sent.sizes:
+            return queue_sent(files[0], load.sent)
         if load.is_asked or load.mode is not None:
             return (await deferToThread(find_files, files, load.findings)).waiting
         found = await self._finding.run(

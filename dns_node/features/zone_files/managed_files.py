@@ -27,6 +27,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Panel, upload_path
 from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.dns.zone.record_template import ZoneTemplate
+from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.features.zone_files.loader import Loader
 from dns_node.features.zone_files.readings import FILE_NAME, FileReadings
@@ -86,15 +87,16 @@ class ManagedFiles:
         options: Options = NO_OPTIONS,
         actor: Actor | None = None,
         note_progress: ProgressCallback = ignore_progress,
+        sent: SentFiles = NOT_SENT,
     ) -> LoadReport:
         """Load one zone file, once, for *actor* (None: the node itself).  *mode* is ``merge``,
-        ``replace`` or None; *note_progress* is as for `Loader.load`.  Raises StoreError while the
-        store is closed."""
+        ``replace`` or None; *note_progress* and *sent* are as for `Loader.load`.  Raises
+        StoreError while the store is closed."""
         file = next((file for file in self.files if file.file == path), ZoneFile(path, None))
         report = await self._load(
-            (file,), mode, options, actor, is_asked=True, note_progress=note_progress
+            (file,), mode, options, actor, is_asked=True, note_progress=note_progress, sent=sent
         )
-        if not options.is_dry_run:
+        if not options.is_dry_run and not sent.sizes:
             known = {path: why for path, why in report.files.items() if path in self._unloaded}
             self._note_unloaded(self._unloaded | known)
         return report
@@ -106,6 +108,7 @@ class ManagedFiles:
         options: Options,
         actor: Actor,
         note_progress: ProgressCallback = ignore_progress,
+        sent: SentFiles = NOT_SENT,
     ) -> LoadReport:
         """Replace the records that the view *view_name* sees in a zone with the zone file at
         *path*. Raises StoreError while the store is closed."""
@@ -113,8 +116,9 @@ class ManagedFiles:
         options = structs.replace(options, reason=options.reason or f"zone file {path}")
         settings = self._settings()
         return await load_view_file(
-            self._store, settings, actor, options, file, settings.zone_dir, view_name, note_progress
-        )
+            self._store, settings, actor, options, file, settings.zone_dir, view_name,
+            note_progress, sent,
+        )  # fmt: skip
 
     async def load_text(
         self,
@@ -182,12 +186,13 @@ class ManagedFiles:
         options: Options = NO_OPTIONS,
         actor: Actor | None = None,
         note_progress: ProgressCallback = ignore_progress,
+        sent: SentFiles = NOT_SENT,
     ) -> LoadReport:
         """Reread the file at *path* and propose its changes. If *path* is None, reread the
         reloadable configuration keys and all *files*. Raises StoreError while the store is
         closed."""
         if path is not None:
-            return await self.load(path, None, options, actor, note_progress)
+            return await self.load(path, None, options, actor, note_progress, sent)
         settings: tuple[str, ...] = ()
         problems: tuple[Problem, ...] = ()
         try:
@@ -245,6 +250,7 @@ class ManagedFiles:
         sending: ZonePush | None = None,
         beside: Edits = _NOTHING,
         submit: Submit | None = None,
+        sent: SentFiles = NOT_SENT,
     ) -> LoadReport:
         # A file that equals the zone leads to no change, so the zone must be current.
         if files and (refusal := await self._store.refuse_if_behind()):
@@ -278,6 +284,7 @@ class ManagedFiles:
             note_progress=note_progress,
             sending=sending,
             is_forced=options.is_forced,
+            sent=sent,
         )
 
     def _open_loader(self, settings: Settings) -> Loader:

@@ -171,7 +171,7 @@ class ZoneFileReader:
                         is_over = len(found) >= BATCH_FILES or time.monotonic() > end_s
                         if found and (self._is_for_slow or is_over):
                             break
-                        if files[0].is_quick:
+                        if files[0].is_quick and not load.sent.sizes:
                             self._read_ahead(files, load)
                     file = files.popleft()
                     try:
@@ -233,7 +233,7 @@ class ZoneFileReader:
             small = self._small.pop(path, None)
             text = ""
             if small is None:
-                allowance = ReadBudget(self.limits, time.thread_time, is_postponed)
+                allowance = ReadBudget(self.limits, time.thread_time, is_postponed, sent=load.sent)
                 text = read_text(path, allowance)
             cause = _input_hash(file, text) if small is None else small.cause
             if before and cause == before.cause and self._is_loaded(path, before, load):

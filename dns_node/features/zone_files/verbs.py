@@ -1,5 +1,6 @@
 """The LOAD and RELOAD commands: read zone files and report the results."""
 
+import glob
 import os
 from collections import deque
 from collections.abc import Sequence
@@ -10,11 +11,13 @@ from typing import Annotated, Final, Literal, get_args
 
 import msgspec
 from msgspec import structs
+from twisted.internet.threads import deferToThread
 
 from dns_node.config.reload import reread
 from dns_node.diagnostics.errors import InputError, NeedsForce, NeedsReplace, StoreError
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 from dns_node.features.delegations.state import offer_delegation
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
@@ -76,6 +79,11 @@ class LoadResult(Result):
     """The result of LOAD or RELOAD."""
 
     report: LoadReport
+    sent: SentFiles = NOT_SENT
+
+    def has_found(self, path: str) -> bool:
+        """Return whether the node or the client has the file at *path*."""
+        return any(self.sent.sizes.values()) or os.path.exists(path)
 
     def document(self) -> Loaded:
         """Return the API result. Raises ActionError if the configuration is invalid, or if there
@@ -107,7 +115,7 @@ async def _render_load(subject: str, result: LoadResult, call: Call[object, Load
     """Return the reply to LOAD. For a single zone that lacks a delegation, it offers one."""
     reply, answers = await _render(subject, result, call), result.report.answers
     path = call.body.path
-    if result.report.problems and " " in path and not os.path.exists(_resolve(call, path)):
+    if result.report.problems and " " in path and not result.has_found(_resolve(call, path)):
         hint = f'"{path}" was read as one file name. Write LOAD FILE [merge|replace] [view=NAME].'
         return structs.replace(reply, lines=(*reply.lines[:-1], hint, reply.lines[-1]))
     done = answers[0] if len(answers) == 1 and not options_of(call).is_dry_run else None
@@ -121,7 +129,7 @@ async def _render_load(subject: str, result: LoadResult, call: Call[object, Load
 
 async def _render_reload(result: LoadResult, call: Call[object, str | None]) -> VerbReply:
     reply = await _render("RELOAD", result, call)
-    if not (call.body and result.report.problems) or os.path.exists(_resolve(call, call.body)):
+    if not (call.body and result.report.problems) or result.has_found(_resolve(call, call.body)):
         return reply
     hint = "RELOAD takes the name of a file. ZONE show ZONE names the file of a zone."
     return structs.replace(reply, lines=(*reply.lines[:-1], hint, reply.lines[-1]))
@@ -138,22 +146,39 @@ class FileVerbs:
         """Load one zone file."""
         wanted = call.body
         path, options = _resolve(call, wanted.path), _measuring(call)
+        sent = await _fetch_unreadable(call, wanted.path)
         if wanted.view_name:
             report = await self._files.load_view(
-                path, wanted.view_name, options, call.actor, call.progress
+                path, wanted.view_name, options, call.actor, call.progress, sent
             )
         else:
-            report = await self._files.load(path, wanted.mode, options, call.actor, call.progress)
-        return LoadResult(report)
+            report = await self._files.load(
+                path, wanted.mode, options, call.actor, call.progress, sent
+            )
+        return LoadResult(report, sent)
 
     @action(right=Need("all"))
     async def reload(self, call: Call[object, str | None]) -> LoadResult:
         """Read one of the managed zone files again, or all of them."""
         path = None if call.body is None else _resolve(call, call.body)
-        report = await self._files.reload(path, _measuring(call), call.actor, call.progress)
+        sent = NOT_SENT if call.body is None else await _fetch_unreadable(call, call.body)
+        report = await self._files.reload(path, _measuring(call), call.actor, call.progress, sent)
         if path is None and options_of(call).is_dry_run:
             report = _with_preview(report, call)
-        return LoadResult(report)
+        return LoadResult(report, sent)
+
+
+async def _fetch_unreadable(call: Call, name: str) -> SentFiles:
+    """Return the client's files for the file name or pattern *name*, unless the node can read its
+    own."""
+    if call.fetch_files is None or await deferToThread(_is_readable, _resolve(call, name)):
+        return NOT_SENT
+    return await call.fetch_files(name, call.api.settings.limits.zone_file_mib << 20)
+
+
+def _is_readable(path: str) -> bool:
+    matches = glob.iglob(path, recursive=True)
+    return os.access(path, os.R_OK) or any(os.access(each, os.R_OK) for each in matches)
 
 
 def _with_preview(report: LoadReport, call: Call) -> LoadReport:

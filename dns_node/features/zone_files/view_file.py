@@ -10,6 +10,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.dns.zone.file_formats import read_zone_file
 from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget
+from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 from dns_node.features.views.changes import load_view
 from dns_node.features.zone_files.report import Findings, LoadReport
 from dns_node.native_module import find_module
@@ -23,13 +24,13 @@ from dns_node.wire.names import parse_name
 async def load_view_file(
     store: ReplicatedStore, settings: Settings, actor: Actor, options: Options,
     file: ZoneFile, zone_dir: str | None, view_name: str,
-    note_progress: ProgressCallback = ignore_progress,
+    note_progress: ProgressCallback = ignore_progress, sent: SentFiles = NOT_SENT,
 ) -> LoadReport:  # fmt: skip
     """Replace the records that the view *view_name* sees in a zone with those in *file*, whose
     includes are in *zone_dir*. The file is not tracked for reloading. Raises StoreError while the
     store is closed."""
     try:
-        zone = await store.plan(actor.name, partial(_read, settings, file, zone_dir))
+        zone = await store.plan(actor.name, partial(_read, settings, file, zone_dir, sent))
     except InputError as error:
         return LoadReport(problems=tuple(error.problems))
     findings = Findings(list(zone.warnings), warned=zone.warned)
@@ -41,7 +42,7 @@ async def load_view_file(
 
 
 def _read(
-    settings: Settings, file: ZoneFile, zone_dir: str | None, snapshot: LmdbReader
+    settings: Settings, file: ZoneFile, zone_dir: str | None, sent: SentFiles, snapshot: LmdbReader
 ) -> ZoneContents:
     limits, native = settings.limits, find_module()
     allowed = FileLimits(limits.zone_file_records, limits.zone_file_mib << 20, limits.zone_file_s)
@@ -50,7 +51,7 @@ def _read(
         parse_name(file.origin) if file.origin else None,
         zone_dir,
         limits=zone_limits(snapshot),
-        allowance=ReadBudget(allowed, time.thread_time),
+        allowance=ReadBudget(allowed, time.thread_time, sent=sent),
         may_be_legacy=False,
         records=None if native is None else native.ZoneRecords(),
     )

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 
+from dns_node.dns.zone.sent_files import FetchFiles
 from dns_node.interfaces.console.undo_stack import UndoStack
 from dns_node.service.actions.progress import Progress
 from dns_node.service.actions.results import Change
@@ -61,6 +62,8 @@ class Conversation:
     reading: str = ""
     """The most recent line in regular words, if it was written with synonyms."""
     undo_stack: UndoStack = field(default_factory=UndoStack)
+    fetch_files: FetchFiles | None = None
+    """Set if the client can send files that the node can't open."""
 
     @property
     def has_failed_transaction(self) -> bool:

@@ -5,7 +5,8 @@ The protocol is one JSON object per line. Requests:
 - ``{"line": …, "cwd": …, "output": "text"|"json"}`` runs a line. ``"progress": true`` asks for
   progress reports, and ``"typed": true`` means that the user typed the line after seeing all
   earlier replies. ``"arguments": […]`` are shell arguments that follow the line, and
-  ``"terminal": {"columns": …, "has_colour": …}`` asks for a reply that fits a terminal.
+  ``"terminal": {"columns": …, "has_colour": …}`` asks for a reply that fits a terminal. With
+  ``"sends_files": true``, the node may ask for the files that the line names (`file_transfer`).
 - ``{"protocol": …}`` does nothing. Its reply shows whether the node is of release 1.0.0, which
   ignores ``arguments`` and takes options with dashes for data.
 - ``{"complete": …}`` completes an unfinished line.
@@ -26,6 +27,7 @@ import json
 import os
 import re
 import socket
+import struct
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple, TextIO
@@ -157,7 +159,8 @@ class _Client:
         return {"line": join_words([line, *arguments])}
 
     def _run(self, request: dict[str, Any]) -> int:
-        return self.ask({**request, "cwd": os.getcwd(), "progress": True, **self._output.format()})
+        session = {"cwd": os.getcwd(), "progress": True, "sends_files": True}
+        return self.ask({**request, **session, **self._output.format()})
 
     def ask(self, request: dict[str, Any]) -> int:
         """Send *request*, print the reply, and return its exit status."""
@@ -238,6 +241,11 @@ def ask_node(data_dir: str, request: dict[str, Any], out: TextIO) -> int:
 def _describe_connect_error(data_dir: str, error: OSError) -> str:
     """Return the error message for a connection to the node on *data_dir* that failed with
     *error*."""
+    from dns_node.system.systemd_service import STATE_DIRECTORY, why_unreachable
+
+    is_unused_default = data_dir.endswith("/data/alone") and not os.path.isdir(data_dir)
+    if (is_unused_default or data_dir.startswith(STATE_DIRECTORY)) and (why := why_unreachable()):
+        return why
     if isinstance(error, PermissionError):
         return (
             f"cannot ask the node on data directory {data_dir}: permission denied. Only root and "
@@ -288,6 +296,16 @@ class _NoOutcomeError(Exception):
     """The request was sent, but the node did not report its outcome."""
 
 
+def _send_files(link: socket.socket, request: dict[str, Any], wanted: dict[str, Any]) -> None:
+    from dns_node.interfaces.console.file_transfer import file_messages
+
+    peer = link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, struct.calcsize("3I"))
+    _, node_uid, _ = struct.unpack("3I", peer)
+    line = " ".join([request.get("line", ""), *request.get("arguments", ())])
+    for message in file_messages(line, wanted["send"], wanted["octets_max"], node_uid):
+        link.sendall(f"{json.dumps(message)}\n".encode())
+
+
 def _replies(
     link: socket.socket, replies: Any, request: dict[str, Any]
 ) -> Iterator[dict[str, Any]]:
@@ -296,7 +314,11 @@ def _replies(
         # A node that has closed the connection may have said why.
         with contextlib.suppress(BrokenPipeError):
             link.sendall(octets + b"\n")
-        yield from map(json.loads, replies)
+        for reply in map(json.loads, replies):
+            if "send" in reply:
+                _send_files(link, request, reply)
+            else:
+                yield reply
     except TimeoutError:
         why = f"the node has not responded for {REPLY_TIMEOUT_S:.0f} s, and may still be working"
         raise _NoOutcomeError(f"{why}; HISTORY shows whether the change was made") from None

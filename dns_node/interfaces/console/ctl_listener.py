@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import msgspec
-from twisted.internet.defer import Deferred, ensureDeferred
+from twisted.internet.defer import Deferred, DeferredQueue, ensureDeferred
 from twisted.internet.protocol import Factory, connectionDone
 from twisted.internet.task import LoopingCall
 from twisted.protocols.basic import LineOnlyReceiver
@@ -18,6 +18,7 @@ from twisted.python.failure import Failure
 from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import user_name
 from dns_node.dns.zone.contents import DisabledRRset
+from dns_node.dns.zone.sent_files import NOT_SENT, FetchFiles, SentFiles
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.verbs import import_account
 from dns_node.features.records.disabled_records import add_disabled
@@ -49,6 +50,15 @@ REQUEST_OCTETS_MAX = 8 << 20
 ProgressReporter = Callable[[Session], contextlib.AbstractContextManager[None]]
 
 
+class _FileMessage(msgspec.Struct):
+    """A message of `file_transfer`."""
+
+    data: bytes = b""
+    file: str = ""
+    is_named: bool = False
+    error: str = ""
+
+
 class ControlProtocol(LineOnlyReceiver):
     """One connection of ``dns-node ctl``: reads JSON requests and answers them in order."""
 
@@ -61,6 +71,7 @@ class ControlProtocol(LineOnlyReceiver):
         self._session: Session | None = None
         self._waiting: list[bytes] = []
         self._is_busy = False
+        self._file_lines: DeferredQueue[bytes] | None = None
 
     def connectionMade(self) -> None:  # noqa: N802
         """Start a session, or reject the connection if there are too many."""
@@ -73,10 +84,15 @@ class ControlProtocol(LineOnlyReceiver):
     def connectionLost(self, reason: Failure = connectionDone) -> None:  # noqa: N802
         """Discard the session, including any uncommitted transaction."""
         self._waiting.clear()
+        if self._file_lines is not None:
+            self._file_lines.put(b"")
         self._interface.end(self)
 
     def lineReceived(self, line: bytes) -> None:  # noqa: N802
         """Queue a request; requests run one at a time, in order."""
+        if self._file_lines is not None:
+            self._file_lines.put(line)
+            return
         self._waiting.append(line)
         if len(self._waiting) >= QUEUE_MAX:
             self.transport.pauseProducing()
@@ -95,13 +111,25 @@ class ControlProtocol(LineOnlyReceiver):
                 line = self._waiting.pop(0)
                 if len(self._waiting) == QUEUE_MAX // 2:
                     self.transport.resumeProducing()
-                reply = await _reply(session, line, self._reporting_progress)
+                reply = await _reply(session, line, self._reporting_progress, self._fetch_files)
                 if session.talk.reading and session.talk.terminal is None:
                     self._send_notice(f"# {session.talk.reading}")
                 session.talk.reading = ""
                 await self._send_in_chunks(reply)
         finally:
             self._is_busy = False
+
+    async def _fetch_files(self, name: str, octets_max: int) -> SentFiles:
+        """Ask the client for the files *name*. A transfer that breaks off yields no files."""
+        self._file_lines = DeferredQueue()
+        self.transport.write(f"{json.dumps({'send': name, 'octets_max': octets_max})}\n".encode())
+        try:
+            return await _receive_files(self._file_lines)
+        except (ValueError, msgspec.ValidationError):
+            self.transport.loseConnection()
+            return NOT_SENT
+        finally:
+            self._file_lines = None
 
     @contextlib.contextmanager
     def _reporting_progress(self, session: Session) -> Iterator[None]:
@@ -142,12 +170,29 @@ class ControlProtocol(LineOnlyReceiver):
         self.transport.write(_compose_lines(reply.lines) + f"{json.dumps(end)}\n".encode())
 
 
+async def _receive_files(lines: DeferredQueue[bytes]) -> SentFiles:
+    sizes: dict[str, int] = {}
+    contents: dict[str, bytes | str] = {}
+    chunks: list[bytes] = []
+    while fields := json.loads(await lines.get()):
+        message = msgspec.convert(fields, _FileMessage)
+        chunks.append(message.data)
+        if message.is_named:
+            sizes[message.file] = sum(map(len, chunks))
+        if message.file:
+            contents[os.path.realpath(message.file)] = message.error or b"".join(chunks)
+            chunks.clear()
+    return SentFiles(sizes, contents)
+
+
 def _compose_lines(lines: Iterable[str]) -> bytes:
     # Calling json.dumps on the whole object would take three times as long.
     return "".join([f'{{"text": {json.dumps(line)}}}\n' for line in lines]).encode()
 
 
-async def _reply(session: Session, raw: bytes, reporting_progress: ProgressReporter) -> VerbReply:
+async def _reply(
+    session: Session, raw: bytes, reporting_progress: ProgressReporter, fetch_files: FetchFiles
+) -> VerbReply:
     try:
         request = json.loads(raw.decode("utf-8", "surrogatepass"))
         if "protocol" in request:
@@ -175,6 +220,7 @@ async def _reply(session: Session, raw: bytes, reporting_progress: ProgressRepor
         if session.talk.transaction is not None:
             session.talk.transaction.problems.append("a request could not be read")
         return VerbReply(('a request is one line: {"line": "…", "cwd": "…"}',), REFUSED)
+    session.talk.fetch_files = fetch_files if request.get("sends_files") else None
     if request.get("output") == "json":
         session = JsonSession(session.talk)
     if request.get("end"):

@@ -160,6 +160,7 @@ class Session:
             progress=talk.progress.note,
             options=request.options,
             working_dir=talk.working_dir,
+            fetch_files=talk.fetch_files,
         )
 
     async def invoke(self, invocation: Invocation, call: Call) -> Any:

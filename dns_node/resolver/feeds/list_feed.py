@@ -24,6 +24,7 @@ from dns_node.resolver.feeds.list_sources import (
 from dns_node.resolver.feeds.policy_tables import check_path, table_path
 from dns_node.resolver.policy.rpz_rules import SkippedRules
 from dns_node.resolver.policy.rpz_table import EDITION
+from dns_node.system.systemd_service import describe_file_error
 
 LIST_RETRY_S: Final = 300.0
 
@@ -88,7 +89,7 @@ class ListFeed(Feed):
         try:
             (self._check_file if self._is_local else self._check_server)(self._last_check())
         except (OSError, ValueError) as error:
-            self._report_problem(getattr(error, "strerror", "") or error, self.url)
+            self._report_problem(describe_file_error(error), self.url)
             return FILE_CHECK_S if self._is_local else min(self.refresh_s, LIST_RETRY_S)
         return FILE_CHECK_S if self._is_local else self.refresh_s
 

@@ -30,6 +30,7 @@ from dns_node.resolver.validator.whole_zone import verify_zone
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
 from dns_node.system import gc_pauses
+from dns_node.system.systemd_service import describe_file_error
 from dns_node.transfers.client import Primary, TransferError, fetch_soa, transfer
 from dns_node.transfers.parts import BadTransfer
 from dns_node.transfers.tsig_key import BadKey, read_key
@@ -90,7 +91,7 @@ class FileFeed(Feed):
             self._clear_problem()
         except OSError as error:
             self._seen = None
-            self._report_problem(f"{self.path}: {error.strerror}")
+            self._report_problem(f"{self.path}: {describe_file_error(error)}")
         except DnsNodeError as error:
             self._report_problem(str(error).partition("\n")[0])
         except ValueError as error:

@@ -10,6 +10,7 @@ from typing_extensions import TypeVar
 
 from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.sent_files import FetchFiles
 from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.refusals import explain_expiry
@@ -92,6 +93,8 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
     """The change options typed on the console; None over HTTP, where they are in the request."""
     working_dir: str = ""
     """The directory against which file names are resolved; '' is the node's own."""
+    fetch_files: FetchFiles | None = None
+    """Set if the client can send files that the node can't open."""
 
     @property
     def is_new_only(self) -> bool:
