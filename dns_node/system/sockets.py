@@ -193,8 +193,14 @@ def bind_worker(
 
 
 def listen(host: str, port: int) -> socket.socket:
-    """Return a non-blocking TCP socket that listens at *host* and *port*; raises OSError."""
-    made = _new(host, socket.SOCK_STREAM)
+    """Return a non-blocking TCP socket that listens at *host* and *port*; raises OSError.
+
+    A privileged port is bound even if the machine does not have the address yet, because the right
+    to bind it is soon given up. Other ports are left to the node process, which reports a missing
+    address and retries.
+    """
+    new = _new_with_free_bind if 0 < port < socket.IPPORT_RESERVED else _new
+    made = new(host, socket.SOCK_STREAM)
     try:
         made.setblocking(False)
         made.bind(socket_address(host, port))
@@ -219,7 +225,7 @@ def _new(host: str, kind: socket.SocketKind) -> socket.socket:
     return made
 
 
-def _new_for_dns(host: str, kind: socket.SocketKind) -> socket.socket:
+def _new_with_free_bind(host: str, kind: socket.SocketKind) -> socket.socket:
     """Return a socket that can be bound to an address that this machine gets only later."""
     made = _new(host, kind)
     with contextlib.suppress(OSError):  # The option is the same for IPv6. Some sandboxes lack it.
@@ -229,18 +235,18 @@ def _new_for_dns(host: str, kind: socket.SocketKind) -> socket.socket:
 
 def _probe(host: str, port: int, key: str) -> int:
     if any(each.is_quic and each.port_key == key for each in ENCRYPTED):
-        with _new_for_dns(host, socket.SOCK_DGRAM) as udp:
+        with _new_with_free_bind(host, socket.SOCK_DGRAM) as udp:
             _bind(udp, (host, port))
             return int(udp.getsockname()[1])
     if key != "query_loc":
-        with _new_for_dns(host, socket.SOCK_STREAM) as tcp:
+        with _new_with_free_bind(host, socket.SOCK_STREAM) as tcp:
             tcp.bind(socket_address(host, port))
             tcp.listen(1)
             return int(tcp.getsockname()[1])
     for _ in range(20):
         with (
-            _new_for_dns(host, socket.SOCK_DGRAM) as udp,
-            _new_for_dns(host, socket.SOCK_STREAM) as tcp,
+            _new_with_free_bind(host, socket.SOCK_DGRAM) as udp,
+            _new_with_free_bind(host, socket.SOCK_STREAM) as tcp,
         ):
             _bind(udp, (host, port))
             free = int(udp.getsockname()[1])
@@ -256,7 +262,7 @@ def _probe(host: str, port: int, key: str) -> int:
 
 
 def _bound(host: str, port: int, kind: socket.SocketKind) -> socket.socket:
-    made = _new_for_dns(host, kind)
+    made = _new_with_free_bind(host, kind)
     try:
         made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
         made.setblocking(False)
@@ -348,7 +354,8 @@ def _problem(host: str, port: int, error: OSError, key: str = "query_loc") -> Pr
     reason = (error.strerror or str(error)).lower()
     if error.errno == errno.EADDRINUSE:
         hint = (f"Another program holds the port: `ss -lunp 'sport = :{port}'` (UDP) and "
-                f"`ss -ltnp 'sport = :{port}'` (TCP) show which.")  # fmt: skip
+                f"`ss -ltnp 'sport = :{port}'` (TCP) show which. Stop that program, or "
+                f"choose another address or port in {key}.")  # fmt: skip
     elif error.errno in (errno.EACCES, errno.EPERM):
         hint = (f"Ports below 1024 need root or CAP_NET_BIND_SERVICE; or set {key} to a port "
                 "above 1023.")  # fmt: skip
