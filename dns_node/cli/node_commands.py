@@ -22,13 +22,29 @@ from dns_node.config.launch import (
 )
 from dns_node.config.node_options import node_arguments
 from dns_node.config.option_parser import SUBCOMMANDS, add_node_options, new_parser
-from dns_node.diagnostics.errors import InputError
-from dns_node.diagnostics.printable import counted, say
+from dns_node.config.schema import Settings
+from dns_node.diagnostics.errors import DnsNodeError, InputError
+from dns_node.diagnostics.printable import counted, printable, say
+from dns_node.diagnostics.sd_notify import notify
+from dns_node.system.systemd_service import START_FAILED
 from dns_node.version import describe_version
 
 
 def run_command(words: list[str]) -> int:
     """Run a node until it stops; return the exit status."""
+    environment = dict(os.environ)
+    if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
+        # The previous release accepted these variables; don't stop a serving node over them.
+        say(f"{unknown}\nThis is ignored now, but the next start will fail.", sys.stderr)
+    try:
+        return _supervise(read_launch(words), words, environment)
+    except DnsNodeError as error:
+        notify(f"STATUS={START_FAILED}{printable(str(error).splitlines()[0])}")
+        raise
+
+
+def read_launch(words: list[str]) -> Launch:
+    """Return the startup configuration for the command line *words*. Raises InputError."""
     parser = new_parser(
         "dns-node",
         "Run one node of the nameserver cluster. Without -c and --join: a cluster of one on\n"
@@ -74,10 +90,6 @@ def run_command(words: list[str]) -> int:
     parser.add_argument(
         "--version", action="version", version=version, help="print the version and exit"
     )
-    environment = dict(os.environ)
-    if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
-        # The previous release accepted these variables; don't stop a serving node over them.
-        say(f"{unknown}\nThis is ignored now, but the next start will fail.", sys.stderr)
     given = find_join()
     parser.set_defaults(join=given and given.member)
     options = parser.parse_args(words)
@@ -96,11 +108,10 @@ def run_command(words: list[str]) -> int:
         )
     )
     token = given.token if given is not None and given.member == options.join else ""
-    launch = with_token(check_alone(prepare(arguments)), options.token_file, token)
-    return _supervise(launch, environment)
+    return with_token(check_alone(prepare(arguments)), options.token_file, token)
 
 
-def _supervise(launch: Launch, environment: dict[str, str]) -> int:
+def _supervise(launch: Launch, words: list[str], environment: dict[str, str]) -> int:
     from dns_node.config.address import places
     from dns_node.config.child_arguments import node_arguments, worker_settings
     from dns_node.processes.supervisor import supervisor
@@ -129,6 +140,7 @@ def _supervise(launch: Launch, environment: dict[str, str]) -> int:
             advice=tuple(
                 f"{settings.source}: {advice}".removeprefix(": ") for advice in settings.advice
             ),
+            words=tuple(words),
             environment=environment,
         )
     )
@@ -138,7 +150,8 @@ def check_command(words: list[str]) -> int:
     """Check a configuration file; return the exit status."""
     parser = new_parser(
         "dns-node check",
-        "Check a configuration and list all mistakes, without starting anything.\n"
+        "Check a configuration and list all mistakes, without starting anything. For a node with\n"
+        "data on this machine, also list the upgrade steps that apply to it.\n"
         "Exit status: 0 no mistakes, 78 mistakes.",
     )
     add_node_options(parser)
@@ -160,17 +173,33 @@ def check_command(words: list[str]) -> int:
         if (problems := find_unusable_settings(settings)) and has_records_or_rules:
             raise InputError(problems)
         ineffective += [*problems, *find_ineffective_rules(settings)]
-    if options.node is not None:
-        prepare(node_arguments(options))
+    if options.node is None:
+        data_dirs = [settings.node(name).data_dir for name in settings.nodes]
+    else:
+        data_dirs = [prepare(node_arguments(options)).node.data_dir]
     warnings = [*settings.advice, *map(str, ineffective)]
     from dns_node.transports.certificate import certificate_warnings
 
     # Only advice: the check may run on another machine, or as another user.
     warnings += certificate_warnings(settings)
+    warnings += dict.fromkeys(step for each in data_dirs for step in _steps_for(settings, each))
     verdict = f"no mistakes, {counted(len(warnings), 'warning')}" if warnings else "good"
     for line in (*warnings, f"{verdict}, {counted(len(settings.nodes), 'node')}."):
         say(f"{options.config}: {line}")
     return 0
+
+
+def _steps_for(settings: Settings, data_dir: str) -> list[str]:
+    try:
+        os.stat(os.path.join(data_dir, "store", "CURRENT"))
+    except PermissionError:
+        say(f"To see the upgrade steps for {data_dir}, run this command with sudo.", sys.stderr)
+        return []
+    except OSError:
+        return []
+    from dns_node.cli.upgrade_steps import upgrade_steps
+
+    return upgrade_steps(settings, data_dir)
 
 
 def resolver_command(words: list[str]) -> int:

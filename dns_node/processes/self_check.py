@@ -1,11 +1,14 @@
-"""Checks that this release can be imported, before a running node switches to it.
+"""Checks that this release works, before a running node switches to it.
 
 Supervisors of other releases call `check`, so the names of the module and the function must stay.
 """
 
+import os
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Final
+
+from dns_node.system.launch import START_VARIABLE, read_start
 
 LIBRARIES: Final = (
     "acme", "aioquic", "cryptography", "dns", "h11", "h2", "hpack", "josepy", "joserfc", "lmdb",
@@ -26,8 +29,12 @@ _PROGRAMS: Final = (
 
 
 def check() -> None:
-    """Raise an exception if a library is missing, or a process's code can't be imported."""
+    """Raise an exception if a library is missing, or a process's code can't be imported. As the
+    child of a supervisor, also exit with the reason if this release can't run that node."""
     if missing := [name for name in LIBRARIES if find_spec(name) is None]:
         raise ModuleNotFoundError(f"not installed: {', '.join(missing)}")
     for name in _PROGRAMS:
         import_module(name)
+    if START_VARIABLE in os.environ:
+        start = read_start(os.environ)  # type: ignore[arg-type]
+        import_module("dns_node.cli.upgrade_trial").run_trial(start)

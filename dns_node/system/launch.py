@@ -44,7 +44,7 @@ import dns_node.__main__
 if importlib.util.find_spec("dns_node.processes.self_check"):
     importlib.import_module("dns_node.processes.self_check").check()
 """
-"""Fails if the installed release can't be imported. Releases before 1.1.0 have no `self_check`."""
+"""Fails if the installed release can't take over. Releases before 1.1.0 have no `self_check`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,8 @@ class SupervisedNode:
     *arguments*. *user* is the user to switch to when started as root; *advice* is logged at
     startup. The node process starts when a worker is ready, or after *first_worker_s* at the
     latest. *environment* is the original environment, including secrets that were later removed
-    from it, for executing the next release. Only tests replace the commands.
+    from it, for executing the next release, which is first tried with the command line *words*.
+    Only tests replace the commands.
     """
 
     node: str
@@ -78,6 +79,7 @@ class SupervisedNode:
     log_level: str = "info"
     log_time_zone: str = "UTC"
     advice: tuple[str, ...] = ()
+    words: tuple[str, ...] | None = None
     environment: dict[str, str] = field(default_factory=os.environ.copy)
     node_command: tuple[str, ...] = module_command("dns_node.processes.node")
     worker_command: tuple[str, ...] = WORKER_COMMAND

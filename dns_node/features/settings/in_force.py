@@ -13,7 +13,7 @@ from dns_node.config.shared_settings import (
 )
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import DnsNodeError, Problem
+from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem
 from dns_node.diagnostics.messages import Hint, warning_line
 from dns_node.diagnostics.printable import printable
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
@@ -29,6 +29,9 @@ UNREADABLE: Final = AlarmKind("setting", place=Place("setting"))
 UNUSABLE: Final = AlarmKind("settings", place=Place("setting")).about()
 INEFFECTIVE: Final = AlarmKind(
     "ineffective settings", place=Place("setting"), urgency=Urgency.MINOR
+).about()
+RELOAD_REFUSED: Final = AlarmKind(
+    "configuration", ended="the configuration file is valid again"
 ).about()
 
 _LOGGED_CHARACTERS_MAX = 100
@@ -70,7 +73,18 @@ class SettingsManager:
     def reload(self) -> Sequence[str]:
         """Reread the configuration file, and return messages for the user.  Raises InputError
         for an invalid file, which changes nothing."""
-        new, changes = reread(self._api.launch)
+        try:
+            new, changes = reread(self._api.launch)
+        except InputError as error:
+            text = AlarmText.of(
+                "the configuration file is refused: ",
+                _printable(error.problems[0]),
+                " The previous settings stay in force, but a restart may fail. Correct the file, "
+                "and reload the node.",
+            )
+            self._api.alarms.note(RELOAD_REFUSED, text)
+            raise
+        self._api.alarms.note(RELOAD_REFUSED, "")
         left = self._apply(with_shared(new, self._shared))
         self._note_unreadable(self._shared)
         lines = [f"changed: {change}" for change in changes.live]

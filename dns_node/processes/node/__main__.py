@@ -38,7 +38,7 @@ from dns_node.config.child_arguments import launch_from
 from dns_node.config.launch import Launch
 from dns_node.diagnostics import logs, sd_notify
 from dns_node.diagnostics.errors import DnsNodeError
-from dns_node.diagnostics.printable import counted, fit_to_terminal, say
+from dns_node.diagnostics.printable import counted, fit_to_terminal, printable, say
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
@@ -62,6 +62,7 @@ from dns_node.processes.node.startup import (
     waiting_text,
 )
 from dns_node.service.actions.replies import OkLine
+from dns_node.service.alarms import AlarmKind
 from dns_node.service.changes.answer import Refused, Unknown
 from dns_node.service.changes.host import read_host
 from dns_node.service.changes.request import Actor
@@ -88,6 +89,8 @@ LOAD_AGAIN_S: Final = 10.0
 DISK_WAIT_S: Final = 1.0
 LOADED_SHOWN_MAX: Final = 20
 """If more zones than this are loaded at once, only their number is printed."""
+
+UPGRADE_REFUSED: Final = AlarmKind("upgrade").about()
 
 _log = logging.getLogger("dns_node")
 
@@ -345,6 +348,8 @@ class NodeProcess:
         match message:
             case {"event": "stop"}:
                 self.stop()
+            case {"event": "upgrade", "refusal": str() as text}:
+                self._api.alarms.note(UPGRADE_REFUSED, printable(text))
             case {"event": "worker", "state": "ended", "worker": int() as number}:
                 self._workers.ended(number)
                 self._hooks.run(NodeEvent.WORKER_ENDED)

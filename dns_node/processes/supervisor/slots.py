@@ -74,6 +74,19 @@ class WorkerSlot:
         """The name shown to users."""
         return f"worker {self.number}"
 
+    def description(self) -> dict[str, object]:
+        """Return this slot's part of the worker's start description."""
+        return {
+            "worker": self.number,
+            **self.sockets.descriptions(),
+            "control": self.pair.near.fileno(),
+            "counters": self.counters,
+        }
+
+    def descriptors(self) -> list[int]:
+        """Return the descriptors that the worker inherits from this slot."""
+        return [*self.sockets.descriptors(), self.pair.near.fileno(), self.counters]
+
     def close(self) -> None:
         """Close the worker's sockets, control channel and counters."""
         self.sockets.close()

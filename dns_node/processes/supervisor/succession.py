@@ -83,6 +83,7 @@ class Holdings:
     sockets: tuple[WorkerSockets, ...]
     listeners: Sequence[dict[str, Any]] = ()
     workers: Predecessors = field(default_factory=Predecessors)
+    is_inherited: bool = False
 
 
 def begin(launch: SupervisedNode, notes: SupervisorLog) -> Holdings:
@@ -125,7 +126,9 @@ def take_over(
                 notes.say("warning", f"{problem.where}: {problem.what}")
             notes.say("warning", "keeping the previous DNS addresses until a restart")
         addresses = tuple((bound.host, bound.port) for bound in sockets[0].udp)
-    return Holdings(left["lock"], addresses, sockets, left["doors"], Predecessors(channels))
+    return Holdings(
+        left["lock"], addresses, sockets, left["doors"], Predecessors(channels), is_inherited=True
+    )
 
 
 def hand_over(

@@ -80,6 +80,8 @@ class Supervisor:
         self._arguments = launch.arguments
         self._is_serving = data_directory.has_store(launch.data_dir)
         self._upgrade_check: UpgradeCheck | None = None
+        self._upgrade_refusal = ""
+        self._is_successor = held.is_inherited
         self._has_successor = False
         self._stop_stage = ""
         self._stop_deadline_s = 0.0
@@ -226,6 +228,7 @@ class Supervisor:
             self._notes.say("error", f"the node process can't be started: {error}")
             return
         node.starts += 1
+        self._report_refusal()
         for worker in self._workers:
             pipe.send(worker.pair.far, {"event": "node", "state": "started"})
             if worker.child is not None:
@@ -238,20 +241,14 @@ class Supervisor:
             worker.pair.drain(worker.pair.near)
             worker.sockets.listen()
             start = {
-                "worker": worker.number,
-                **worker.sockets.descriptions(),
-                "control": worker.pair.near.fileno(),
-                "counters": worker.counters,
+                **worker.description(),
                 "limits": self._block,
                 "resolver_memory": self._resolver_memory,
                 "store": os.path.join(self._launch.data_dir, "store"),
                 "node": self._launch.node,
                 "settings": self._worker_settings,
             }
-            descriptors = [
-                *worker.sockets.descriptors(), worker.pair.near.fileno(), worker.counters,
-                self._lock, self._block, self._resolver_memory,
-            ]  # fmt: skip
+            descriptors = [*worker.descriptors(), self._lock, self._block, self._resolver_memory]
             worker.child = process.start_child(
                 self._launch.worker_command, start, descriptors, is_foreground=False
             )
@@ -298,7 +295,8 @@ class Supervisor:
         if self._stop_stage:
             return
         # A failure at a later start, for example a port in use, must not stop DNS.
-        if returncode == 0 or (returncode == EXIT_CONFIGURATION and self._node.starts == 1):
+        is_first = self._node.starts == 1 and not self._is_successor
+        if returncode == 0 or (returncode == EXIT_CONFIGURATION and is_first):
             self._exit_status = returncode
             self._begin_stop(now_s)
             return
@@ -394,13 +392,21 @@ class Supervisor:
         self._begin_stop(now_s)
 
     def _refuse_upgrade(self, problem: str) -> None:
+        if not problem.endswith((".", "?")):
+            problem += "."
+        # deploy/debian/postinst looks for the first four words.
         text = (
-            f"the upgrade is refused, because the installed release can't be loaded ({problem}). "
-            "The node keeps running, but could not restart. Install the release with its "
-            "libraries, and send SIGUSR2 again"
+            f"the upgrade is refused, because the new release can't start: {problem} "
+            "The node keeps running. Correct this before any restart, and repeat the upgrade."
         )
         self._notes.say("error", text)
         self._notes.notify(f"READY=1\nSTATUS={text}")
+        self._upgrade_refusal = text
+        self._report_refusal()
+
+    def _report_refusal(self) -> None:
+        if self._upgrade_refusal:
+            pipe.send(self._node.pair.near, {"event": "upgrade", "refusal": self._upgrade_refusal})
 
     def _cancel_upgrade(self) -> None:
         if self._upgrade_check is not None:

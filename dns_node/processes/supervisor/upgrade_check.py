@@ -11,8 +11,10 @@ class UpgradeCheck:
 
     def __init__(self, launch: SupervisedNode, now_s: float):
         self.deadline_s = now_s + launch.upgrade_check_s
+        own = {name: text for name, text in launch.environment.items() if "DNS_NODE_JOIN" in name}
+        start = {"words": launch.words, "environment": own}
         self._child = process.start_child(
-            launch.upgrade_check_command, {}, (), is_foreground=False, stderr=subprocess.PIPE
+            launch.upgrade_check_command, start, (), is_foreground=False, stderr=subprocess.PIPE
         )
 
     def is_over(self, now_s: float) -> bool:
@@ -25,7 +27,7 @@ class UpgradeCheck:
         self._child.kill()
         lines = self._child.communicate()[1].decode(errors="replace").strip().splitlines()
         if returncode is None:
-            return "loading it takes too long"
+            return "trying it takes too long"
         if returncode == 0:
             return ""
         return lines[-1] if lines else process.exit_reason(returncode)

@@ -1,0 +1,79 @@
+"""Tries this release with the command line of the running supervisor, which is the parent process.
+
+Nothing of the running node is changed.
+"""
+
+import os
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from dns_node.cli.node_commands import read_launch
+from dns_node.cluster.members.join_options import JOIN, TOKEN
+from dns_node.config.environment import drop_unknown
+from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.processes.trial_worker import try_worker
+from dns_node.system import data_directory, privileges
+from dns_node.system.running_nodes import LOCK_NAME
+
+_REASON_CHARACTERS_MAX = 800
+
+
+def run_trial(start: dict[str, Any]) -> None:
+    """Exit with the reason, in one line, if this release could not take over. *start* has the
+    supervisor's *words* and the *environment* variables with which it has joined."""
+    try:
+        start = start or _inspect_parent()
+        if start["words"] is not None:
+            _try(start["words"], start["environment"])
+    except (DnsNodeError, OSError) as error:
+        sys.exit(" ".join(str(error).split())[:_REASON_CHARACTERS_MAX])
+
+
+def _try(words: list[str], environment: dict[str, str]) -> None:
+    # The supervisor keeps these secrets from its children, but passes them to its successor.
+    for name in environment.keys() & {JOIN.variable, TOKEN.variable}:
+        os.environ[name] = environment[name]
+    drop_unknown(os.environ)
+    launch = read_launch(words)
+    data_dir = launch.node.data_dir
+    if not _is_locked_by_parent(data_dir):
+        raise DnsNodeError(f"the new data directory {data_dir} takes a restart.")
+    if user := privileges.service_user(data_dir, launch.settings.user):
+        raise DnsNodeError(f"the new user {user.name} takes a restart.")
+    data_directory.check_writable(data_dir)
+    if data_directory.has_store(data_dir) and not launch.node.is_witness:
+        try_worker(launch)
+
+
+def _is_locked_by_parent(data_dir: str) -> bool:
+    try:
+        holder = Path(data_dir, LOCK_NAME).read_text().partition("\n")[0]
+    except FileNotFoundError:
+        return False
+    return holder in ("", str(os.getppid()))  # On a full disk, the file stays empty.
+
+
+def _inspect_parent() -> dict[str, Any]:
+    """Return the start parameters for a supervisor of release 1.1.0, which passes none."""
+    environment = {}
+    with suppress(PermissionError):  # The supervisor has changed its user.
+        environment = dict(each.partition("=")[::2] for each in _read_of_parent("environ"))
+    return {"words": program_arguments(_read_of_parent("cmdline")), "environment": environment}
+
+
+def _read_of_parent(name: str) -> list[str]:
+    return os.fsdecode(Path(f"/proc/{os.getppid()}/{name}").read_bytes()).split("\0")[:-1]
+
+
+def program_arguments(command: Sequence[str]) -> list[str]:
+    """Return the words that follow the script or the module in a *command* that runs Python."""
+    words = iter(command[1:])
+    for word in words:
+        if word in ("-W", "-X"):
+            next(words)
+        elif not word.startswith("-") or (word.startswith("-m") and word != "-m"):
+            break
+    return list(words)

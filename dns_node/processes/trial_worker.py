@@ -1,0 +1,133 @@
+"""Has a worker of this release answer a query, beside the running node.
+
+The worker gets the node's settings and reads its store, but has its own port and data directory.
+"""
+
+import os
+import select
+import shutil
+import socket
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Any, Final
+
+import dns.exception
+import dns.message
+import dns.query
+import dns.rcode
+
+from dns_node.config.child_arguments import worker_settings
+from dns_node.config.launch import Launch
+from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.dns.zone.owner import is_secondary
+from dns_node.processes.supervisor.slots import WorkerSlot, make_block, note_running
+from dns_node.store.reader import LmdbReader
+from dns_node.system import pipe, process
+from dns_node.system.launch import WORKER_COMMAND
+from dns_node.system.sockets import bind_worker, resolve_ports
+from dns_node.transports.native_core import BUILT, CHOICE_VARIABLE, NATIVE, PYTHON
+from dns_node.wire.names import name_text
+
+FOLDER: Final = "upgrade-trial"
+ANSWER_TIMEOUT_S: Final = 15.0
+WATCH_S: Final = 1.2
+"""How long the worker is watched after its answer. It reports a native failure within a second."""
+_POLL_S: Final = 0.1
+
+
+def try_worker(launch: Launch) -> None:
+    """Raise DnsNodeError or OSError unless a worker can answer from the store of *launch*. The
+    caller limits the time that the worker may take to load."""
+    name = _name_to_ask(launch.node.data_dir)
+    sockets = bind_worker(resolve_ports((("127.0.0.1", 0),)))
+    with (
+        _trial_folder(launch.node.data_dir) as folder,
+        closing(WorkerSlot.make(0, sockets)) as slot,
+        _start(launch, slot, folder) as worker,
+    ):
+        try:
+            while not _next_report(worker, slot.pair.far, folder).get("loaded"):
+                pass
+            _ask(name, sockets.udp[0].port)
+            end_s = time.monotonic() + WATCH_S
+            while time.monotonic() < end_s:
+                _next_report(worker, slot.pair.far, folder)
+        finally:
+            worker.kill()
+
+
+def _name_to_ask(data_dir: str) -> str:
+    with closing(LmdbReader(data_dir)) as snapshot:
+        names = (name_text(apex) for apex, zone in snapshot.zones() if not is_secondary(zone))
+        return next(names, "localhost.")
+
+
+@contextmanager
+def _trial_folder(data_dir: str) -> Iterator[Path]:
+    folder = Path(data_dir, FOLDER)
+    shutil.rmtree(folder, ignore_errors=True)  # An earlier trial may have been killed.
+    folder.mkdir()
+    try:
+        (folder / "store").symlink_to("../store")
+        yield folder
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+def _start(launch: Launch, slot: WorkerSlot, folder: Path) -> "subprocess.Popen[bytes]":
+    settings = worker_settings(launch)
+    settings["access"] |= {"query": ["any"], "proxy": [], "recursion": []}
+    settings["logging"] |= {"query_log": None, "dnstap": None, "format": "text"}
+    block = make_block(1)
+    note_running(block, 1)
+    slot.sockets.listen()
+    start = {
+        **slot.description(),
+        "limits": block,
+        "store": str(folder / "store"),
+        "node": launch.node.id,
+        "settings": settings,
+    }
+    with open(block, "rb"), open(folder / "log", "wb") as log:
+        descriptors = [*slot.descriptors(), block]
+        return process.start_child(
+            WORKER_COMMAND, start, descriptors, is_foreground=False, stderr=log.fileno()
+        )
+
+
+def _next_report(
+    worker: "subprocess.Popen[bytes]", control: socket.socket, folder: Path
+) -> dict[str, Any]:
+    """Return the worker's next message, or {} after a short wait. Raises DnsNodeError if the worker
+    has ended or reports a failure."""
+    select.select([control], [], [], _POLL_S)
+    if worker.poll() is not None:
+        reason = process.exit_reason(worker.returncode)
+        raise DnsNodeError(f"its worker ended by {reason}. {_last_logged(folder)}")
+    report = pipe.receive(control) or {}
+    if "recursion" in report.get("unapplied", ()):
+        raise DnsNodeError(f"its resolver does not start. {_last_logged(folder)}")
+    data_path = report.get("data_path", NATIVE)
+    is_python_chosen = os.environ.get(CHOICE_VARIABLE, "").lower() == PYTHON.lower()
+    if data_path != NATIVE and BUILT.exists() and not is_python_chosen:
+        raise DnsNodeError(
+            f"its worker can't use {BUILT}, and falls back to {data_path}. {_last_logged(folder)}"
+        )
+    return report
+
+
+def _last_logged(folder: Path) -> str:
+    return (folder / "log").read_text(errors="replace").strip().rpartition("\n")[2]
+
+
+def _ask(name: str, port: int) -> None:
+    query = dns.message.make_query(name, "SOA", flags=0)
+    try:
+        reply = dns.query.udp(query, "127.0.0.1", ANSWER_TIMEOUT_S, port)
+    except dns.exception.DNSException as error:
+        raise DnsNodeError(f"its worker does not answer a query for {name}: {error}") from None
+    if reply.rcode() == dns.rcode.SERVFAIL:
+        raise DnsNodeError(f"its worker answers a query for {name} with SERVFAIL.")

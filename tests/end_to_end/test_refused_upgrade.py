@@ -1,0 +1,94 @@
+"""A node keeps working if the installed release or the configuration file could not run it."""
+
+import signal
+
+import pytest
+
+from dns_node.__main__ import main
+from tests.end_to_end.cluster import READY, ROOT, Cluster
+from tests.end_to_end.waiting import eventually
+
+DEADLINE_S = 90
+IN_WORKERS = "import sys, os\nif 'worker_start' in sys.orig_argv[-1]:\n    "
+
+
+@pytest.fixture(scope="module")
+def one(tmp_path_factory):
+    """A node whose new processes run the file sitecustomize.py in its folder."""
+    cluster = Cluster(tmp_path_factory.mktemp("one"), nodes=1)
+    cluster.variables[0] = {"PYTHONPATH": f"{ROOT}:{cluster.folder}"}
+    try:
+        yield cluster.start_all(DEADLINE_S)
+    finally:
+        cluster.stop()
+
+
+def signal_and_expect(one, number, cause):
+    one.processes[0].signal(number)
+    eventually(lambda: cause in one.say(0, "STATUS", "full").out, DEADLINE_S, cause, 0.3)
+    assert one.values(0, "example.com", "SOA", timeout_s=10)
+
+
+def test_a_refused_reload_is_an_alarm_until_the_file_is_corrected(one):
+    one.config_file.write_text('{"wokers": 1}')
+    signal_and_expect(one, signal.SIGHUP, "wokers")
+    one.write_config()
+    one.done(0, "RELOAD")
+    assert "wokers" not in one.say(0, "STATUS", "full").out
+
+
+@pytest.mark.parametrize(("key", "cause"), [("acess", "acess"), ("data_dir", "elsewhere")])
+def test_an_upgrade_is_refused_for_a_configuration_that_it_could_not_use(one, key, cause):
+    one.config[key] = "elsewhere"
+    one.write_config()
+    del one.config[key]
+    signal_and_expect(one, signal.SIGUSR2, cause)
+    one.write_config()
+
+
+@pytest.mark.parametrize(
+    ("fault", "cause"),
+    [
+        ("os._exit(47)", "status 47"),
+        pytest.param(
+            "sys.modules['dns_node._native'] = None", "_native", marks=pytest.mark.needs("native")
+        ),
+    ],
+)
+def test_an_upgrade_is_refused_if_its_worker_fails(one, fault, cause):
+    (one.folder / "sitecustomize.py").write_text(IN_WORKERS + fault)
+    signal_and_expect(one, signal.SIGUSR2, cause)
+    (one.folder / "sitecustomize.py").unlink()
+
+
+def test_the_alarm_outlasts_the_node_process_and_ends_with_an_upgrade(one):
+    process = one.processes[0]
+    one.config_file.write_text('{"loging": 1}')
+    signal_and_expect(one, signal.SIGUSR2, "loging")
+    one.write_config()
+    said = process.out.position()
+    one.kill(0, which="node")
+    process.out.wait_for(READY, said, DEADLINE_S)
+    assert "loging" in one.say(0, "STATUS", "full").out
+    said = process.out.position()
+    process.signal(signal.SIGUSR2)
+    process.out.wait_for(READY, said, DEADLINE_S)
+    assert "loging" not in one.say(0, "STATUS", "full").out
+
+
+def test_check_names_the_upgrade_steps_that_apply(one, capsys):
+    def check():
+        assert main(["check", "-n", "0", "-c", str(one.config_file)]) == 0
+        return capsys.readouterr().out
+
+    one.done(0, "ADD: laptop.example.com A 10.0.0.1 force")
+    one.done(0, "ZONE add office.internal force")
+    one.done(0, "ADD: shop.example.com ALIAS www.office.internal. force")
+    assert "example.com" not in check()
+    one.done_with_keys(0, "ACCOUNT add dhcp tsig allow update on example.com")
+    one.config["views"] = [
+        {"name": "lan", "networks": ["10.0.0.0/8"], "zones": ["office.internal"]}
+    ]
+    one.write_config()
+    steps = check()
+    assert "laptop.example.com" in steps and "shop.example.com" in steps
