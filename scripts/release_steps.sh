@@ -78,7 +78,7 @@ build_debian_package() (
     cp -r deploy/failover "$root/usr/share/dns-node/"
     chmod -R u=rwX,go=rX "$root/usr/share/dns-node"
     install -m644 LICENSE "$root/usr/share/doc/dns-node/copyright"
-    install -m755 deploy/debian/postinst deploy/debian/prerm deploy/debian/postrm "$root/DEBIAN/"
+    install -m755 deploy/debian/pre* deploy/debian/post* "$root/DEBIAN/"
     install -m644 deploy/debian/conffiles "$root/DEBIAN/"
     sed "s/@VERSION@/$version/; s/@ARCHITECTURE@/$architecture/
         s/@SIZE@/$(du -sk "$root" | cut -f 1)/" deploy/debian/control >"$root/DEBIAN/control"

@@ -224,6 +224,10 @@ CONDITIONS = {
         ("ip", "nsenter", "unshare"),
     ),
     "npm": _program("npm", "install Node.js with npm"),
+    "nspawn": Condition(
+        "install debootstrap and systemd-container",
+        lambda: all(map(shutil.which, ("debootstrap", "systemd-nspawn"))),
+    ),
     "pythons": Condition(
         "set TEST_PYTHONS to conda-forge's Python 3.11 and 3.14, separated by a colon",
         lambda: len(PYTHONS) == 2 and all(map(os.path.isfile, PYTHONS)),

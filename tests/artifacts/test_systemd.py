@@ -1,0 +1,85 @@
+"""The life of the Debian package under systemd.  Each test continues from the previous one."""
+
+import json
+import shutil
+
+import pytest
+
+from tests.artifacts.booted import boot, make_tree
+from tests.artifacts.installations import build_release
+
+pytestmark = [
+    pytest.mark.soak,
+    pytest.mark.needs("root", "mounts", "netns", "native", "dpkg", "git", "nspawn"),
+]
+
+CONFIG = "etc/dns-node/dns-config.json"
+INSTALL = "apt-get install -y --reinstall -o Dpkg::Options::=--force-unsafe-io ./new.deb"
+VERSION_FILE = "/opt/dns-node/lib/python3.11/site-packages/dns_node/version.py"
+ANSWERS = "getent hosts www.example.test | grep 192.0.2.7"
+
+
+@pytest.fixture(scope="module")
+def system(tmp_path_factory):
+    """A running Debian system with the package in /root."""
+    folder = tmp_path_factory.mktemp("systemd")
+    root = folder / "root"
+    make_tree(root)
+    build_release(folder).debian_package.rename(root / "root/new.deb")
+    (root / "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
+    with boot(root) as booted:
+        yield booted
+        print(booted.run("journalctl -u dns-node"))
+    shutil.rmtree(folder)
+
+
+def test_apt_ctl_and_import_name_a_taken_port_and_the_node_starts_once_it_is_free(system):
+    system.run("systemd-run --unit=other dnsmasq --keep-in-foreground --no-resolv")
+    assert "127.0.0.1:53" in system.run(INSTALL)
+    system.wait_for("dns-node ctl SETUP 2>&1 | grep 127.0.0.1:53")
+    system.run("echo address=/nas.lan/192.0.2.9 >dnsmasq.conf")
+    system.wait_for("dns-node import dnsmasq.conf 2>&1 | grep 127.0.0.1:53")
+    system.run("systemctl stop other")
+    system.wait_for("dns-node ctl STATUS")
+    assert int(system.run("systemctl show --value -p NRestarts dns-node")) < 6
+
+
+def test_a_user_is_told_to_use_sudo(system):
+    assert "sudo" in system.run("cd /; ! runuser -u nobody dns-node ctl STATUS")
+
+
+def test_root_loads_a_file_from_outside_the_sandbox(system):
+    zone = "$TTL 60\n@ SOA ns.test. admin 1 3600 600 86400 60\n@ NS ns.test.\n$INCLUDE hosts\n"
+    (system.root / "root/example.test.zone").write_text(zone)
+    system.run("echo www A 192.0.2.7 >hosts; dns-node ctl LOAD example.test.zone")
+    system.run(ANSWERS)
+
+
+def test_port_443_opens_on_a_late_address_and_a_hidden_list_is_explained(system):
+    config = json.loads((system.root / CONFIG).read_text())
+    config["nodes"]["0"]["http_loc"] = "192.0.2.1:443"
+    config["recursion"] = {"policy": {"block_lists": ["/home/ads.txt"]}}
+    (system.root / CONFIG).write_text(json.dumps(config))
+    system.run("echo ads.example >/home/ads.txt; systemctl restart dns-node")
+    system.run("ip address add 192.0.2.1/32 dev lo")
+    system.wait_for("""python3 -c 'import ssl; ssl.get_server_certificate(("192.0.2.1", 443))'""")
+    system.wait_for("dns-node ctl STATUS full | grep 'ads.txt.*systemd'")
+
+
+def test_a_refused_upgrade_keeps_the_old_release_until_the_cause_is_corrected(system):
+    pid = system.run("systemctl show -p MainPID dns-node")
+    system.run(f"echo '# previous' >>{VERSION_FILE}; sed -i s/data_dir/data_dri/ /{CONFIG}")
+    assert "data_dri" in system.run(f"! {INSTALL}")
+    system.run(f"dns-node ctl STATUS full | grep data_dri; grep '# previous' {VERSION_FILE}")
+    system.run(ANSWERS)
+
+    system.run(f"sed -i s/data_dri/data_dir/ /{CONFIG}; dpkg --configure dns-node")
+    assert "/opt" not in system.run("dpkg --verify dns-node")
+    assert "data_dri" not in system.run("dns-node ctl STATUS full || :")
+    assert system.run("systemctl show -p MainPID dns-node") == pid
+    system.run(ANSWERS)
+
+
+def test_purging_leaves_nothing(system):
+    system.run("systemctl enable dns-node@1; apt-get purge -y dns-node")
+    assert system.run("find /etc /opt /var/lib -name 'dns-node*' 2>/dev/null || :") == ""
