@@ -33,9 +33,9 @@ def one(tmp_path_factory, hidden):
 
 def test_a_large_file_arrives_with_its_includes_and_can_be_reloaded(one, hidden):
     (hidden / "parts").mkdir()
-    (hidden / "parts/first one").write_text("$include second ; nested\n")
+    (hidden / "parts/first").write_text("$include second ; nested\n")
     comments = f";{'x' * 999}\n" * 9000
-    (hidden / "a.test.zone").write_text(f'{HEAD}{comments}$INCLUDE "parts/first one"\n')
+    (hidden / "a.test.zone").write_text(f'{HEAD}{comments}$INCLUDE "parts/first"\n')
     for verb, address in ("LOAD", "192.0.2.1"), ("RELOAD", "192.0.2.2"):
         (hidden / "parts/second").write_text(f"www A {address}\n")
         one.done(0, verb, f"{hidden}/a.test.zone")

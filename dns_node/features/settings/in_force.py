@@ -34,6 +34,7 @@ RELOAD_REFUSED: Final = AlarmKind(
     "configuration", ended="the configuration file is valid again"
 ).about()
 
+_PROBLEMS_MAX = 3
 _LOGGED_CHARACTERS_MAX = 100
 """A longer change is logged by its name only; HISTORY has the values."""
 _log = logging.getLogger("dns_node")
@@ -78,7 +79,7 @@ class SettingsManager:
         except InputError as error:
             text = AlarmText.of(
                 "the configuration file is refused: ",
-                _printable(error.problems[0]),
+                AlarmText.of(*map(_printable, error.problems[:_PROBLEMS_MAX]), separator=" "),
                 " The previous settings stay in force, but a restart may fail. Correct the file, "
                 "and reload the node.",
             )
