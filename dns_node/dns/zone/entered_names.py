@@ -43,6 +43,11 @@ _HOST_AND_PATH: Final = re.compile(r"([^/:?#\\]++)(?::\d+|/.*)")
 _NOT_IN_HOST: Final = re.compile(r"[:,@?#=<>'\[\]{}|!%&]")
 _ESCAPE: Final = re.compile(r"\\.")
 
+_SPREADSHEET_NUMBER: Final = re.compile(
+    r"(\d+|[1-9]\d{0,2}(?:[,'\u2019]\d{3}){1,3}|[1-9]\d{0,2}\.(?!000)\d{3})(?:[.,]00?)?"
+)
+"""Matches a whole number as spreadsheets format it, such as 3600.0, 3,600 or 3.600,00. It does not
+match 60.000, which may stand for 60."""
 _AUTOMATIC: Final = ("", "auto", "automatic", "default")
 
 
@@ -240,6 +245,8 @@ def _compact_ttl(text: str) -> str:
     """Return a duration in words, such as ``2 Hours``, as a number of seconds. Other text is
     returned in lower case."""
     words = " ".join(trim(text).lower().split()).replace("1/2 hour", "30m")
+    if number := _SPREADSHEET_NUMBER.fullmatch(words):
+        words = re.sub(r"\D", "", number[1])
     seconds = parse_duration(words)
     return words if seconds is None else str(seconds)
 

@@ -23,6 +23,7 @@ from dns_node.dns.zone.table_rows import (
     Row,
     guess_row,
     guess_spaced_row,
+    join_row,
     read_header,
     read_row,
 )
@@ -130,7 +131,7 @@ class _PasteReader(MasterFileReader):
                 warn("This is taken as a header row; the columns below it are guessed.")
             elif header.unknown:
                 warn(f"These columns are left out: {', '.join(header.unknown)}.")
-        elif row := self._header and read_row(line, self._header, warn):
+        elif row := self._take_row(lines, number):
             self._add(row, number, is_zone_file=False)
         elif is_comment:
             return
@@ -142,6 +143,19 @@ class _PasteReader(MasterFileReader):
             self._add(row, number, is_zone_file=row.name is None or line.startswith(row.name))
         else:
             self.record(line if _has_bare_text(line) else self._take(lines, number), number)
+
+    def _take_row(self, lines: LogicalLines, number: int) -> Row | None:
+        """Return the next row of a table with a header, or None if the next line is not one."""
+        if self._header is None:
+            return None
+        text = join_row(lines.lines, number - 1, self._header)
+        if "\0" in text:
+            raise ParseError(ZERO_OCTET)
+        lines.at = number + text.count("\n")  # A refused row is skipped as a whole.
+        row = read_row(text, self._header, partial(self._warn, number))
+        if row is None:
+            lines.at = number - 1
+        return row
 
     def _take(self, lines: LogicalLines, number: int) -> str:
         """Return the next record or directive of a zone file, without its comments."""

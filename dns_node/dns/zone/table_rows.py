@@ -5,11 +5,13 @@ first or follows the name, and the other cells are recognized by their form.
 """
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from dns_node.dns.zone.entered_names import Warn, is_entered_ttl, trim
 from dns_node.dns.zone.entered_values import FIELDS, TEXT_TYPES, is_quoted_text, split_words
+from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX
 from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrtypes import AAAA, CAA, MX, SOA, SRV, TXT, TYPES, A
@@ -23,6 +25,8 @@ _CELLS: Final = {
     each: re.compile(rf'\s*+"(?:[^"]|"")*+"\s*+(?=[{each}]|$)|(?:"(?:[^"\\]|\\.)*+"?|[^{each}])*+')
     for each in ",;|"
 }
+_INSIDE_QUOTES: Final = re.compile(r'(?:[^"]|"")*+')
+_ROW_LINES_MAX: Final = 50
 _OPEN_STRINGS: Final = re.compile(r'\(\s*+(?:[";]|$)')
 _TAG: Final = re.compile(r"\s*(?:[\w-]+=|mailto:)")
 """Matches the continuation of a DMARC or DKIM text after a semicolon or comma."""
@@ -136,6 +140,37 @@ def read_header(line: str) -> Header | None:
             unknown = [_unquote(cell) for cell, key in zip(cells, columns, strict=False) if not key]
             return Header(delimiter, tuple(columns), tuple(filter(None, unknown)))
     return None
+
+
+def join_row(lines: Sequence[str], at: int, header: Header) -> str:
+    """Return the row that begins in line *at*, with the further lines of quoted cells that have
+    line breaks (RFC 4180 section 2). Only comments and unknown columns can have those. Raises
+    ParseError if such a cell does not end."""
+    row = lines[at]
+    if header.delimiter not in "\t,;" or not _ends_in_open_cell(row, header):
+        return row
+    for line in lines[at + 1 : at + _ROW_LINES_MAX]:
+        row += f"\n{line}"
+        if len(row) > RECORD_CHARACTERS_MAX:
+            break
+        inside = _INSIDE_QUOTES.match(line)
+        assert inside is not None
+        if inside.end() == len(line):
+            continue
+        rest = line[inside.end() + 1 :].lstrip(" ")
+        if rest and not rest.startswith(header.delimiter):
+            break
+        if not _ends_in_open_cell(row, header):
+            return row
+    raise ParseError("a cell begins with a quotation mark, but does not end with one")
+
+
+def _ends_in_open_cell(row: str, header: Header) -> bool:
+    *others, last = _split(row, header.delimiter)
+    if header.columns[len(others) : len(others) + 1] not in (("comment",), ("",)):
+        return False
+    last = last.lstrip()
+    return last.startswith('"') and _INSIDE_QUOTES.fullmatch(last, 1) is not None
 
 
 def read_row(line: str, header: Header, warn: Warn) -> Row | None:

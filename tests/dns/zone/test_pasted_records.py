@@ -199,3 +199,37 @@ def test_what_a_spreadsheet_saves_is_read_back(name, record, delimiter, columns)
 def test_no_line_is_dropped_without_a_word(parts):
     pasted = paste("x" + "".join(parts))
     assert pasted.rrsets or pasted.problems
+
+
+@pytest.mark.parametrize("ttl", ["3600.0", "3,600", "3,600.00", "3.600", "3600,00", "3'600"])
+@pytest.mark.parametrize(
+    "table", ["www\tA\t192.0.2.1\t{}", 'name,ttl,type,value\nwww,"{}",A,192.0.2.1']
+)
+def test_a_ttl_may_have_the_number_format_of_a_spreadsheet(table, ttl):
+    assert lines_of(paste(table.format(ttl))) == ["www 3600 A 192.0.2.1"]
+
+
+@pytest.mark.parametrize("ttl", ["3600.5", "3,60", "60.000"])
+def test_a_fractional_or_ambiguous_ttl_is_refused(ttl):
+    assert paste(f"name\tttl\ttype\tvalue\nwww\t{ttl}\tA\t192.0.2.1").problems
+
+
+@pytest.mark.parametrize("delimiter", ",;\t")
+@pytest.mark.parametrize("at", [0, 2, 4])
+def test_a_quoted_comment_may_have_line_breaks(delimiter, at):
+    comment = 'the "shop", once; was:\n\nold A 192.0.2.9'
+    rows = [["name", "ttl", "type", "value"], WWW.split(), ["bad", "300", "A", "x"]]
+    for row, cell in zip(rows, ("comment", comment, comment), strict=True):
+        row.insert(at, cell)
+    text = io.StringIO()
+    csv.writer(text, delimiter=delimiter).writerows(rows)
+    pasted = paste(text.getvalue())
+    assert lines_of(pasted) == [WWW]
+    assert [each.comment for each in pasted.rrsets.values()] == [comment]
+    assert [line for line, _ in pasted.problems] == [5]
+
+
+def test_a_comment_without_its_closing_quote_does_not_swallow_rows():
+    pasted = paste('name,ttl,type,value,note\na,1h,A,192.0.2.2,"x\nwww,300,A,192.0.2.1,"y"')
+    assert lines_of(pasted) == [WWW]
+    assert [line for line, _ in pasted.problems] == [2]
