@@ -19,6 +19,7 @@ from dns_node.cluster.operations.zone_files import COPYING, Import
 from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.stored_views import listed_zones
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.answer.visibility import effective_visibility
 from dns_node.dns.zone.owner import is_secondary
@@ -141,7 +142,9 @@ class _AddressPlan:
         else:
             kept, source = addresses_in(after), target_of(after)
         is_edited = _rdatas(after) != _rdatas(before) and name in self._entered
-        if is_edited if ALIAS in before else addresses_in(before):
+        if ALIAS in before and is_edited:
+            self._remarks.append(warning_line(Note.ALIAS_DECIDES.line(name_text(name.owner))))
+        elif ALIAS not in before and addresses_in(before):
             self._remark(name)
         return {rrtype: each.with_ttl(after[ALIAS].ttl_s) for rrtype, each in kept.items()}, source
 

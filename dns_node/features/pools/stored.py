@@ -73,7 +73,7 @@ def read_view_nodes(snapshot: ZoneSnapshot, header: ZoneHeader, owner: WireName)
     return {name: dict(node) for name, node in nodes if node}
 
 
-def _find_hiding_zone(snapshot: StoreSnapshot, apex: WireName, owner: WireName) -> WireName | None:
+def find_hiding_zone(snapshot: StoreSnapshot, apex: WireName, owner: WireName) -> WireName | None:
     """Return the apex of a child zone that answers for *owner* instead of the zone at *apex*, for
     every client that can see *apex*.  None if there is no such zone."""
     closest = snapshot.enclosing_zone(owner)
@@ -99,7 +99,7 @@ def find_obstacle(
         return f"{name} has a CNAME record, which must stand alone (RFC 1034 section 3.6.2)."
     if ALIAS in node:
         return f"{name} has an ALIAS record, which determines its addresses."
-    if (closest := _find_hiding_zone(snapshot, apex, owner)) is not None:
+    if (closest := find_hiding_zone(snapshot, apex, owner)) is not None:
         return f"{name} belongs to the zone {name_text(closest)}, not to {name_text(apex)}"
     above = owner
     while header.cuts or header.dnames:

@@ -8,6 +8,7 @@ from dns_node.features.records import (
     entry_search,
     record_verbs,
     search_verb,
+    served_addresses,
     zone_text,
     zones,
 )
@@ -21,6 +22,7 @@ FEATURE = Feature(
         change_verbs,
         record_verbs,
         search_verb,
+        served_addresses,
         actions,
         changes,
         entries,

@@ -3,6 +3,8 @@
 from dataclasses import replace
 
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.overlay import OverlayReader
+from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.consequences import NewMistake, RecordsUnanswered, WildcardHidden
@@ -10,10 +12,12 @@ from dns_node.service.changes.hiding_warnings import describe_hiding
 from dns_node.service.changes.operation_ids import UPDATE_PERIOD_MS, compose_update_id
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import Actor, Options, Update
-from dns_node.wire.codes import NOERROR, REFUSED, SERVFAIL
+from dns_node.wire.codes import IN, NOERROR, REFUSED, SERVFAIL
 from dns_node.wire.edns_codes import OTHER_ERROR, PROHIBITED
 from dns_node.wire.messages import Message
-from dns_node.wire.names import ROOT
+from dns_node.wire.names import ROOT, name_text
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import AAAA, CNAME, A
 
 _RCODES = {Code.UNAVAILABLE: (SERVFAIL, OTHER_ERROR), Code.FORBIDDEN: (REFUSED, PROHIBITED)}
 """The response code and Extended DNS Error of each code that is not simply REFUSED."""
@@ -37,7 +41,22 @@ async def update(
     apex = ROOT if message.question is None else message.question.qname
     options = Options(wait=wait, operation=compose_update_id(actor, octets, period))
     answer = await store.change(actor, Update(apex, octets, view_name, period), options)
+    if isinstance(answer, Done):
+        seen = OverlayReader(store.shared_snapshot(), view_name)
+        if ignored := _describe_ignored_address(seen, apex, message):
+            return ExchangeOutcome(NOERROR, ignored)
     return _outcome_of(answer, view_name)
+
+
+def _describe_ignored_address(snapshot: ZoneSnapshot, apex: WireName, message: Message) -> str:
+    """Return a warning if *message* adds an address beside a CNAME record, or else ''. RFC 2136
+    section 3.4.2.2 requires that such an update succeeds without the address."""
+    added = (each for each in message.authority if each.rrclass == IN and each.rrtype in (A, AAAA))
+    if header := snapshot.zone(apex):
+        for each in added:
+            if CNAME in (snapshot.node(header.zone_id, each.owner) or ()):
+                return f"the address is ignored, because {name_text(each.owner)} has a CNAME record"
+    return ""
 
 
 def _outcome_of(answer: Answer, view_name: str) -> ExchangeOutcome:

@@ -224,6 +224,7 @@ class Options(msgspec.Struct, frozen=True):
     - *operation*: the operation id when retrying a change whose outcome was unknown; the change is
       applied at most once.
     - *is_measured*: include the change's `Extent` in the answer, as for a dry run.
+    - *must_be_served*: refuse addresses that no client would get, instead of warning of them.
     """
 
     wait: str = "node"
@@ -234,6 +235,7 @@ class Options(msgspec.Struct, frozen=True):
     reason: str = ""
     operation: bytes | None = None
     is_measured: bool = False
+    must_be_served: bool = False
 
 
 NO_OPTIONS = Options()
