@@ -7,6 +7,7 @@ from typing import Any
 from dns_node.config.typed_values import (
     ParseContext,
     Shape,
+    boolean,
     client_network,
     file_path,
     list_of,
@@ -61,6 +62,13 @@ class Http:
         "Proxies that may use plain HTTP, and name the client in `X-Forwarded-For` "
         "or `Forwarded`; also for DNS over HTTPS.",
         [],
+        is_live=True,
+    )
+    dyndns_error_status: bool = setting(
+        boolean(),
+        "Whether a failed dyndns2 update gets an HTTP error status instead of 200, for clients "
+        "that ignore the text of the reply.",
+        False,
         is_live=True,
     )
 

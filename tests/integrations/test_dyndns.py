@@ -26,7 +26,11 @@ class HomeRouter(Program):
     def shown(self, host="home"):
         """Return {address: TTL}."""
         lines = ask(session_at(self.node), f"SHOW {host}.example.com").lines
-        return {line.split()[-1]: int(line.split()[1]) for line in lines}
+        return {line.split()[-1]: int(line.split()[1]) for line in lines if " IN " in line}
+
+    def prepare(self, *lines):
+        for line in lines:
+            assert ask(session_at(self.node), line).exit_status == 0, line
 
     def revision(self):
         with self.node.store.snapshot() as snapshot:
@@ -34,8 +38,8 @@ class HomeRouter(Program):
 
 
 @pytest.fixture
-def router(tmp_path):
-    node = FakeNode(tmp_path, data_dir=str(tmp_path))
+def router(tmp_path, request):
+    node = FakeNode(tmp_path, data_dir=str(tmp_path), **getattr(request, "param", {}))
     for line in (f"ADD: home.example.com 300 A {OLD}", "ADD: alias.example.com CNAME a.example"):
         assert ask(session_at(node), line).exit_status == 0
     yield HomeRouter(node, "deny update names www.example.com", "allow update, create, apex")
@@ -47,6 +51,10 @@ def router(tmp_path):
     [
         ("", {CLIENT: 300}),
         ("system=dyndns&myip=&wildcard=NOCHG&mx=&backmx=NO&offline=NO", {CLIENT: 300}),
+        ("wildcard=0&backmx=False&dualstack=1&ipv6=2001:db8::2", {CLIENT: 300}),
+        ("myip=192.0.2.2&ip=192.0.2.3&ip6lanprefix=<ip6lanprefix>", {"192.0.2.2": 300}),
+        ("myip=192.0.2.2,2001:db8::/64", {"192.0.2.2": 300}),
+        ("ip6lanprefix=::/0", {CLIENT: 300}),
         ("myip=192.0.2.2,2001:DB8::2", {"192.0.2.2": 300, "2001:db8::2": 60}),
         ("myip=192.0.2.2,::ffff:192.0.2.3,", {"192.0.2.2": 300, "192.0.2.3": 300}),
         ("myip=0.0.0.0&myipv6=2001:db8::2", {OLD: 300, "2001:db8::2": 60}),
@@ -104,3 +112,58 @@ def test_the_session_of_a_browser_is_not_accepted(router):
     session = {"cookie": browser.cookie, "x-session-key": browser.key}
     assert router.raw("GET", "/v1/zones", **session).status == 200
     assert router.raw("GET", f"/nic/update?{HOME}", **session).octets == b"badauth"
+
+
+@pytest.mark.parametrize(
+    "router", [{"http": {"proxies": [OLD]}}, {"access": {"proxy": [OLD]}}], indirect=True
+)
+def test_a_listed_proxy_that_names_no_client_is_not_the_client(router):
+    assert router.send(HOME, address=OLD, ends=((OLD, 1), (OLD, 2))) == "911"
+    assert router.send(f"{HOME}&myip={CLIENT}", address=OLD) == f"good {CLIENT}"
+
+
+@pytest.mark.parametrize(
+    ("router", "statuses"),
+    [({}, [200, 200, 200]), ({"http": {"dyndns_error_status": True}}, [200, 403, 409])],
+    indirect=["router"],
+)
+def test_failures_get_an_error_status_only_on_request(router, statuses):
+    for host, status in zip(("new", "www", "alias"), statuses, strict=True):
+        target = f"/nic/update?{HOME},{host}.example.com&myip={OLD}"
+        assert router.raw("GET", target, authorization=f"Bearer {router.token}").status == status
+
+
+@pytest.mark.parametrize("key", ["ip6lanprefix", "ipv6prefix", "myipv6"])
+def test_a_prefix_moves_the_hosts_that_the_account_may_change(router, key):
+    router.prepare(
+        'ACCOUNT set program "deny update names fixed.home.example.com" "allow update"',
+        "ADD: nas.home.example.com 90 AAAA 2001:db8:1:3::7",
+        "ADD: nas.home.example.com 90 AAAA fd00::7",
+        "ADD: fixed.home.example.com 90 AAAA 2001:db8:1::8",
+        "ADD: other.example.com 90 AAAA 2001:db8:1::8",
+        "POOL add pool.home.example.com 2001:db8:1::8 ttl=90",
+    )
+    query = f"{HOME}&myip={CLIENT},2001:db8:1::1&{key}=2001:db8:2:100::/56"
+    assert router.send(query) == f"good {CLIENT},2001:db8:1::1"
+    assert router.shown() == {CLIENT: 300, "2001:db8:1::1": 60}
+    assert router.shown("nas.home") == {"2001:db8:2:103::7": 90, "fd00::7": 90}
+    for host in ("fixed.home", "other", "pool.home"):
+        assert router.shown(host) == {"2001:db8:1::8": 90}
+    revision = router.revision()
+    assert router.send(query).startswith("nochg ")
+    assert router.revision() == revision
+
+
+def test_a_prefix_alone_moves_the_name_itself(router):
+    query = f"{HOME}&ip6lanprefix=2001:db8:2::/64"
+    assert router.send(query, address="2001:db8::1") == "nohost"
+    router.prepare("ADD: home.example.com 90 AAAA 2001:db8:1::7")
+    assert router.send(query, address="2001:db8::1") == "good 2001:db8:2::/64"
+    assert router.shown() == {OLD: 300, "2001:db8:2::7": 90}
+
+
+def test_hosts_in_several_networks_stay_but_the_ipv4_address_is_set(router):
+    router.prepare(*(f"ADD: h{n}.home.example.com 90 AAAA 2001:db8:{n}::7" for n in (1, 2)))
+    assert router.send(f"{HOME}&ip6lanprefix=2001:db8:2::/64") == "dnserr"
+    assert router.shown("h1.home") == {"2001:db8:1::7": 90}
+    assert router.shown() == {CLIENT: 300}

@@ -281,3 +281,11 @@ def test_a_refusal_does_not_come_from_a_node_without_a_leader(cluster, kind):
     cluster.settle()
     cluster.leader.replica.access.outage = NotServedError("NO QUORUM.")
     assert cluster.send(*ADDITIONS[kind]).status == 503
+
+
+def test_dyndns_sees_a_new_pool_and_a_new_host(any_cluster):
+    any_cluster.at_leader(f"POOL add {NEW} {OLD_IP}")
+    assert any_cluster.send(*ADDITIONS["dyndns"]).octets == b"dnserr"
+    any_cluster.at_leader(f"ADD: nas.{WWW} AAAA 2001:db8:1::7")
+    target = f"/nic/update?hostname={WWW}&myip=0.0.0.0,2001:db8:2::/64"
+    assert any_cluster.send("GET", target).octets == b"good 2001:db8:2::/64"

@@ -1,15 +1,19 @@
 """The parameters of a dyndns2 request."""
 
-from ipaddress import IPv4Address, IPv6Address, ip_address
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from ipaddress import IPv4Address, IPv6Address, IPv6Network, ip_address
 from typing import Final
-
-from msgspec import Struct
 
 Address = IPv4Address | IPv6Address
 
 HOSTS_MAX: Final = 20
 ADDRESSES_MAX: Final = 20
-_UNUSED: Final = ("", "nochg", "no", "off")
+_ADDRESS_KEYS: Final = ("myip", "myipv4", "myipv6")
+_PREFIX_KEYS: Final = ("ip6lanprefix", "ipv6prefix")
+_PREFIX_LENGTHS: Final = range(32, 65)
+_SCOPES: Final = (IPv6Network("2000::/3"), IPv6Network("fc00::/7"))
+_UNUSED: Final = ("", "nochg", "no", "off", "0", "false")
 """The values that clients send for an option that their user has not turned on."""
 
 
@@ -21,49 +25,94 @@ class DynDnsError(Exception):
         self.code = code
 
 
-class Parameters(Struct, forbid_unknown_fields=True):
-    """The query string. *system* and *url* no longer have a meaning in the protocol."""
+class Parameters:
+    """The *fields* of the query string. Unknown ones are ignored."""
 
-    hostname: str = ""
-    myip: str = ""
-    myipv4: str = ""
-    myipv6: str = ""
-    wildcard: str = ""
-    mx: str = ""
-    backmx: str = ""
-    offline: str = ""
-    system: str = ""
-    url: str = ""
+    def __init__(self, fields: Mapping[str, str]):
+        self._fields = fields
+        listed = self._items(*_ADDRESS_KEYS)
+        self._addresses = [each for each in listed if not _is_prefix(each)]
+        self._prefixes = [*self._items(*_PREFIX_KEYS), *filter(_is_prefix, listed)]
+
+    def _items(self, *keys: str) -> list[str]:
+        return [item for key in keys for item in _split(self._fields.get(key, ""))]
 
     def check_options(self) -> None:
         """Raise DynDnsError if the request asks for more than addresses."""
         for option in ("wildcard", "mx", "backmx", "offline"):
-            if getattr(self, option).lower() not in _UNUSED:
+            if self._fields.get(option, "").lower() not in _UNUSED:
                 raise DynDnsError("!donator", f"The option {option} is not supported; turn it off.")
 
     def hosts(self) -> list[str]:
         """Return the host names. Raises DynDnsError if there are none or too many."""
-        hosts = _split(self.hostname)
+        hosts = self._items("hostname")
         if not hosts:
             raise DynDnsError("notfqdn", "The parameter hostname is missing.")
         if len(hosts) > HOSTS_MAX:
             raise DynDnsError("numhost", f"A request can have at most {HOSTS_MAX} host names.")
         return hosts
 
+    def prefix(self) -> IPv6Network | None:
+        """Return the IPv6 prefix, or None unless the request has exactly one that is usable."""
+        usable = set(filter(None, map(_parse_prefix, self._prefixes)))
+        return usable.pop() if len(usable) == 1 else None
+
     def addresses(self, client: str | None) -> list[Address]:
         """Return the addresses to publish: those in the request, or else that of the *client*,
-        which is None if a proxy hides it. Raises DynDnsError."""
-        texts = _split(f"{self.myip},{self.myipv4},{self.myipv6}")
-        if not texts:
-            if client is None:
-                why = "A proxy hides the client's address. Send myip, or check http.proxies."
-                raise DynDnsError("911", why)
-            texts = [client]
+        which is None if a proxy hides it. With a prefix, there may be none. Raises DynDnsError."""
+        given = list(map(_parse, self._addresses)) or self._default_addresses(client)
         # A router may send 0.0.0.0 or :: for the family in which it has no address.
-        found = [each for each in dict.fromkeys(map(_parse, texts)) if not each.is_unspecified]
-        if not 0 < len(found) <= ADDRESSES_MAX:
+        found = [each for each in dict.fromkeys(given) if not each.is_unspecified]
+        if len(found) > ADDRESSES_MAX or not (found or self.prefix()):
             raise DynDnsError("badagent", f"Expected 1 to {ADDRESSES_MAX} usable addresses.")
         return found
+
+    def describe_ignored(self) -> Iterator[str]:
+        """Yield a sentence for the log about each address or prefix that has no effect."""
+        if self._prefixes and not self.prefix():
+            yield "The prefix is ignored: expected one IPv6 prefix of 32 to 64 bits."
+        for key, _ in self._misplaced():
+            yield f"The parameter {key[:40]} is ignored: use myip or ip6lanprefix."
+
+    def _default_addresses(self, client: str | None) -> list[Address]:
+        if client is None:
+            if self.prefix():
+                return []
+            why = "A proxy hides the client's address. Send myip, or check http.proxies."
+            raise DynDnsError("911", why)
+        address = _parse(client)
+        is_for_hosts = self._prefixes or any(key in self._fields for key in _PREFIX_KEYS)
+        if is_for_hosts and address.version == 6:
+            return []  # The router's address would overwrite the interface identifier of a host.
+        for key, meant in self._misplaced():
+            if meant.version == address.version and meant != address:
+                raise DynDnsError("badagent", f"Send the address as myip, not as {key[:40]}.")
+        return [address]
+
+    def _misplaced(self) -> Iterator[tuple[str, Address]]:
+        """Yield the unknown parameters that hold an address or a prefix."""
+        for key in sorted(self._fields.keys() - {"hostname", *_ADDRESS_KEYS, *_PREFIX_KEYS}):
+            for item in self._items(key)[:ADDRESSES_MAX]:
+                with suppress(DynDnsError):
+                    yield key, _parse(item.partition("/")[0])
+
+
+def scope_of(network: IPv6Network) -> IPv6Network | None:
+    """Return the range of global or of unique local addresses, if *network* is in one of them."""
+    return next(filter(network.subnet_of, _SCOPES), None)
+
+
+def _is_prefix(text: str) -> bool:
+    return ":" in text and "/" in text
+
+
+def _parse_prefix(text: str) -> IPv6Network | None:
+    try:
+        prefix = IPv6Network(text, strict=False)
+    except ValueError:
+        return None
+    is_usable = prefix.prefixlen in _PREFIX_LENGTHS and scope_of(prefix) and "%" not in text
+    return prefix if is_usable else None
 
 
 def _split(text: str) -> list[str]:

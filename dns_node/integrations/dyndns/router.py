@@ -5,26 +5,31 @@ for a failure goes to the log.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
+from ipaddress import IPv6Network
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
+from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.records import Replace
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.accounts.logins import Logins
 from dns_node.integrations.dyndns.parameters import Address, DynDnsError, Parameters
+from dns_node.integrations.dyndns.prefixes import plan_renumbering
 from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.retries import change_with_retries
-from dns_node.service.changes.answer import Refused, Unknown
+from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.request import Edits, Options
 from dns_node.service.node import NodeApi
-from dns_node.transports.clients import FORWARDING_FIELDS, UNKNOWN
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.transports.clients import FORWARDING_FIELDS, UNKNOWN, parse_proxies
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
@@ -33,6 +38,16 @@ INTERFACE: Final = "dyndns2"
 NEW_TTL_S: Final = 60
 TRY_LATER: Final = "911"
 _HOST_NAME: Final = re.compile(r"(\*\.)?([\w-]+\.){2,}")
+_ERROR_STATUSES: Final = {
+    "notfqdn": 400,
+    "numhost": 400,
+    "badagent": 400,
+    "!donator": 400,
+    "nohost": 403,
+    "dnserr": 409,
+    TRY_LATER: 503,
+}
+"""The HTTP status of each failure, if `http.dyndns_error_status` is on."""
 _CHALLENGE: Final = (("WWW-Authenticate", 'Basic realm="dyndns2"'),)
 
 
@@ -40,9 +55,7 @@ class DynDnsRouter:
     """Answers dyndns2 requests on the node of *api*. Only a token authenticates a client."""
 
     def __init__(self, api: NodeApi, logins: Logins):
-        endpoint = Endpoint(
-            "POST", "/nic/update", update_hosts, None, Parameters, is_optimistic=True
-        )
+        endpoint = Endpoint("POST", "/nic/update", update_hosts, None, dict, is_optimistic=True)
         self._api, self._router = api, Router(api, logins, (endpoint,), INTERFACE)
 
     async def answer(self, request: HttpRequest) -> HttpReply:
@@ -54,7 +67,7 @@ class DynDnsRouter:
             return self._refuse(request, 403, "A web page caused this request.")
         reply = await self._router.answer(_as_change(request))
         if reply.status == 200:
-            return reply
+            return _with_status(reply) if self._api.settings.http.dyndns_error_status else reply
         if reply.status == 401:
             return replace(_reply(401, "badauth"), headers=_CHALLENGE)
         assert isinstance(reply.octets, bytes), "an error is a problem document"
@@ -66,6 +79,13 @@ class DynDnsRouter:
         return _reply(status, TRY_LATER if status >= 500 else "badagent")
 
 
+def _with_status(reply: HttpReply) -> HttpReply:
+    """Return *reply* with the HTTP status of its first failure, if it has one."""
+    assert isinstance(reply.octets, bytes)
+    statuses = map(_ERROR_STATUSES.get, reply.octets.decode().splitlines())
+    return replace(reply, status=next(filter(None, statuses), 200))
+
+
 def _as_change(request: HttpRequest) -> HttpRequest:
     """Return *request* as a POST, which is never answered from stale data. The fields of a form
     join the query string, and a browser's session is left out."""
@@ -75,51 +95,128 @@ def _as_change(request: HttpRequest) -> HttpRequest:
     return replace(request, method="POST", target=target, headers=headers, body=b"")
 
 
-async def update_hosts(call: Call[Parameters]) -> HttpReply:
-    """Set the addresses of each host name in a change of its own; reply with a line for each."""
+async def update_hosts(call: Call[dict[str, str]]) -> HttpReply:
+    """Update each host name on its own; reply with a line for each."""
+    parameters = Parameters(call.query)
     lines: list[str] = []
     try:
-        hosts = call.query.hosts()
-        call.query.check_options()
-        addresses = call.query.addresses(_client_address(call))
+        hosts = parameters.hosts()
+        parameters.check_options()
+        addresses = parameters.addresses(_client_address(call))
     except DynDnsError as error:
         return _reply(200, await _log_failure(call, error))
     for host in hosts:
+        if TRY_LATER in lines:  # Without a leader, each name would wait for the same timeout.
+            lines.append(TRY_LATER)
+            continue
         try:
-            # Without a leader, each further name would wait for the same timeout.
-            lines.append(TRY_LATER if TRY_LATER in lines else await _update(call, host, addresses))
+            lines.append(await _update(call, _parse_host(host), addresses, parameters))
         except DynDnsError as error:
             lines.append(await _log_failure(call, error))
+    if ignored := next(parameters.describe_ignored(), ""):
+        _log(call, ignored)
     return _reply(200, *lines)
 
 
 def _client_address(call: Call) -> str | None:
     """Return the address of the client, or None if only that of a proxy is known."""
-    is_forwarded = any(name.decode() in call.headers for name in FORWARDING_FIELDS)
-    is_from_unlisted_proxy = is_forwarded and call.ends is not None
-    return None if is_from_unlisted_proxy or call.actor.address == UNKNOWN else call.actor.address
+    address = call.actor.address
+    is_direct = call.ends is not None
+    if any(name.decode() in call.headers for name in FORWARDING_FIELDS):
+        is_proxy = is_direct
+    else:
+        proxies = parse_proxies(call.api.settings.access.proxy, call.api.settings.http.proxies)
+        is_proxy = proxies.http.lists(address) or (is_direct and proxies.protocol.lists(address))
+    return None if is_proxy or address == UNKNOWN else address
 
 
-async def _update(call: Call, host: str, addresses: Sequence[Address]) -> str:
-    """Give *host* the *addresses*, and return its line of the reply. Raises DynDnsError."""
-    owner, store = _parse_host(host), call.api.store
+async def _update(
+    call: Call, owner: WireName, addresses: Sequence[Address], parameters: Parameters
+) -> str:
+    """Give *owner* the *addresses*, then give its hosts the prefix, and return the line of the
+    reply. These are two changes, so that the prefix can't stop the first. Raises DynDnsError."""
+    published = list(map(str, addresses))
+    has_changed = False
+    if addresses:
+        has_changed = await _set_addresses(call, owner, addresses)
+    if prefix := parameters.prefix():
+        excluded = _valid_hosts(parameters)
+        if all(each.version == 4 for each in addresses):
+            excluded.remove(owner)
+        try:
+            has_changed |= await _set_prefix(call, owner, prefix, excluded)
+            published = published or [str(prefix)]
+        except DynDnsError as error:
+            if error.code != "nohost" or not addresses:
+                raise
+            _log(call, str(error))
+    return f"{'good' if has_changed else 'nochg'} {','.join(published)}"
+
+
+async def _set_addresses(call: Call, owner: WireName, addresses: Sequence[Address]) -> bool:
+    """Give *owner* the *addresses*; return whether it had others. Raises DynDnsError."""
+    store = call.api.store
     with store.snapshot() as snapshot:
-        zone = call.watch(snapshot).enclosing_zone(owner)
-    if zone is None:
-        raise DynDnsError("nohost", f"There is no zone for {host}.")
+        apex, _ = _find_zone(call.watch(snapshot), owner)
     operations = tuple(
-        Replace.of(owner, rrtype, None, rdatas, NEW_TTL_S).in_zone(zone[0])
+        Replace.of(owner, rrtype, None, rdatas, NEW_TTL_S).in_zone(apex)
         for version, rrtype in ((4, A), (6, AAAA))
         if (rdatas := [each.packed for each in addresses if each.version == version])
     )
-    change = partial(store.change, call.actor, Edits(operations))
-    answer = await change_with_retries(change, Options(wait="all", reason=INTERFACE))
+    done = await _carry_out(owner, partial(store.change, call.actor, Edits(operations)))
+    return done.has_changed
+
+
+async def _set_prefix(
+    call: Call, owner: WireName, prefix: IPv6Network, excluded: set[WireName]
+) -> bool:
+    """Move the hosts at and below *owner* into *prefix*, except the *excluded* names; return
+    whether an address has changed. Raises DynDnsError."""
+    store = call.api.store
+
+    def may_move(apex: WireName, name: WireName) -> bool:
+        return name not in excluded and call.may(Need("update", plain(apex), plain(name), AAAA))
+
+    async def plan() -> Edits:
+        with store.snapshot() as snapshot:
+            zone = _find_zone(snapshot, owner)
+            if call.actor.may_somewhere(Need("update", plain(zone[0])), store.now_ms()):
+                edits = plan_renumbering(snapshot, zone, owner, prefix, partial(may_move, zone[0]))
+                if edits.operations:
+                    return edits
+        why = f"{plain(owner)} has no hosts with AAAA records that the account may move to {prefix}"
+        raise DynDnsError("nohost", why)
+
+    await store.verify_reads(call.actor)  # A read set can't record the search for hosts.
+    done = await _carry_out(owner, partial(store.change_as_planned, call.actor, (), plan))
+    return done.has_changed
+
+
+def _find_zone(snapshot: LmdbSnapshot, owner: WireName) -> tuple[WireName, ZoneHeader]:
+    if zone := snapshot.enclosing_zone(owner):
+        return zone
+    raise DynDnsError("nohost", f"There is no zone for {plain(owner)}.")
+
+
+async def _carry_out(owner: WireName, change: Callable[[Options], Awaitable[Answer]]) -> Done:
+    """Make the *change* of *owner*, and return when all nodes serve it. Raises DynDnsError."""
+    host = plain(owner)
+    options = Options(wait="all", reason=INTERFACE, must_be_served=True)
+    answer = await change_with_retries(change, options)
     if isinstance(answer, Unknown):
         raise DynDnsError(TRY_LATER, f"It is not known whether {host} was changed: {answer.why}")
     if isinstance(answer, Refused):
         code = {Code.FORBIDDEN: "nohost", Code.UNAVAILABLE: TRY_LATER}.get(answer.code, "dnserr")
         raise DynDnsError(code, " ".join(answer.reasons))
-    return f"{'good' if answer.has_changed else 'nochg'} {','.join(map(str, addresses))}"
+    return answer
+
+
+def _valid_hosts(parameters: Parameters) -> set[WireName]:
+    names = set()
+    for host in parameters.hosts():
+        with suppress(DynDnsError):
+            names.add(_parse_host(host))
+    return names
 
 
 def _parse_host(host: str) -> WireName:
@@ -135,8 +232,12 @@ async def _log_failure(call: Call, error: DynDnsError) -> str:
     if error.code == TRY_LATER and call.actor.open_reads:
         raise ActionError.of(Code.UNAVAILABLE, str(error))
     await call.api.store.verify_reads(call.actor)
-    call.api.refusals.note(INTERFACE, call.actor.name, call.actor.address, str(error))
+    _log(call, str(error))
     return error.code
+
+
+def _log(call: Call, why: str) -> None:
+    call.api.refusals.note(INTERFACE, call.actor.name, call.actor.address, why)
 
 
 def _reply(status: int, *lines: str) -> HttpReply:

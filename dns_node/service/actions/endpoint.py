@@ -180,7 +180,7 @@ class Endpoint:
     path: str
     run: Callable[[Call[Any, Any]], Awaitable[Any]]
     reply: Any
-    query: type[msgspec.Struct] = NoQuery
+    query: type[msgspec.Struct] | type[dict] = NoQuery
     body: Any = None
     is_open: bool = False
     is_search: bool = False
