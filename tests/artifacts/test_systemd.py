@@ -14,7 +14,7 @@ pytestmark = [
 ]
 
 CONFIG = "etc/dns-node/dns-config.json"
-INSTALL = "apt-get install -y --reinstall -o Dpkg::Options::=--force-unsafe-io ./new.deb"
+INSTALL = "apt-get install -y --reinstall --no-install-recommends ./new.deb"
 VERSION_FILE = "/opt/dns-node/lib/python3.11/site-packages/dns_node/version.py"
 ANSWERS = "getent hosts www.example.test | grep 192.0.2.7"
 
@@ -27,6 +27,7 @@ def system(tmp_path_factory):
     make_tree(root)
     build_release(folder).debian_package.rename(root / "root/new.deb")
     (root / "etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
+    (root / "etc/dpkg/dpkg.cfg.d/fast").write_text("force-unsafe-io\n")
     with boot(root) as booted:
         yield booted
         print(booted.run("journalctl -u dns-node"))
