@@ -112,28 +112,39 @@ class DeviceRules:
         }
 
 
-def index_rules(rules: Sequence[DeviceRules], devices: Devices) -> dict[str, int]:
-    """Return the index in *rules* for each address, MAC address and id. The first item wins."""
-    found: dict[str, int] = {}
-    for number, each in enumerate(rules):
-        for identifier in devices.identifiers_of(each.device):
-            found.setdefault(identifier, number)
-    return found
+class RuleIndex:
+    """Finds the item of *rules* for one of the *devices*, or for a client without a name."""
+
+    def __init__(self, rules: Sequence[DeviceRules], devices: Devices):
+        self._rules = rules
+        self._devices = devices
+        self._numbers = {rules[at].device.lower(): at for at in reversed(range(len(rules)))}
+
+    def find(self, identifier: str) -> int | None:
+        """Return the index of the first item for an address, a MAC address or an id, or None."""
+        device = self._devices.named(identifier)
+        keys = (device.name.lower(), *device.identifiers) if device else (identifier,)
+        for number in sorted(self._numbers[key] for key in keys if key in self._numbers):
+            if identifier in self._devices.identifiers_of(self._rules[number].device):
+                return number
+        return None
 
 
 def find_unmatched_rules(
     rules: Sequence[DeviceRules], sections: Sequence[DeviceSection]
 ) -> Iterator[Problem]:
     """Yield a problem for each item of *rules* that applies to no client."""
-    if not rules:
-        return
+    if not rules or len({each.device for each in rules} & {one.name for one in sections}) == len(
+        rules
+    ):
+        return  # Each item has the name of a different device.
     devices = Devices(sections)
-    numbers = index_rules(rules, devices)
+    index = RuleIndex(rules, devices)
     for number, each in enumerate(rules):
         identifiers = devices.identifiers_of(each.device)
         if not identifiers:
             hint = "Add it to the setting devices, or remove its rules."
             yield Problem(DEVICE_RULES, f"there is no device {each.device}.", hint)
-        elif (first := numbers[identifiers[0]]) != number:
+        elif (first := index.find(identifiers[0])) is not None and first != number:
             what = f"the rules for {each.device} are hidden by those for {rules[first].device}."
             yield Problem(DEVICE_RULES, what, "Both are the same device, so join them.")

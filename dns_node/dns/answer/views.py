@@ -10,7 +10,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.config.device_rules import DeviceRules, index_rules
+from dns_node.config.device_rules import DeviceRules, RuleIndex
 from dns_node.config.devices_section import Devices, Sender, parse_address
 from dns_node.config.network_ranges import BITS, first_owners
 from dns_node.config.views_section import ViewSection
@@ -59,7 +59,7 @@ class Views(ZoneVisibility):
         self.by_identifier = self.devices.assign((each.name, each.devices) for each in listed)
         """The view of each address, MAC address and id that belongs to a device in a view."""
         self.device_rules = device_rules
-        self._rule_numbers = index_rules(device_rules, self.devices)
+        self._rule_index = RuleIndex(device_rules, self.devices)
         self.sections, self.find_place = tuple(sections), find_place
         self._names = (*(each.name for each in sections), "")
         self._ranges = first_owners([each.networks for each in sections])
@@ -97,16 +97,16 @@ class Views(ZoneVisibility):
     def has_id(self, device_id: str) -> bool:
         """Return whether a view, a device or its rules list the id *device_id*."""
         sender = Sender("", device_id=device_id)
-        is_listed = device_id in self.by_identifier or device_id in self._rule_numbers
+        is_listed = device_id in self.by_identifier or self.find_rules(sender) is not None
         return is_listed or self.devices.find(sender) is not None
 
     def find_rules(self, sender: Sender) -> int | None:
         """Return the index in `device_rules` for the id of *sender*, else for its MAC address, else
         for its address; None if it has no rules of its own."""
-        if self._rule_numbers:
+        if self.device_rules:
             for identifier in (sender.device_id, sender.mac, parse_address(sender.address)):
-                if identifier in self._rule_numbers:
-                    return self._rule_numbers[identifier]
+                if identifier and (number := self._rule_index.find(identifier)) is not None:
+                    return number
         return None
 
     def name_of_key(self, key_name: WireName | None) -> str:

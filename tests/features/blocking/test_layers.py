@@ -209,3 +209,17 @@ def test_keeping_own_rules_warns_if_another_exception_lifts_them(home, entry):
     [warning] = home.do(f"ALLOW add {entry} keep-own-rules")
     assert "Tablet" in warning
     assert not home.do("ALLOW add video.example keep-own-rules")
+
+
+@pytest.mark.parametrize(
+    ("references", "is_wrong"),
+    [
+        ("Tablet Phone", False),
+        ("tablet 10.9.0.1", False),
+        ("Tablet 10.7.0.1", True),
+        ("Nobody", True),
+    ],
+)
+def test_rules_that_apply_to_no_client_get_a_warning(home, references, is_wrong):
+    rules = [{"device": each, "safe_search": True} for each in references.split()]
+    assert bool(home.do(f"SETTINGS device_rules {json.dumps(rules)}")) == is_wrong

@@ -50,7 +50,7 @@ def block(draft: Draft, wanted: requests.NameRule) -> None:
     devices for the same names, unless it is to keep their rules."""
     names = _add_names(draft, BLOCKED, ALLOWED, wanted)
     is_removing = draft.is_common and wanted.duration_s is None and not wanted.keep_own_rules
-    for group in draft.higher:
+    for group in [each for each in draft.higher if each.allowed_names]:
         allowed = _current_names(group.allowed_names, draft.now_s)
         may_remove = is_removing and not draft.is_in_file(setting_of(group))
         if may_remove and _drop_names(draft, group, ALLOWED, names, inf):
