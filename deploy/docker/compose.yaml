@@ -132,94 +132,11 @@ services:
     <<: *site
     environment: {DNS_NODE_ID: witness}
 
+# Compose can give a read-only container only those configs that are files.
 configs:
-  balancer:
-    content: |
-      setLocal("0.0.0.0:53")
-      setACL({"0.0.0.0/0", "::/0"}) -- the edges decide for whom they resolve names
-      setServerPolicy(roundrobin)
-      setSecurityPollSuffix("") -- no queries of its own to the Internet
-      local servers, next_look = {}, 0
-
-      -- Called once a second: edges come and go.
-      function maintenance()
-        if os.time() < next_look then return end
-        next_look = os.time() + 3
-        local found = {}
-        local answer = io.popen("getent ahostsv4 dns-worker cached-worker")
-        for line in answer:lines() do found[line:match("%S+")] = true end
-        answer:close()
-        if next(found) == nil then return end
-        for address in pairs(found) do
-          if not servers[address] then
-            servers[address] = newServer({
-              address = address .. ":53", useProxyProtocol = true, checkName = "health.invalid."
-            })
-          end
-        end
-        for address, server in pairs(servers) do
-          if not found[address] then
-            rmServer(server)
-            servers[address] = nil
-          end
-        end
-      end
-  voters:
-    content: |
-      {
-        "data_dir": "/var/lib/dns-node/node-{id}",
-        "nodes": {
-          "0": {
-            "raft_loc": "voter-0:4321",
-            "raft_listen": "0.0.0.0:4321",
-            "query_loc": "0.0.0.0:53",
-            "http_loc": "0.0.0.0:8080"
-          },
-          "1": {
-            "raft_loc": "voter-1:4321",
-            "raft_listen": "0.0.0.0:4321",
-            "query_loc": "0.0.0.0:53"
-          },
-          "2": {
-            "raft_loc": "voter-2:4321",
-            "raft_listen": "0.0.0.0:4321",
-            "query_loc": "0.0.0.0:53"
-          }
-        },
-        "access": {
-          "recursion": ["127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"]
-        }
-      }
-  sites:
-    content: |
-      {
-        "data_dir": "/var/lib/dns-node/node-{id}",
-        "nodes": {
-          "paris": {
-            "raft_loc": "paris:4321",
-            "raft_listen": "0.0.0.0:4321",
-            "query_loc": "0.0.0.0:53",
-            "http_loc": "0.0.0.0:8080"
-          },
-          "rome": {
-            "raft_loc": "rome:4321",
-            "raft_listen": "0.0.0.0:4321",
-            "query_loc": "0.0.0.0:53"
-          },
-          "witness": {
-            "raft_loc": "witness:4321",
-            "raft_listen": "0.0.0.0:4321",
-            "role": "witness"
-          }
-        },
-        "members": {
-          "preferred_leaders": ["paris"],
-          "sites": {"paris": ["paris"], "rome": ["rome"], "elsewhere": ["witness"]}
-        },
-        "access": {
-          "recursion": ["127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"]
-        }
-      }
+  balancer: {file: balancer.lua}
+  voters: {file: voters.json}
+  sites: {file: sites.json}
 
 volumes:
   standalone:

@@ -35,9 +35,12 @@ HOME = "/var/lib/dns-node"
 
 
 def read_project(path: Path) -> dict[str, Any]:
-    """Return the Compose file *path* with the defaults of its variables."""
+    """Return the Compose file *path* with the defaults of its variables, and its configs read."""
     text = re.sub(r"\$\{\w+:-([^}]*)\}", r"\1", path.read_text(encoding="utf-8"))
     project: dict[str, Any] = YAML(typ="safe").load(text)
+    for config in project.get("configs", {}).values():
+        if "file" in config:
+            config["content"] = (path.parent / config["file"]).read_text(encoding="utf-8")
     return project
 
 

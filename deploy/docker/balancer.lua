@@ -1,0 +1,29 @@
+setLocal("0.0.0.0:53")
+setACL({"0.0.0.0/0", "::/0"}) -- the edges decide for whom they resolve names
+setServerPolicy(roundrobin)
+setSecurityPollSuffix("") -- no queries of its own to the Internet
+local servers, next_look = {}, 0
+
+-- Called once a second: edges come and go.
+function maintenance()
+  if os.time() < next_look then return end
+  next_look = os.time() + 3
+  local found = {}
+  local answer = io.popen("getent ahostsv4 dns-worker cached-worker")
+  for line in answer:lines() do found[line:match("%S+")] = true end
+  answer:close()
+  if next(found) == nil then return end
+  for address in pairs(found) do
+    if not servers[address] then
+      servers[address] = newServer({
+        address = address .. ":53", useProxyProtocol = true, checkName = "health.invalid."
+      })
+    end
+  end
+  for address, server in pairs(servers) do
+    if not found[address] then
+      rmServer(server)
+      servers[address] = nil
+    end
+  end
+end
