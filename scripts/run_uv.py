@@ -10,6 +10,7 @@ import configparser
 import math
 import os
 import ssl
+import subprocess
 import sys
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
@@ -113,16 +114,42 @@ def uv_program() -> str:
         return "uv"
 
 
-def main(arguments: list[str]) -> None:
-    """Become uv.  URLs may contain passwords, so they stay out of the command line."""
-    options = pip_options()
+def run_uv(arguments: list[str], options: dict[str, str]) -> int:
+    """Return uv's exit status.  URLs may contain passwords, so they stay off the command line."""
     defaults = {name: value for name, value in uv_variables(options).items() if value}
     overrides = {name: value for name, value in network_variables(options).items() if value}
     uses_index = {"build", "compile", "install", "sync"}.intersection(arguments[:2])
     if uses_index and options.get("no-index", "").lower() in TRUE:
         arguments = [*arguments, "--no-index"]
-    os.execvpe(uv_program(), ["uv", *arguments], {**defaults, **os.environ, **overrides})
+    return subprocess.call([uv_program(), *arguments], env={**defaults, **os.environ, **overrides})
+
+
+def single_indexes(options: dict[str, str]) -> list[dict[str, str]]:
+    """Return a copy of pip's *options* for each of their indexes; none if there is only one."""
+    alone = dict(options)
+    extra = locations(alone.pop("extra-index-url", ""))
+    links = alone.pop("find-links", "")
+    if not extra and not links:
+        return []
+    return [alone, *(alone | {"index-url": url} for url in extra)]
+
+
+def main(arguments: list[str]) -> int:
+    """Run uv, and return its exit status.
+
+    uv gives up if any index is down, or has its own build of a locked version.  If checksums
+    identify the files, their origin does not matter, so each index is then tried alone.
+    """
+    options = pip_options()
+    attempts = [options]
+    if "--require-hashes" in arguments:
+        attempts += single_indexes(options)
+    for attempt in attempts:
+        status = run_uv(arguments, attempt)
+        if status == 0:
+            break
+    return status
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    sys.exit(main(sys.argv[1:]))

@@ -146,7 +146,7 @@ case "$*" in
 *"-m uv "*) exit 1 ;;
 *" pip "*"install "*)
     echo "$*" >>"$LOG"
-    [ -z "${NO_NETWORK:-}" ] || exit 1 ;;
+    [ -z "${NO_NETWORK:-}" ] || { echo 'Connection refused'; exit 1; } ;;
 *"import pip"*) [ -z "${NO_PIP:-}" ] || exit 1 ;;
 *dns_node*) echo "node $*" ;;
 *) [ -z "${TOO_OLD:-}" ] || exit 1 ;;

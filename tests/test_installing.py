@@ -3,6 +3,7 @@
 import hashlib
 import os
 import shutil
+import socket
 import ssl
 import subprocess
 import sys
@@ -60,6 +61,7 @@ class Machine:
 
     def __init__(self, home, url):
         self.home, self.url = home, url
+        self.advice = ""  # The last line of the launcher's messages.
         self.checkout = home / "my checkout"
         self.locks = self.checkout / "deploy/requirements"
         for folder in self.locks, self.checkout / "scripts", self.checkout / "dns_node":
@@ -73,8 +75,8 @@ class Machine:
             self.publish(name, 1)
         self.publish("uv", 1, code=f"def find_uv_bin(): return {find_uv_bin()!r}")
 
-    def publish(self, name, version, code="", tag="py3-none-any"):
-        folder = self.home / "index" / name
+    def publish(self, name, version, code="", tag="py3-none-any", index="index"):
+        folder = self.home / index / name
         folder.mkdir(parents=True, exist_ok=True)
         with zipfile.ZipFile(folder / f"{name}-{version}-{tag}.whl", "w") as wheel:
             info = f"{name}-{version}.dist-info"
@@ -102,9 +104,11 @@ class Machine:
             # This proxy refuses CONNECT, so a mistake can't lead to the public index.
             "HTTPS_PROXY": self.url,
         }
-        return subprocess.run(
-            command, env=environment | variables, cwd=self.home, stdout=subprocess.PIPE, text=True
+        done = subprocess.run(
+            command, env=environment | variables, cwd=self.home, capture_output=True, text=True
         )
+        sys.stderr.write(done.stderr)
+        return done
 
     def can_install(self, **variables):
         uv = sys.executable, self.checkout / "scripts/run_uv.py"
@@ -120,6 +124,7 @@ class Machine:
     def launch(self, **variables):
         python = os.path.realpath(sys.executable)
         done = self.run(self.checkout / "dns-node", "-h", DNS_NODE_PYTHON=python, **variables)
+        self.advice = done.stderr.strip().rpartition("\n")[2]
         return done.returncode, done.stdout.strip()
 
 
@@ -174,6 +179,7 @@ def test_the_launcher_works_with_a_trusted_certificate_that_uv_refuses(machine):
     with serving_with_tls(machine, is_authority=True) as url:
         launch = partial(machine.launch, PIP_INDEX_URL=url, NO_PROXY="127.0.0.1")
         assert launch() == (69, "")
+        assert "PIP_CERT" in machine.advice
         assert launch(PIP_CERT="cert.pem") == (0, "1")
 
 
@@ -222,3 +228,43 @@ def test_the_launcher_installs_exactly_what_is_locked_and_keeps_the_extras(machi
     machine.lock("--upgrade").check_returncode()
     machine.publish("apple", 2.1, code="# Changed after it was locked.")
     assert machine.launch() == (69, "")
+    assert "checksum" in machine.advice
+
+
+@pytest.fixture
+def dead_url():
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        yield f"http://127.0.0.1:{closed.getsockname()[1]}"
+
+
+@pytest.mark.needs("venv")
+@pytest.mark.parametrize(
+    ("variables", "installer"),
+    [
+        ({"PIP_EXTRA_INDEX_URL": "{url}/rebuilt"}, "uv"),
+        ({"PIP_EXTRA_INDEX_URL": "{dead}", "PIP_USER": "true"}, "uv"),
+        ({"PIP_INDEX_URL": "{dead}", "PIP_EXTRA_INDEX_URL": "{url}"}, "uv"),
+        ({"PIP_TARGET": "elsewhere", "PIP_REQUIRE_VIRTUALENV": "1"}, "uv"),
+        ({"UV_DEFAULT_INDEX": "{dead}", "PIP_PREFIX": "elsewhere", "PIP_ROOT": "elsewhere"}, "pip"),
+    ],
+    ids=str,
+)
+def test_the_launcher_installs_the_locked_file_however_pip_is_configured(
+    machine, dead_url, variables, installer
+):
+    machine.lock().check_returncode()
+    machine.publish("apple", 1, code="VERSION = 'rebuilt'", index="index/rebuilt")
+    variables = {k: v.format(url=machine.url, dead=dead_url) for k, v in variables.items()}
+    assert machine.launch(**variables) == (0, "1")
+    (file,) = machine.checkout.glob(".venv/lib/*/site-packages/apple-*/INSTALLER")
+    assert file.read_text().strip() == installer
+    assert not (machine.home / "elsewhere").exists()
+
+
+@pytest.mark.needs("venv")
+def test_the_launcher_blames_the_network_only_if_the_index_is_unreachable(machine, dead_url):
+    machine.lock().check_returncode()
+    for url, cause in (dead_url, "network"), (f"{machine.url}/empty", "version"):
+        assert machine.launch(PIP_INDEX_URL=url) == (69, "")
+        assert cause in machine.advice
