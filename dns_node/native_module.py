@@ -5,19 +5,15 @@
 
 import importlib
 import os
-import sys
-import zlib
 from functools import cache
-from pathlib import Path
 from typing import Any, Final
+
+from dns_node.build_notes import expected_sources, native_problem
 
 CHOICE_VARIABLE: Final = "DNS_NODE_DATA_PATH"
 PYTHON: Final = "Python"
 
-_SOURCES: Final = Path(__file__).resolve().parents[1] / "native"
-
-_REASON: Final = Path(sys.prefix, "no-native")
-"""The file in which scripts/build-native records why the module was not built."""
+_REMEDY: Final = "run scripts/build-native in a checkout, or install dns-node again"
 
 
 class NoNativeError(Exception):
@@ -43,9 +39,10 @@ def load_module(choice: str) -> Any:
     except ModuleNotFoundError as error:
         raise NotBuiltError(why_not_built()) from error
     except ImportError as error:
-        raise NoNativeError(str(error)) from error
-    if _SOURCES.is_dir() and checksum(_SOURCES) != module.SOURCES:
-        raise NoNativeError("it was built from different sources; ./dns-node rebuilds it")
+        raise NoNativeError(f"{error}; {_REMEDY}") from error
+    if getattr(module, "SOURCES", None) != expected_sources():
+        remedy = native_problem() or _REMEDY
+        raise NoNativeError(f"the native module was built from different sources; {remedy}")
     return module
 
 
@@ -67,18 +64,5 @@ _load_once = cache(load_module)  # An exception is not cached: the module may be
 
 
 def why_not_built() -> str:
-    """Return the reason that the build script recorded for the missing module."""
-    try:
-        return _REASON.read_text().strip()
-    except OSError:
-        return "the native module is not built"
-
-
-def checksum(sources: Path) -> str:
-    """Return a CRC-32 of the Rust source files; native/binding/build.rs computes the same value."""
-    found = 0
-    for part in ("src", "../core/src"):
-        root = sources / "binding" / part
-        for path in sorted(root.rglob("*.rs"), key=lambda path: path.parts):
-            found = zlib.crc32(path.read_bytes(), found)
-    return f"{found:08x}"
+    """Return why the module is missing, and how to get it."""
+    return native_problem() or f"the native module is not built; {_REMEDY}"

@@ -15,9 +15,9 @@ PACKAGE = ROOT / "dns_node"
 MODULES = sorted(PACKAGE.rglob("*.py"))
 
 ORDER = (
-    "version", "diagnostics", "_native", "native_module", "wire", "config", "system", "dns",
-    "store", "cluster", "transports", "transfers", "resolver", "service", "features", "interfaces",
-    "integrations", "processes", "cli", "__main__",
+    "version", "diagnostics", "build_notes", "_native", "native_module", "wire", "config", "system",
+    "dns", "store", "cluster", "transports", "transfers", "resolver", "service", "features",
+    "interfaces", "integrations", "processes", "cli", "__main__",
 )  # fmt: skip
 """A module may import its own package and those before it."""
 

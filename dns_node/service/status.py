@@ -79,6 +79,7 @@ class NodeStatus:
     - *refused* counts failed logins and denied requests, by interface.
     - *server_reminder* names zones whose name server no other machine can use.
     - *refused_clients* names the local networks whose clients are being refused.
+    - *page_problem* says why the web page could not be built.
     """
 
     node: str
@@ -100,6 +101,7 @@ class NodeStatus:
     refused: Mapping[str, int] = field(default_factory=dict)
     server_reminder: str = ""
     refused_clients: str = ""
+    page_problem: str = ""
 
     @property
     def role(self) -> str:

@@ -58,6 +58,7 @@ def make_next_release(folder: Path) -> Path:
     root = folder / "next"
     # The bytecode is copied too, except for files that another process is still writing.
     shutil.copytree(ROOT / "dns_node", root / "dns_node", ignore=shutil.ignore_patterns("*.pyc.*"))
+    (root / "native").symlink_to(ROOT / "native")
     for name, edits in EDITS.items():
         file = root / "dns_node" / name
         text = file.read_text()

@@ -256,6 +256,7 @@ def test_without_arguments_a_cluster_of_one_serves_example_com_on_port_10053(
     if not (is_free(10053) and is_free(4321)):
         pytest.skip("port 10053 or 4321 is in use here")
     shutil.copytree(ROOT / "dns_node", tmp_path / "dns_node")
+    (tmp_path / "native").symlink_to(ROOT / "native")
     shutil.copytree(ZONE_FILES, tmp_path / "zone-files")
     command = [sys.executable, "-m", "dns_node"]
     process = NodeProcess(command, tmp_path, environment(PYTHONPATH=str(tmp_path)))
@@ -281,3 +282,19 @@ def test_an_operation_that_is_done_already_is_answered_the_same_again(
     assert one.console(0, "REMOVE: again.example.com A")[-1].startswith("OK")
     assert one.console(0, line)[-1] == first
     assert one.values(0, "again.example.com") == []
+
+
+def test_parts_that_were_not_built_show_in_the_status_of_a_healthy_node(
+    cluster_of: ClusterOf, tmp_path: Path
+) -> None:
+    package = tmp_path / "site" / "dns_node"
+    shutil.copytree(ROOT / "dns_node", package, ignore=shutil.ignore_patterns("*.so", "*.pyc.*"))
+    (package / "build-notes").mkdir()
+    (package / "build-notes/no-native").write_text("install cargo")
+    (package / "build-notes/no-page").write_text("install npm")
+    cluster = cluster_of(nodes=1)
+    cluster.releases[0] = package.parent
+    cluster.variables[0] = {"DNS_NODE_DATA_PATH": ""}
+    cluster.start_all()
+    expected = {"healthy", "data path: Python (install cargo)", "web page: install npm"}
+    eventually(lambda: expected <= set(cluster.say(0, "STATUS").lines), 20)

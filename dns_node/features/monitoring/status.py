@@ -21,7 +21,9 @@ from dns_node.service.status import NodeStatus, WorkerStatus
 
 class Status(Struct):
     """The state of this node and its cluster. *alarms* lists current problems, and is empty if the
-    node is healthy. *dns* lists the addresses on which it serves DNS."""
+    node is healthy. *dns* lists the addresses on which it serves DNS. *data_path* is
+    `native`, or `Python` with the reason. *page_problem* is empty unless the web page could not be
+    built."""
 
     node: str
     version: str
@@ -35,6 +37,8 @@ class Status(Struct):
     records: int
     uptime_s: int
     dns: list[str]
+    data_path: str
+    page_problem: str
 
 
 class FullStatus(Status, kw_only=True):
@@ -68,6 +72,8 @@ class StatusReport(Result):
             records=store.records if store else 0,
             uptime_s=state.uptime_s,
             dns=self.dns,
+            data_path=state.data_path,
+            page_problem=state.page_problem,
         )
         if not self.is_full:
             return summary

@@ -19,7 +19,7 @@ BRIEF = (
     "node", "version", "role", "leader", "term", "uptime seconds", "store", "revision", "digest",
     "zones", "records", "reminder", "name servers", "members", "advice", "backends",
     "secondary zones", "secondaries",
-    "data path",
+    "data path", "web page",
 )  # fmt: skip
 """The keys that STATUS shows without ``full``; with three members they fit on one screen."""
 
@@ -95,6 +95,8 @@ def _describe(state: NodeStatus, settings: Settings) -> dict[str, Any]:
         found["kept out"] = state.kept_out
     found |= _limit_rows(state.counters, settings.rate_limit.mode)
     found["data path"] = state.data_path or None
+    if state.page_problem:
+        found["web page"] = state.page_problem
     if state.pauses:
         found["reactor"] = state.pauses
     found["workers"] = {str(worker.number): _worker_row(worker) for worker in state.workers}

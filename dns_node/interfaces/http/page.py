@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.build_notes import page_problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.openid.actions import RETURN_PATH
 from dns_node.service.actions.action import Access, action
@@ -30,12 +31,10 @@ as the <a href="/v1/openapi.json">HTTP interface</a>. If this persists, see
 <code>.venv/page.log</code>.</p>
 </html>
 """
-_NEVER: Final = b"""<!doctype html>
+_FAILED: Final = b"""<!doctype html>
 <html lang="en"><meta charset="utf-8"><title>dns-node</title>
-<p>This package was installed without the web page, because it could not be built. Everything else
-works, such as the <a href="/v1/openapi.json">HTTP interface</a>. To get the page, repeat the
-installation with <code>pip install --force-reinstall --no-deps -v</code>, which shows what was
-missing: Node.js, or a network to fetch its packages.</p>
+<p>The web page could not be built. <code>dns-node ctl STATUS</code> shows the cause and the remedy.
+Everything else works, such as the <a href="/v1/openapi.json">HTTP interface</a>.</p>
 </html>
 """
 
@@ -89,7 +88,7 @@ async def front_page(call: Call) -> WithHeaders:
     """Return the web page."""
     page = _find()
     if page is None:
-        text = _NOT_YET if (FOLDER.parents[1] / "web").is_dir() else _NEVER
+        text = _FAILED if page_problem() else _NOT_YET
         return WithHeaders(Text(text, _HTML), (*_HEADERS, _policy("'none'")))
     return _as_accepted(call, page.front, _HTML, _policy(page.style))
 

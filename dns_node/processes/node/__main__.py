@@ -29,6 +29,7 @@ from dns_node.transports.monotonic_reactor import reactor
 # isort: split
 
 from dns_node import __version__
+from dns_node.build_notes import page_problem
 from dns_node.cluster.members.any_address import ShufflingResolver
 from dns_node.cluster.members.found_or_join import FoundOrJoin
 from dns_node.cluster.members.local_member import LocalMember
@@ -141,7 +142,7 @@ class NodeProcess:
             Validation(FEATURES),
             host=read_host(),
             waiting=self._waiting_status,
-            reported=lambda: self._reported.read(),
+            reported=lambda: self._reported.read() | {"page_problem": page_problem()},
         )
         self._startup = Startup(
             reactor, self._member.replica, self._api.store.is_formed, self._begin
