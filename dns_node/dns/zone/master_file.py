@@ -6,6 +6,7 @@ reports all of them; dnspython still reads the data of each record.
 
 import difflib
 import os
+import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, TypeVar
 
@@ -50,6 +51,7 @@ T = TypeVar("T")
 
 INCLUDE_DEPTH_MAX = 8
 INCLUDES_MAX = 10_000
+_NIBBLES = re.compile(r"(?:[0-9a-f]\.)+ip6\.arpa\.", re.IGNORECASE)
 _DIRECTIVES = ("$ORIGIN", "$TTL", "$INCLUDE", "$GENERATE")
 
 
@@ -290,6 +292,8 @@ class MasterFileReader:
         """Warn of an IP address used as the *owner* of a PTR record."""
         if owner_text.count(".") < 3 and ":" not in owner_text:
             return
+        if _NIBBLES.fullmatch(name_text(owner)):
+            return
         reverse = reverse_name(owner_text)
         if reverse is not None and (self.state.origin or ROOT).lower() != parse_name(
             "in-addr.arpa"
@@ -347,8 +351,10 @@ class MasterFileReader:
 
     def include(self, rest: str) -> None:
         """Read the file of an ``$INCLUDE file [origin]`` line; raises ParseError."""
-        name, origin_text = split_field(rest)
-        name = name.strip('"')
+        if rest.lstrip().startswith('"'):
+            name, _, origin_text = rest.lstrip()[1:].partition('"')
+        else:
+            name, origin_text = split_field(rest)
         if not name:
             raise ParseError("$INCLUDE takes a file name and an optional origin")
         path = self.included_path(name)

@@ -371,3 +371,17 @@ def test_a_bad_line_of_an_include_is_named_with_its_own_file(tmp_path):
 def test_without_a_zone_directory_there_are_no_includes():
     (problem,) = problems_of(HEAD + "$INCLUDE a\n")
     assert "not allowed here" in problem
+
+
+@pytest.mark.parametrize(("owner", "count"), [("4.3.0.0", 0), ("192.0.2.1", 1), ("2001:db8::1", 1)])
+def test_nibbles_in_an_ipv6_reverse_zone_are_not_taken_for_an_address(owner, count):
+    head = HEAD.replace("example.com.", "0." * 20 + "8.b.d.0.1.0.0.2.ip6.arpa.")
+    warnings = read(f"{head}{owner} PTR host.example.com.\n").warnings
+    assert sum(reverse_name(owner) in str(each) for each in warnings) == count
+
+
+def test_the_quoted_name_of_an_included_file_may_have_spaces(tmp_path):
+    (tmp_path / "my hosts").write_text("www A 192.0.2.1\n")
+    text = f'{HEAD}$INCLUDE "my hosts" lab\n'
+    zone = read_master_file(str(tmp_path / "z"), text, zone_dir=str(tmp_path))
+    assert parse_name("www.lab.example.com") in zone.nodes
