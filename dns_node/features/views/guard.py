@@ -14,7 +14,10 @@ from dns_node.cluster.operations.settings import changed_settings
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.config.shared_settings import in_force
+from dns_node.config.devices_section import Devices, parse_address
+from dns_node.config.network_ranges import first_owners
+from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import in_force, is_in_file, read_shared
 from dns_node.config.stored_views import (
     key_views,
     listed_zones,
@@ -25,6 +28,7 @@ from dns_node.config.stored_views import (
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message, Severity
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.answer.views import Views
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.answer import Refused
@@ -160,11 +164,15 @@ def preview_view_effects(change: AcceptedChange) -> Iterator[Consequence]:
 @warning(Occasion.SETTINGS_CHANGED, order=10)
 def warn_of_view_effects(change: AcceptedChange) -> Iterator[Message]:
     """Yield warnings about a change of `views`: keys that leave their view, new keys without an
-    account, removed views that still have records, and names under new private zones that remain
-    public."""
+    account, clients that lose private zones, removed views that still have records, and names under
+    new private zones that remain public."""
     snapshot, diffs = change.snapshot, change.history.settings if change.history else ()
     for diff in (each for each in diffs if each.key == VIEWS):
         yield from _find_moved_keys(snapshot, diff.before, diff.after)
+        if listed_zones(diff.before) and not is_in_file(change.settings, VIEWS):
+            yield from islice(
+                _find_lost_zones(snapshot, change.settings, diff.before, diff.after), ZONES_NAMED
+            )
         private = private_zones(diff.after)
         listed = listed_zones(diff.after)
         for apex in sorted(private - private_zones(diff.before)):
@@ -192,6 +200,42 @@ def warn_of_view_effects(change: AcceptedChange) -> Iterator[Message]:
                     view=name,
                     zones=tuple(map(name_text, apexes)),
                 )
+
+
+def _find_lost_zones(
+    snapshot: StoreSnapshot, settings: Settings, before: str | None, after: str | None
+) -> Iterator[Message]:
+    """Yield a warning for each view that takes clients from a view with other private zones."""
+    devices = Devices(settings.devices)
+    old = Views(read_shared(VIEWS, before), devices=devices)
+    new = Views(read_shared(VIEWS, after), devices=devices)
+    for source, target in sorted(set(_pair_views(old, new))):
+        if not target or source == target:
+            continue
+        lost = old.private_zones_of(source) & new.hidden_from(target)
+        if zones := sorted(name_text(apex) for apex in lost if snapshot.zone(apex)):
+            yield Message.warning(
+                "private_zones_lost",
+                "clients that move from the view {source:word} to {view:word} lose the private "
+                "zones {zones:zone}; to keep them, add them to the zones of {view:word}",
+                source=source,
+                view=target,
+                zones=tuple(zones),
+            )
+
+
+def _pair_views(old: Views, new: Views) -> Iterator[tuple[str, str]]:
+    """Yield the old and the new view of each address range, and of each device in a new view."""
+    for views in (old, new):
+        for size, (starts, _) in first_owners([each.networks for each in views.sections]).items():
+            for start in starts:
+                address = start.to_bytes(size)
+                yield old.find(address)[0], new.find(address)[0]
+    for identifier, target in new.by_identifier.items():
+        if parse_address(identifier):
+            yield old.name_of(identifier), target
+        else:
+            yield old.by_identifier.get(identifier, ""), target
 
 
 @warning(Occasion.ZONES_CHANGED)

@@ -215,3 +215,17 @@ def test_other_spellings_of_the_option_keep_a_record_in_its_view(node, option):
 )
 def test_other_data_is_not_taken_for_a_view(node, data):
     assert say(node, f"ADD: example.com TXT {data}").exit_status == 0
+
+
+@pytest.mark.parametrize(("words", "is_lost"), [
+    ("10.1.0.0/16", True), ("10.1.0.0/16 dry-run", True), ("device=10.1.0.7", True),
+    ("192.0.2.0/24", False), ("10.1.0.0/16 zone=corp.example", False),
+])  # fmt: skip
+def test_a_new_view_warns_if_its_clients_lose_a_private_zone(node, words, is_lost):
+    say(node, "ADD: db.corp.example A 10.0.0.5")
+    say(node, f"SETTINGS views {json.dumps([OFFICE])}")
+    reply = say(node, f"VIEW add lab {words}")
+    assert reply.exit_status == 0
+    warnings = str([line for line in reply.lines if line.lower().startswith("warning")])
+    assert ("corp.example" in warnings) == is_lost
+    assert "none.example" not in warnings
