@@ -27,6 +27,8 @@ _SWITCHES: Final = frozenset(
 )
 """Words with which other nameservers switch catalogs on and off."""
 
+TRANSFER_RULE_OCTETS_MAX = 1000
+
 
 def _catalog_name() -> Shape:
     inner = plain_name(domain_name(octets_max=CATALOG_OCTETS_MAX, may_be_root=False))
@@ -45,7 +47,7 @@ class TransfersSection:
     """`transfers`: zone transfers and dynamic updates."""
 
     rules: tuple[str, ...] = setting(
-        list_of(text("a rule", size_max=1000)),
+        list_of(text("a rule", size_max=TRANSFER_RULE_OCTETS_MAX)),
         "What clients without a TSIG key may do, as rules of accounts: for example `allow transfer "
         "on example.com from 192.0.2.53`. Source addresses can be spoofed over UDP, so give keys "
         "to clients that change records.",

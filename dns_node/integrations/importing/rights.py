@@ -13,6 +13,7 @@ from dns_node.cluster.operations.needs import is_denial, names_principals
 from dns_node.config.cluster_settings import VALUE_CHARACTERS_MAX
 from dns_node.config.patterns import matches
 from dns_node.config.spellings import unmatched_network_hint
+from dns_node.config.transfers_section import TRANSFER_RULE_OCTETS_MAX
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.messages import Message
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX, check_account
@@ -33,6 +34,7 @@ from dns_node.wire.names import name_text
 
 SETTING: Final = "transfers.rules"
 RULE_OCTETS_MAX: Final = 900
+"""Maximum length of the zone list in one rule."""
 SIGNED_REQUESTS: Final = (
     "A signed request has only the rights of its key, not of its address. If a secondary server "
     "at one of these addresses signs its requests, give its key the right to transfer too."
@@ -42,6 +44,7 @@ _NO_RIGHT: Final = "allow notify on invalid"
 rule."""
 _VERBS: Final = frozenset({"transfer", "update", "notify"})
 _ZONES: Final = re.compile(r" on .*?(?= names | types | from | through | principals |$)")
+_LIST: Final = re.compile(r"[^\s,]+(?:, [^\s,]+)+")
 _UNSAFE: Final = re.compile(r"""[\s,;"'`$\\]""")
 """Characters that separate words in a rule or are special to a shell. A name containing them could
 inject extra rights into a rule, or a command into a line that the operator is meant to paste."""
@@ -68,7 +71,23 @@ def rules_by_key(
             for part in ([[]] if is_general else _parts(apexes))
             for grant in chain
         )
-    return {key: tuple(rules) for key, rules in found.items()}
+    return {key: tuple(_split_long_rules(key, rules)) for key, rules in found.items()}
+
+
+def _split_long_rules(name: str, rules: Iterable[str]) -> Iterator[str]:
+    """Yield equivalent *rules* that the account *name* ('' for `transfers.rules`) accepts. Only the
+    setting limits the length of a rule; a longer rule's longest list is divided between two."""
+    for rule in rules:
+        lists = list(_LIST.finditer(rule))
+        if name or len(rule) <= TRANSFER_RULE_OCTETS_MAX or not lists:
+            yield rule
+            continue
+        longest = max(lists, key=lambda match: len(match[0]))
+        items = longest[0].split(", ")
+        middle = len(items) // 2
+        for half in (items[:middle], items[middle:]):
+            shorter = rule[: longest.start()] + ", ".join(half) + rule[longest.end() :]
+            yield from _split_long_rules(name, [shorter])
 
 
 def _chains(grants: Iterable[Grant]) -> Iterator[tuple[Grant, ...]]:
@@ -264,6 +283,7 @@ def confine_rules(
                 for rule in present
                 for each in (_with_zones(rule, plain) if rule in wide else [rule])
             ]
+            rules = list(_split_long_rules(name, rules))
             if not _fits(name, rules):
                 what = f"these rules of {_holder(name)}, from {source}, also cover the new zones"
                 yield Message.warning(

@@ -1,10 +1,14 @@
 """The rights in another configuration become rules that mean the same."""
 
+import json
 from dataclasses import replace
+from itertools import product
 
 import pytest
 
+from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.secondary_servers import parse_secondary
+from dns_node.config.shared_settings import LIVE
 from dns_node.integrations.importing.import_state import ImportedRules
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
@@ -277,3 +281,13 @@ def test_a_network_that_no_client_can_match_is_left_out_and_opens_nothing():
     report = list(import_rights(node, OtherConfiguration(), zones(1, *odd), ImportedRules()))
     list(import_rights(plain, OtherConfiguration(), zones(1, OFFICE), ImportedRules()))
     assert node.rules == plain.rules != [] and mapped in str(report)
+
+
+@pytest.mark.parametrize(("zone_count", "address_count"), [(1, 90), (90, 9), (90, 90)])
+def test_long_lists_are_divided_among_rules_that_the_setting_accepts(zone_count, address_count):
+    networks = tuple(f"2001:db8:{n + 1}::/48" for n in range(address_count))
+    texts = rules_by_key(zones(zone_count, Grant("transfer", networks)))[""]
+    parse_setting(LIVE["transfers.rules"], json.dumps(texts))
+    rules = map(parse_rule, texts)
+    pairs = {pair for rule in rules for pair in product(rule.zones, rule.networks.texts)}
+    assert pairs == set(product((f"z{n}.example" for n in range(zone_count)), networks))
