@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 from typing import Final
 
 from dns_node.config.load import parse_document
@@ -35,10 +36,13 @@ from dns_node.integrations.importing.resolvers.reading import read_resolver
 from dns_node.integrations.importing.resolvers.teleporter import is_archive
 from dns_node.integrations.importing.scloud_dns import read_scloud_dns
 from dns_node.native_module import find_module
+from dns_node.wire.names import ParseError
 
 _PATTERN: Final = re.compile(r"[*?\[]")
 _COMMENTS: Final = re.compile(r"/\*.*?\*/|(?://|#)[^\n]*", re.DOTALL)
 _KEYED: Final = re.compile(r"[\w-]+:(\s|$)")
+_SERVER_DIR: Final = re.compile(r"/(bind|namedb?|nsd|knot)\d?(/|$)")
+_DEBIAN_ZONE_DIR: Final = "/var/lib/bind"
 _DOCUMENTS: Final = {DNS_GO: read_dns_go, SCLOUD_DNS: read_scloud_dns}
 _HINTS: Final = {
     OLD_KNOT: "Convert it first, with knot1to2 of Knot DNS 2.",
@@ -108,7 +112,7 @@ class Folder:
     def place_included(self, path: str) -> str:
         """Return the actual path of the file that ``$INCLUDE`` names. A relative name has already
         been joined to an actual directory."""
-        return path
+        return path if Path(path).is_relative_to(self.root or "/") else self.place(path)
 
     def configuration_dir(self, path: str) -> str:
         """Return the old server's directory of the main configuration file *path*."""
@@ -197,20 +201,38 @@ def _read_file(zone: ConfiguredZone, folder: Folder, configuration_dir: str) -> 
     file = folder.place(zone.file)
     if zone.is_raw:
         return parse_raw_zone(file, read_octets(file), zone.apex)
-    # A zone file may come from a customer: it must not include just any file.
-    roots = [folder.place(one) for one in (zone.include_dir, configuration_dir) if one]
-    own = os.path.dirname(file)
     native = find_module()
     return read_master_file(
         file,
         zone.text or read_text(file),
-        zone_dir=next((root for root in roots if os.path.commonpath((root, own)) == root), own),
+        zone_dir="/",
         include_dir=folder.place(zone.include_dir) if zone.include_dir else None,
-        place_included=folder.place_included,
+        place_included=partial(_place_included, zone, folder, configuration_dir),
         origin=zone.apex,
         records=None if native is None else native.ZoneRecords(),
         keeps_lua=True,
     )
+
+
+def _place_included(zone: ConfiguredZone, folder: Folder, configuration_dir: str, path: str) -> str:
+    """Return the real path of a file that *zone* includes. Raises ParseError if it is not allowed:
+    a zone file may come from a customer, so it must not include just any file."""
+    own = Path(folder.place(zone.file)).parent
+    names = filter(None, (zone.include_dir, configuration_dir, _DEBIAN_ZONE_DIR))
+    places = {name: folder.place(name) for name in names}
+    allowed = [place for place in places.values() if own.is_relative_to(place)][:1]
+    if allowed:
+        # A directory such as /etc also has the files of other programs.
+        allowed += (place for name, place in places.items() if _SERVER_DIR.search(name))
+    else:
+        allowed.append(str(own))
+    real = os.path.realpath(folder.place_included(path))
+    if not any(Path(real).is_relative_to(os.path.realpath(each)) for each in allowed):
+        raise ParseError(
+            f"$INCLUDE {path} is outside the zone directory {allowed[0]}; move the file there, or "
+            "add --transfer to take the records from the running server"
+        )
+    return real
 
 
 def _with_journal(contents: ZoneContents, zone: ConfiguredZone, folder: Folder) -> ZoneContents:
