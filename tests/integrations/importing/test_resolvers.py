@@ -471,3 +471,23 @@ def test_a_rewrite_stays_a_rule_if_its_client_can_get_no_view(tmp_path: Path, cl
     done = adguard(tmp_path, [rule], [PC], other_views=views)
     assert not done.views and not done.names
     assert rule in str(done.zones) and "PC" in done.report
+
+
+@pytest.mark.parametrize("place", ["etc/pihole/pihole.toml", "pihole.toml"])
+def test_the_files_around_pihole_toml_are_read_or_reported(tmp_path: Path, place: str) -> None:
+    (tmp_path / "etc/pihole").mkdir(parents=True)
+    (tmp_path / "etc/dnsmasq.d").mkdir()
+    (tmp_path / "etc/hosts").write_text("10.0.0.1 a.lan\n")
+    (tmp_path / "etc/dnsmasq.d/own.conf").write_text("host-record=b.lan,10.0.0.2\n")
+    done = Imported(tmp_path, place, "[misc]\netc_dnsmasq_d = true\n")
+    is_read = {"a.lan.", "b.lan."} <= set(map(name_text, done.found.records))
+    assert is_read == place.startswith("etc/")
+    assert is_read != ("/etc/hosts" in done.report)
+
+
+@pytest.mark.parametrize(("text", "rdata"), [
+    ('k="a,b",c', b"\5k=a,b\1c"), ('" a " , b', b"\3 a \1b"), (r'"\"\t\;"', b'\4"\t\\;'),
+])  # fmt: skip
+def test_dnsmasq_allows_quotes_anywhere_in_a_field(tmp_path: Path, text: str, rdata: bytes) -> None:
+    found = Imported(tmp_path, "dnsmasq.conf", f'txt-record=a."lan",{text}\n').found
+    assert list(found.records[b"\1a\3lan\0"].values()) == [{rdata: 60}]

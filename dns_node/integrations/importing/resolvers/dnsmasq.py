@@ -1,6 +1,5 @@
 """Reads the options of dnsmasq, from ``dnsmasq.conf`` or from a Pi-hole."""
 
-import csv
 import os
 import re
 from collections.abc import Iterable, Iterator
@@ -33,6 +32,9 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, A
 
 _COMMENT: Final = re.compile(r'("(?:\\.|[^"\\])*")|\s#.*')
+_QUOTED: Final = re.compile(r'"((?:\\.|[^"\\])*)"?')
+_FIELD: Final = re.compile(r',((?:"(?:\\.|[^"\\])*"?|[^,"])*)')
+_ESCAPES: Final = {'"': '"', "\\": "\\", "t": "\t", "n": "\n", "r": "\r", "b": "\b", "e": "\x1b"}
 _LEASE_TIME: Final = re.compile(r"\d+[smhdw]?|infinite|ignore")
 
 Option = tuple[str, str, str]
@@ -333,12 +335,13 @@ class DnsmasqReader:
 
 
 def _fields(value: str) -> list[str]:
-    """Split *value* at the commas outside double quotes."""
-    try:
-        row = next(csv.reader([value], escapechar="\\", skipinitialspace=True))
-    except csv.Error:
-        return []
-    return [field.strip() for field in row]
+    """Split *value* at the commas outside double quotes. Any part of a field may be quoted."""
+    fields = _FIELD.findall(f",{value}") if value else []
+    return [_QUOTED.sub(_unquoted, field.strip()) for field in fields]
+
+
+def _unquoted(quoted: re.Match[str]) -> str:
+    return re.sub(r"\\(.)", lambda escape: _ESCAPES.get(escape[1], escape[0]), quoted[1])
 
 
 def _padded(fields: list[str], *defaults: str) -> list[str]:
@@ -347,4 +350,5 @@ def _padded(fields: list[str], *defaults: str) -> list[str]:
 
 
 def _quoted(text: str) -> str:
-    return '"{}"'.format(text.replace("\\", "\\\\").replace('"', '\\"'))
+    escaped = re.sub(r'["\\\x00-\x1f]', lambda match: f"\\{ord(match[0]):03}", text)
+    return f'"{escaped}"'

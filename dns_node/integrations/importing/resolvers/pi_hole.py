@@ -9,10 +9,12 @@ import re
 import tomllib
 from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
+from functools import partial
 from typing import Any, Final
 
 from dns_node.config.devices_section import parse_mac
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.model.configuration import ReadFiles
 from dns_node.integrations.importing.resolvers.dnsmasq import DnsmasqReader
 from dns_node.integrations.importing.resolvers.gravity import TABLES, read_gravity
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines
@@ -27,6 +29,8 @@ from dns_node.integrations.importing.resolvers.teleporter import Tables, read_ta
 
 NAME: Final = "pi-hole"
 _TOML: Final = "pihole.toml"
+_TOML_PATH: Final = "/etc/pihole/pihole.toml"
+_DNSMASQ_DIR: Final = "/etc/dnsmasq.d"
 _DOMAIN_FILES: Final = "whitelist.exact", "blacklist.exact", "whitelist.regex", "blacklist.regex"
 """The files of version 5 with the rows of the table domainlist, in the order of their types."""
 _GENERATED: Final = "01-pihole.conf", "02-pihole-dhcp.conf", "06-rfc6761.conf"
@@ -43,12 +47,18 @@ def is_pihole_toml(text: str) -> bool:
     return re.search(r"^\s*\[(dns|dhcp|misc|webserver)[.\]]", text, re.MULTILINE) is not None
 
 
-def read_pihole_toml(path: str, text: str) -> OtherResolver:
-    """Convert ``pihole.toml`` alone. Raises InputError."""
+def read_pihole_toml(path: str, text: str, read_files: ReadFiles) -> OtherResolver:
+    """Convert ``pihole.toml``. Other files are read only if it is in its standard place; elsewhere,
+    they may be those of another machine. Raises InputError."""
     found = OtherResolver(f"{NAME}-toml")
     what = "Pi-hole keeps its lists, domains, groups and clients elsewhere, so they are missing."
     found.leave(path, what, "Import the archive from Settings, Teleporter instead.")
-    _convert(found, path, _parse_toml(path, text), {})
+    keys = _parse_toml(path, text)
+    if path != _TOML_PATH:
+        read_files = partial(_read_members, {})
+        what = "the names in Pi-hole's /etc/hosts and /etc/dnsmasq.d are missing."
+        found.leave(path, what, f"Copy them and {_TOML_PATH} with their paths, and add --root.")
+    _convert(found, path, keys, read_files)
     return found
 
 
@@ -57,24 +67,32 @@ def read_teleporter(path: str, octets: bytes) -> OtherResolver:
     found, members = OtherResolver(NAME), unpack(path, octets)
     files = {os.path.basename(name): content for name, content in members.items()}
     texts = {
-        name: _decode(content)
+        re.sub(r"^.*/dnsmasq\.d(?=/)", _DNSMASQ_DIR, name): _decode(content)
         for name, content in members.items()
         if name.endswith("/etc/hosts") or "/dnsmasq.d/" in name
     }
+    read_files = partial(_read_members, texts)
     if _TOML in files and "gravity.db" in files:
         tables = read_tables("gravity.db", files["gravity.db"], TABLES)
-        _convert(found, _TOML, _parse_toml(_TOML, _decode(files[_TOML])), texts)
+        _convert(found, _TOML, _parse_toml(_TOML, _decode(files[_TOML])), read_files)
     elif "setupVars.conf" in files and "adlist.json" in files:
         tables = _read_json_tables(files)
         for name in ("04-pihole-static-dhcp.conf", "05-pihole-custom-cname.conf"):
-            texts.setdefault(f"/dnsmasq.d/{name}", _decode(files.get(name, b"")))
-        _convert(found, "setupVars.conf", _read_old_settings(found, files), texts)
+            texts.setdefault(f"{_DNSMASQ_DIR}/{name}", _decode(files.get(name, b"")))
+        _convert(found, "setupVars.conf", _read_old_settings(found, files), read_files)
     else:
         what = "this is not a Teleporter archive of Pi-hole 5 or 6."
         raise InputError([Problem(path, what, "Unpack it, and name the configuration in it.")])
     found.leases += _list_leases(files)
     read_gravity(found, tables)
     return found
+
+
+def _read_members(texts: Mapping[str, str], pattern: str) -> list[tuple[str, str]]:
+    matches = [(name, text) for name, text in texts.items() if fnmatchcase(name, pattern)]
+    if not matches and "*" not in pattern and pattern != "/etc/hosts":
+        raise InputError([Problem(pattern, "it is not in the archive.")])
+    return matches
 
 
 def _decode(octets: bytes) -> str:
@@ -128,16 +146,9 @@ def _read_old_settings(found: OtherResolver, files: Mapping[str, bytes]) -> dict
 
 
 def _convert(
-    found: OtherResolver, path: str, keys: Mapping[str, Any], texts: Mapping[str, str]
+    found: OtherResolver, path: str, keys: Mapping[str, Any], read_files: ReadFiles
 ) -> None:
-    """Convert the settings *keys* from the file *path*. *texts* are the other files, by path."""
-
-    def read_files(pattern: str) -> list[tuple[str, str]]:
-        matches = [(name, text) for name, text in texts.items() if fnmatchcase(name, pattern)]
-        if not matches and "*" not in pattern and pattern != "/etc/hosts":
-            raise InputError([Problem(pattern, "it is not in the archive.")])
-        return matches
-
+    """Convert the settings *keys* from the file *path*. *read_files* reads the other files."""
     lines, hosts = [(path, "no-resolv")], list[Line]()
     if str(keys.get("dns.listeningMode", "local")).lower() == "local":
         lines.append((path, "local-service"))
@@ -147,8 +158,8 @@ def _convert(
                 if key == "dns.hosts":
                     hosts += ((f"{path}: {key}", each) for each in _strings(value))
                 lines += ((f"{path}: {key}", each) for each in _options(key, value, keys))
-    for name, text in sorted(texts.items()):
-        if not name.endswith(".conf") or name.endswith(_GENERATED):
+    for name, text in sorted(read_files(f"{_DNSMASQ_DIR}/*.conf")):
+        if name.endswith(_GENERATED):
             continue
         if keys.get("misc.etc_dnsmasq_d"):
             lines += number_lines(name, text)

@@ -25,7 +25,7 @@ def read_resolver(path: str, text: str, read_files: ReadFiles) -> OtherResolver 
     if is_uci(text):
         return read_openwrt(path, text, read_files)
     if is_pihole_toml(text):
-        return read_pihole_toml(path, text)
+        return read_pihole_toml(path, text, read_files)
     if is_adguard_yaml(text):
         document = parse_yaml(path, text)
         if not isinstance(document, Mapping):
