@@ -226,3 +226,22 @@ def test_zones_of_powerdns_move_in_by_its_api(newcomer, tmp_path):
         assert rule.endswith(" from 192.0.2.0/24") and all(name in rule for name, _ in zones)
     finally:
         old.stop()
+
+
+@pytest.mark.needs("named")
+def test_verification_skips_blackholed_clients_and_the_placeholder_view(newcomer, tmp_path):
+    folder = tmp_path / "bind"
+    folder.mkdir()
+    (folder / "db").write_text("$TTL 60\n@ SOA ns. me. 1 3600 600 86400 60\n@ NS ns.\n")
+    (folder / "customers.conf").write_text(
+        'zone "open.example" { type primary; file "db"; };'
+        'zone "closed.example" { type primary; file "db"; allow-query { none; };'
+        " allow-transfer { none; }; };"
+    )
+    text = NAMED_CONF.replace("recursion no;", "recursion no; blackhole { 127.9/16; };")
+    old = OldServer(folder, "named.conf", text, awaited="open.example")
+    old.start()
+    try:
+        newcomer.moves_in(str(old.file), zones=2, old=old)
+    finally:
+        old.stop()

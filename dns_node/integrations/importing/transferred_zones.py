@@ -112,6 +112,7 @@ class _Transfers:
         """Return the clients of the view of *zone*, the most promising first."""
         reach = self._reach(zone.old_view)
         parts = partition(Addresses.of(*g.networks) for g in zone.grants if g.verb == "transfer")
+        parts = [part - self._source.configuration.dropped for part in parts]
         clients = [
             Client(address, self._keys.get(key))
             for key, addresses in reach.items()

@@ -112,7 +112,7 @@ def test_one_view_can_be_chosen():
     assert any("only some clients" in one.what for one in guests.left)
     with pytest.raises(InputError, match="no view strangers"):
         views("strangers")
-    only = 'view all { allow-transfer { none; }; zone "a.example" { type master; file "a"; }; };'
+    only = f"view all {{ recursion no; allow-transfer {{ none; }}; {ZONE} }};"
     found = read_named_conf("/etc/main", texts(main=only))
     assert [*zones_of(found)] == ["a.example."] and not found.left
 
@@ -151,10 +151,12 @@ def test_a_policy_that_signs_all_zones_applies_to_each(place):
 
 
 def test_where_everybody_could_transfer_the_consequence_is_said():
-    (problem,) = main(ZONE).left
+    (problem,) = main(f"options {{ recursion no; }}; {ZONE}").left
     assert "a.example." in problem.what and "transfers.rules" in problem.hint
     for clients in "none", "192.0.2.1", "any":
-        assert not main(f"options {{ allow-transfer {{ {clients}; }}; }}; {ZONE}").left
+        assert not main(
+            f"options {{ recursion no; allow-transfer {{ {clients}; }}; }}; {ZONE}"
+        ).left
 
 
 def test_clients_of_a_zone_are_no_exception_if_they_are_those_of_all_zones():

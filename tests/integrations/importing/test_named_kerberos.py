@@ -16,7 +16,7 @@ ALL = "grant alice@AD.EXAMPLE zonesub ANY"
 
 
 def read(policy, options=KEYTAB):
-    text = f"""options {{ {options} allow-transfer {{ none; }}; }};
+    text = f"""options {{ recursion no; {options} allow-transfer {{ none; }}; }};
     zone "ad.example" {{ type primary; file "z"; update-policy {{ {policy}; }}; }};"""
     return read_named_conf("/named.conf", lambda path: [(path, text)])
 

@@ -168,7 +168,7 @@ def test_rights_in_the_public_view_exclude_the_clients_of_other_views():
 @pytest.mark.parametrize("text", [
     view("out", "any;", zone="allow-query { !10.1/16; any; };"),
     view("out", "!10.1/16; any;"),
-    "options { blackhole { 10.1/16; }; };" + view("out", "any;"),
+    "options { blackhole { !11/8; any; }; };" + view("out", "any;"),
     "options { allow-query { 11/8; }; };" + view("out", "any;"),
     view("in", "10/8;", "allow-query { 10.2/16; };") + view("out", "any;"),
     view("in", "10/8;", "allow-query-on { 10.0.0.53; };") + view("out", "any;"),
@@ -363,3 +363,52 @@ def test_a_right_by_address_holds_only_if_the_views_of_countries_give_it_too(abr
     rights = "allow-transfer { 11/8; };"
     found = read(view("nz", "geoip country NZ;", zone=abroad) + view("out", "any;", zone=rights))
     assert [each for grant in found.zones[0].grants for each in grant.networks] == networks
+
+
+@pytest.mark.parametrize("clients", ["", "10/8;", "192.0.2/24;", "geoip country NZ;"])
+def test_a_blackhole_restricts_the_server_and_leaves_its_zones_public(clients):
+    text = "options { blackhole { 10.1/16; 224/3; }; };"
+    found = read(text + view("in", clients) + view("out", "any;"))
+    assert not found.zones[0].is_private
+    assert file_for("10.1.0.1", found) != "in"
+    admitted = Addresses.of(*found.settings["access"]["query"])
+    assert Addresses.of("0.0.0.0/0") - admitted == Addresses.of("10.1.0.0/16", "224.0.0.0/3")
+
+
+def test_a_blackholed_client_gets_no_private_zone():
+    found = read("options { blackhole { 10.1/16; }; allow-query { 10/8; }; };" + view("a", "any;"))
+    assert [file_for(each, found) for each in ("10.1.0.1", "10.2.0.1")] == [None, "a"]
+
+
+def read_options(options, more=""):
+    text = f"options {{ {options} }}; {more}"
+    return read_named_conf("/named.conf", lambda path: [(path, text)], None, ["192.168.1.5/24"])
+
+
+@pytest.mark.parametrize(("options", "admitted"), [
+    ("", ["192.168.1.9"]), ("allow-query { 127.0.0.1; 10/8; };", ["10.0.0.9"]),
+    ("allow-query { any; };", []),
+])  # fmt: skip
+def test_implied_recursion_is_imported_unless_it_is_public(options, admitted):
+    found = read_options(options)
+    allowed = Addresses.of(*found.settings["access"].get("recursion", ()))
+    assert allowed & Addresses.of("192.168.1.9", "10.0.0.9") == Addresses.of(*admitted)
+    assert admitted or found.left
+
+
+@pytest.mark.parametrize(("options", "policy"), [
+    ("dns64 64:ff9b::/96 { mapped { any; }; };", {"dns64": ["64:ff9b::/96"]}),
+    ("dns64 64:ff9b::/96 { clients { ::1; }; };", None),
+    ("response-policy { zone a; zone b policy disabled; };",
+     {"zones": [{"name": "a", "action": "given"}, {"name": "b", "action": "watch"}]}),
+    ('response-policy { zone "policy" policy drop; };',
+     {"zones": [{"name": "policy", "action": "drop"}]}),
+])  # fmt: skip
+def test_policies_for_all_clients_are_imported_and_others_are_reported(options, policy):
+    options += " allow-recursion { 10/8; };"
+    found = read_options(options)
+    assert found.settings.get("recursion", {}).get("policy") == policy
+    assert bool(found.left) == (policy is None)
+    parse_settings({"nodes": NODES, **found.settings})
+    with_view = read_options(options, "view all { };")
+    assert "recursion" not in with_view.settings and with_view.left

@@ -32,7 +32,7 @@ class Access:
         """Return the addresses from which a client of the view may query with *key*."""
         if not self._is_on_all_addresses("allow-query-on"):
             return NOBODY
-        return self._allowed("allow-query", key) - self._blackholed()
+        return self._allowed("allow-query", key) - self.blackholed()
 
     def resolving(self, where: str, key: str = "") -> Addresses:
         """Return the addresses from which a client of the view at *where* may use recursion."""
@@ -49,7 +49,7 @@ class Access:
 
     def reaching(self, key: str = "") -> Addresses:
         """Return the addresses from which requests with *key* get the view."""
-        return self.reach.get(key, self.reach[""]) - self._blackholed()
+        return self.reach.get(key, self.reach[""]) - self.blackholed()
 
     def grants(self, zone: ConfiguredZone, keys: Sequence[str]) -> Iterator[Grant]:
         """Yield the rights that the view's clients have to *zone*. *keys* are all TSIG keys."""
@@ -96,7 +96,14 @@ class Access:
         stated = self.options.get(option)
         return self.lists.allowed(stated.items, key) if stated else EVERYBODY
 
-    def _blackholed(self) -> Addresses:
+    def unwanted(self) -> Addresses:
+        """Return the blackholed addresses if the server still answers the public. Ignoring these
+        addresses, such as unused ranges, does not make a zone private."""
+        addresses = self.blackholed()
+        return addresses if (EVERYBODY - addresses).is_public else NOBODY
+
+    def blackholed(self) -> Addresses:
+        """Return the addresses whose requests the server may drop without a reply."""
         stated = self.options.get("blackhole")
         return self.lists.allowed(stated.items, estimate=Estimate.MOST) if stated else NOBODY
 

@@ -16,6 +16,7 @@ from dns_node.integrations.importing.bind.match_lists import MatchLists
 from dns_node.integrations.importing.bind.named_access import Access
 from dns_node.integrations.importing.bind.named_clients import FROM_EVERYWHERE, Reach, ViewClients
 from dns_node.integrations.importing.bind.named_options import read_node_settings
+from dns_node.integrations.importing.bind.named_policy import read_policy
 from dns_node.integrations.importing.bind.named_servers import RemoteServers
 from dns_node.integrations.importing.bind.named_settings import NamedSettings
 from dns_node.integrations.importing.bind.named_statements import check_statements
@@ -104,6 +105,8 @@ def read_named_conf(
     else:
         found = join_views(whole.read_view(whole.choose(view, lists), lists), (), lists)
     settings = merged(found.settings, read_node_settings(chosen, whole.leave))
+    if policy := read_policy(chosen, lists):
+        settings = merged(settings, {"recursion": {"policy": policy}})
     if has_round_robin(chosen, whole.leave) and found.zones:
         settings["round_robin"] = True
     return replace(found, settings=settings, left=tuple(dict.fromkeys(left)))
@@ -222,8 +225,11 @@ class _NamedConf:
         old_view = view.value if view else ""
         found = _Reader(
             visible, options, lists, servers, self.directory, self.left, self.needs_files, old_view
-        ).read(name)
+        ).read()
         access = Access({one.name: one for one in options}, reach, lists)
+        if self.views and not name and (policy := access.options.get("response-policy")):
+            what = "response-policy is not imported: nothing is blocked outside of views."
+            self.left.append(Problem(policy.where, what, "See the setting recursion.policy.zones."))
         return NamedView(name, view.where if view else "", clients, access, zones, found)
 
 
@@ -262,10 +268,8 @@ class _Reader:
     needs_files: bool
     old_view: str
 
-    def read(self, view: str) -> OtherConfiguration:
-        """Return the configuration as seen by the clients of *view* ('' for all other clients)."""
-        if not view:
-            self._note_response_policy()
+    def read(self) -> OtherConfiguration:
+        """Return the zones, keys and settings in the statements."""
         zones = tuple(chain.from_iterable(map(self._zone, self._all("zone"))))
         keys = tuple(map(_read_key, self._all("key")))
         settings = NamedSettings(self.options, self.lists, self.servers.expand, self._report)
@@ -276,12 +280,6 @@ class _Reader:
 
     def _report(self, where: str, what: str, hint: str = "") -> None:
         self.left.append(Problem(where, what, hint))
-
-    def _note_response_policy(self) -> None:
-        for one in self.options:
-            if one.name == "response-policy":
-                what = "response-policy is not imported: nothing is blocked outside of views."
-                self._report(one.where, what, "See the setting recursion.policy.zones.")
 
     # ---- zones
 

@@ -116,6 +116,7 @@ _VIEW_OPTIONS: Final[StatementTable] = {
     **_imported("""
         allow-new-zones allow-query-cache allow-query-cache-on allow-recursion allow-recursion-on
         dnssec-validation new-zones-directory recursion response-policy rrset-order validate-except
+        dns64
     """),
     # Tuning, obsolete options, and details of features that are reported themselves.
     **_irrelevant("""
@@ -160,7 +161,7 @@ _VIEW_OPTIONS: Final[StatementTable] = {
         "private reverse zones need a route to be resolved.", "recursion.routes", YES,
     ),
     **_reported(
-        "dns64 ipv4only-enable resolver-use-dns64",
+        "ipv4only-enable resolver-use-dns64",
         "no IPv6 addresses are synthesized.", "recursion.policy.dns64", NO,
     ),
     **_reported("dnsrps-enable", "the policy service blocks nothing.", "recursion.policy", NO),

@@ -93,7 +93,13 @@ def join_views(
     if access := dict(_access_settings(base, views)):
         settings["access"] = settings.get("access", {}) | access
     others = _resolving(base, views, settings, lists) if views else ()
-    return OtherConfiguration(zones, tuple(keys.values()), settings, views=tuple(others))
+    if base.access.unwanted():
+        what = "blackhole: its addresses can query public zones until you set access.query."
+        lists.leave(base.access.options["blackhole"].where, what)
+    dropped = base.access.blackholed()
+    return OtherConfiguration(
+        zones, tuple(keys.values()), settings, views=tuple(others), dropped=dropped
+    )
 
 
 def _with_keys(
@@ -125,13 +131,14 @@ def _read_versions(
     """Return the variants that each zone has in *views*, with their clients and rights."""
     found: dict[WireName, list[Version]] = {}
     for view in views:
+        wanted = view.clients.addresses - view.access.unwanted()
         for zone in view.found.zones:
             access = view.zone_access(zone)
             among = _find_among(view, zone, access)
             granted = replace(zone, grants=tuple(access.grants(zone, keys)))
             versions = found.setdefault(zone.apex, [])
             versions.append(Version(view.name, granted, among))
-            is_refusing = among is not None and not view.clients.addresses <= among
+            is_refusing = among is not None and not wanted <= among
             if is_refusing and not versions[0].view and versions[0].among is None:
                 # The clients that this view refuses would get the zone if it were public.
                 versions[0] = replace(versions[0], among=EVERYBODY)
@@ -141,15 +148,19 @@ def _read_versions(
 def _find_among(view: NamedView, zone: ConfiguredZone, access: Access) -> Addresses | None:
     """Return the addresses from which clients of *view* may query *zone*, or None if all may."""
     clients, lists, allowed = view.clients, access.lists, access.querying()
+    unwanted = access.unwanted()
     if not view.name:
         allowed -= view.refused
         for doubt in view.doubts:
-            if unanswered := doubt.clients.addresses - _answered_in(doubt, zone):
+            if unanswered := doubt.clients.addresses - unwanted - _answered_in(doubt, zone):
                 allowed -= unanswered
                 what = f"it is hidden from all who may belong to the view at {doubt.where}."
                 lists.leave(zone.where, what, zone.apex)
-    needed = _possible_addresses(clients)
-    if needed <= allowed and all(access.querying(key) == EVERYBODY for key in clients.keys):
+    needed = _possible_addresses(clients) - unwanted
+    if view.name:
+        needed |= clients.addresses  # Blackholed clients must not get the view's own records.
+    signed = (access.querying(key) | unwanted for key in clients.keys)
+    if needed <= allowed and all(each == EVERYBODY for each in signed):
         return None
     stated = access.options.get("allow-query")
     if clients.keys or clients.has_places or (stated and lists.keys(stated.items)):
@@ -185,6 +196,12 @@ def _access_settings(
         yield "query", spell(querying, "allow-query")
     if not access.options.keys().isdisjoint(_RECURSION_OPTIONS) or not LOOPBACK & querying:
         yield "recursion", spell(_resolved_without_view(base), "allow-recursion")
+    elif (implied := _resolved_without_view(base)).is_public:
+        what = "allow-query also opens BIND's resolver to the public. That is not imported"
+        where = access.options["allow-query"].where if "allow-query" in access.options else ""
+        access.lists.leave(where, f"{what}: add your networks to access.recursion.")
+    elif not implied <= LOOPBACK:
+        yield "recursion", spell(implied, "allow-query")
 
 
 def _possible_addresses(clients: Clients) -> Addresses:
@@ -197,7 +214,7 @@ def _hide_missing(
 ) -> None:
     """Make the public zones in *versions* private if *view* lacks them and BIND refuses some of its
     clients. Clients that can resolve a zone, or omit their key, already have its public records."""
-    reach = _possible_addresses(view.clients)
+    reach = _possible_addresses(view.clients) - view.access.unwanted()
     missing = [
         each
         for each in versions.values()

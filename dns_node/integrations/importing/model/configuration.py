@@ -161,6 +161,8 @@ class OtherConfiguration:
     settings: Mapping[str, Any] = field(default_factory=dict)
     left: tuple[Problem, ...] = ()
     views: tuple[OtherView, ...] = ()
+    dropped: Addresses = Addresses()
+    """The addresses to which the old server sends no reply at all."""
 
 
 def view_name(text: str, taken: Collection[str] = ()) -> str:

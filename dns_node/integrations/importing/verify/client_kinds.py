@@ -14,6 +14,7 @@ from dns_node.integrations.importing.verify.local_clients import (
     partition,
     usable_keys,
 )
+from dns_node.integrations.importing.views_setting import NOBODY
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.tsig import TsigKey
 
@@ -45,6 +46,7 @@ class ClientKinds:
     ):
         self._views, self._addresses = configuration.views, addresses
         self._sets = [*(view.clients.addresses for view in self._views), *views_here]
+        self._dropped = configuration.dropped
         self.keys = usable_keys(configuration)
 
     def find(
@@ -52,7 +54,14 @@ class ClientKinds:
     ) -> Kinds:
         """Return the kinds that the views, the address *sets* and the *keys* distinguish. Keys that
         can't be used are added to *found* as gaps in the *subject*."""
-        parts = {part: self._addresses.find(part) for part in partition([*self._sets, *sets])}
+        # The placeholder view for zones without clients has an address that no client has.
+        skipped = self._dropped | Addresses.of(*NOBODY["networks"])
+        answered = (
+            part - self._dropped for part in partition([*self._sets, *sets]) if not part <= skipped
+        )
+        parts = {part: self._addresses.find(part) for part in answered}
+        if self._dropped:
+            found.gaps.append("clients in the old server's blackhole list, which get no reply")
         addresses = [address for address in parts.values() if address is not None]
         names = dict.fromkeys(map(canonical_key_name, keys))
         found.gaps += (f"{subject} with the key {n}" for n in names if n not in self.keys)
