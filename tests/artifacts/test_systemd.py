@@ -59,7 +59,7 @@ def test_root_loads_a_file_from_outside_the_sandbox(system):
 def test_port_443_opens_on_a_late_address_and_a_hidden_list_is_explained(system):
     config = json.loads((system.root / CONFIG).read_text())
     config["nodes"]["0"]["http_loc"] = "192.0.2.1:443"
-    config["recursion"] = {"policy": {"block_lists": ["/home/ads.txt"]}}
+    config["recursion"] = {"policy": {"block_lists": ["file:///home/ads.txt"]}}
     (system.root / CONFIG).write_text(json.dumps(config))
     system.run("echo ads.example >/home/ads.txt; systemctl restart dns-node")
     system.run("ip address add 192.0.2.1/32 dev lo")
