@@ -12,6 +12,7 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import variant_text
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.integrations.powerdns import replies
+from dns_node.integrations.powerdns.description import build_description
 from dns_node.integrations.powerdns.lookup import (
     AnyQuery,
     find_zone,
@@ -69,6 +70,11 @@ async def list_versions(call: Call) -> HttpReply:
 async def describe_version(call: Call) -> HttpReply:
     """Return the URL template for servers."""
     return replies.reply([{"api_features": [], "server_url": "/api/v1/servers{/server}"}])
+
+
+async def describe_api(call: Call) -> HttpReply:
+    """Return the Swagger document of this interface."""
+    return replies.reply(build_description(VERSION))
 
 
 async def list_servers(call: Call) -> HttpReply:
@@ -206,6 +212,7 @@ ENDPOINTS: Final = (
         if row.support is REFUSED
     ),
     Endpoint("GET", "/api", list_versions, None, AnyQuery),
+    Endpoint("GET", "/api/docs", describe_api, None, AnyQuery),
     Endpoint("GET", "/api/v1", describe_version, None, AnyQuery),
     Endpoint("GET", "/api/v1/servers", list_servers, None, AnyQuery),
     Endpoint("GET", _SERVER, describe_server, None, AnyQuery),
