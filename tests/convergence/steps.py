@@ -302,6 +302,8 @@ def delegate(model, zone):
     entered, above = model.entered, PARENTS[zone]
     model.say(f"DELEGATE {zone}")
     is_first = Key("managed", above, zone) not in entered
+    if Key("zone", zone) not in entered and Key("grant", above) in entered:
+        entered[Key("grant", zone)] = entered[Key("grant", above)]
     below = [key for key in entered if key.zone == above and is_within(key.name, zone)]
     fitting = [key for key in below if _fits(entered, key, zone)]
     moved = model.forget(lambda key: key in fitting)

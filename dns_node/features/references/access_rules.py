@@ -1,4 +1,4 @@
-"""References to zones in the rules of accounts, `transfers.rules` and `openid.groups`."""
+"""References to zones in accounts' rules, `transfers.rules`, `openid.groups` and access lists."""
 
 from collections.abc import Callable, Container, Iterator, Mapping
 from dataclasses import dataclass
@@ -8,9 +8,11 @@ from typing import Final
 
 from msgspec import structs
 
-from dns_node.cluster.operations.conditions import AccountIs
+from dns_node.cluster.operations.conditions import AccountIs, SettingIs
 from dns_node.cluster.operations.needs import Need, is_denial, plain
 from dns_node.cluster.operations.secrets import PutAccount
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX
@@ -21,6 +23,7 @@ from dns_node.features.references.rule_moves import allows_more, follow_move, is
 from dns_node.service.access.rules import Rule, known_rules
 from dns_node.service.access.zone_access import listed_clients, zone_rules
 from dns_node.store.rows import AccountRow
+from dns_node.store.setting_entries import access_name
 
 _TRANSFER_RULES: Final = "transfers.rules"
 _GROUPS: Final = "openid.groups"
@@ -59,14 +62,36 @@ def follow_in_rules(draft: ReferenceDraft, changed: ChangedNames) -> None:
             for zone in (zone for rule in rules for zone in rule.zones if zone in deleted):
                 draft.tell(holder.need, Note.RULE_LEFT.line(holder.label, zone))
     for move in changed.moves:
-        for holder, rules in _in_access_lists(draft, move):
-            _report_move(draft, holder, rules, move)
+        if move.is_split:
+            _copy_access_list(draft, move)
+        else:
+            for holder, rules in _in_access_lists(draft, move):
+                _report_move(draft, holder, rules, move)
+
+
+def _copy_access_list(draft: ReferenceDraft, move: ZoneMove) -> None:
+    """Give an inherited zone the access list of its parent, or report that it has none."""
+    name, value = access_name(move.target), draft.stored(access_name(move.source))
+    if value is None or draft.stored(name) is not None:
+        return
+    subject = f"the grants and NOTIFY targets in the PowerDNS metadata of {plain(move.source)}"
+    left = f"{subject} don't cover {move.child}. If it needs them, set its own metadata."
+    # A restored zone gets back the list that it had, even if that was empty.
+    is_restored = any(isinstance(each, RestoreZone) for each in draft.change.edits.operations)
+    unchanged = SettingIs(access_name(move.source), value)
+    if not move.is_inherited or is_restored:
+        draft.tell(READ_SETTINGS, left)
+    elif draft.add(unchanged, PutSetting(name, value)):
+        hint = "Secondary servers and DNS UPDATE clients must now use that zone for its names."
+        draft.tell(READ_SETTINGS, f"{subject} were copied to {move.child}. {hint}")
+    else:
+        draft.warn(READ_SETTINGS, left)
 
 
 def _in_access_lists(
     draft: ReferenceDraft, move: ZoneMove
 ) -> Iterator[tuple[_RuleHolder, list[Rule]]]:
-    """Yield the rules of each client in the access lists of the two zones. They never follow."""
+    """Yield the rules of each client in the access lists of the two zones."""
     snapshot, zones = draft.change.snapshot, (move.source, move.target)
     for key in sorted({key for apex in zones for key in listed_clients(snapshot, apex)}):
         label = f"{f'the key {key}' if key else 'an address'} in the PowerDNS metadata"
