@@ -9,6 +9,7 @@ from dns_node.cluster.operations.comments import COMMENTS_SINCE, remove_orphans
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import Effects, RowsChange, ZoneChange
 from dns_node.cluster.operations.foreign_zones import check_new_zone
+from dns_node.cluster.operations.note_keys import zone_key
 from dns_node.cluster.operations.overlay_changes import (
     Nodes,
     change_overlays,
@@ -17,6 +18,7 @@ from dns_node.cluster.operations.overlay_changes import (
 )
 from dns_node.cluster.operations.records import find_additions
 from dns_node.cluster.operations.settings import as_history, remove_access_lists, zone_limits
+from dns_node.cluster.operations.time_serials import has_time_serials
 from dns_node.diagnostics.stored_messages import Note, Reason, StoredWarning
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
@@ -388,8 +390,8 @@ def _serial(
 
     A serial from the primary server, the zone file or a signed SOA takes precedence. Otherwise the
     result is later than every serial published at this apex, and not lower than
-    `Command.serial_floor` or the serial in a user-supplied SOA. *has_edits* says whether the
-    command changes the zone's views or pools.
+    `Command.serial_floor` (the time, if the zone `has_time_serials`) or the serial in a
+    user-supplied SOA. *has_edits* says whether the command changes the zone's views or pools.
     """
     apex_node = draft.node(zone, zone.apex)
     assert apex_node is not None
@@ -414,7 +416,10 @@ def _serial(
         return own
     if zone.file_serial is not None:
         return _serial_for_file(draft, zone, zone.file_serial)
-    floors = (command.serial_floor, zone.requested_serial)
+    floor = command.serial_floor
+    if floor and has_time_serials(draft.value(zone_key(zone.apex)), draft.meta.schema):
+        floor = command.proposed_at_ms // 1000
+    floors = (floor, zone.requested_serial)
     used = [] if zone.published is None else [zone.published.serial]
     if zone.is_new:
         retired = draft.snapshot.retired_serial(zone.apex)

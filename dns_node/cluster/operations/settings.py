@@ -39,6 +39,8 @@ from dns_node.store.setting_entries import (
     name_of_entry,
     with_entry,
 )
+from dns_node.wire.names import ParseError, parse_name
+from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import PTR
 
 SHARED_OCTETS_MAX = 32 * 1024
@@ -46,6 +48,9 @@ SHARED_OCTETS_MAX = 32 * 1024
 VIEWS_SINCE: Final = 3
 """The first schema that allows the `views` setting.  Older releases would serve private zones to
 all clients."""
+EARLY_ACCESS_SINCE: Final = 11
+"""The first schema in which a secondary zone can have an access list before its first transfer."""
+_SECONDARIES: Final = "transfers.secondaries"
 FLUSH: Final = "resolver.flush "
 ANCHOR: Final = "resolver.nta "
 UPDATE_LISTS: Final = "resolver.update-lists"
@@ -109,7 +114,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
                 draft.refuse(why)
                 return
         elif name.startswith(ACCESS_PREFIX):
-            if value is not None and not draft.zone_at(access_apex(name)).is_there:
+            if value is not None and not _may_have_access_list(draft, access_apex(name)):
                 draft.refuse(f"there is no zone {name.removeprefix(ACCESS_PREFIX)} yet")
                 return
         elif (
@@ -194,10 +199,41 @@ def changed_settings(operations: Iterable[LogOperation]) -> dict[str, str | None
 
 
 def remove_access_lists(draft: Draft) -> None:
-    """Delete the access lists of the zones that the command deletes."""
-    for zone in draft.zones.values():
-        if not zone.is_there and draft.setting(name := access_name(zone.apex)) is not None:
+    """Delete the access lists of the zones that the command deletes, and of the secondary zones
+    that it gives up before their first transfer."""
+    apexes = [zone.apex for zone in draft.zones.values() if not zone.is_there]
+    if _SECONDARIES in draft.settings and draft.meta.schema >= EARLY_ACCESS_SINCE:
+        before, after = map(_secondary_zones, draft.settings[_SECONDARIES])
+        apexes += sorted(before - after)
+    for apex in apexes:
+        name = access_name(apex)
+        if draft.setting(name) is not None and not _may_have_access_list(draft, apex):
             draft.settings[name] = draft.snapshot.setting(name), None
+
+
+def _may_have_access_list(draft: Draft, apex: WireName) -> bool:
+    """Return whether the zone at *apex* exists, or awaits its first transfer."""
+    zone = draft.zone_at(apex)
+    if zone.is_there:
+        return True
+    if zone.published is not None or draft.meta.schema < EARLY_ACCESS_SINCE:
+        return False
+    return apex in _secondary_zones(draft.setting(_SECONDARIES))
+
+
+class _SecondaryEntry(msgspec.Struct):
+    """The part of an entry of `transfers.secondaries` that every release reads in the same way."""
+
+    zone: str
+
+
+@lru_cache(maxsize=2)
+def _secondary_zones(value: str | None) -> frozenset[WireName]:
+    try:
+        entries = msgspec.json.decode(value or "[]", type=list[_SecondaryEntry])
+        return frozenset(parse_name(each.zone) for each in entries)
+    except (msgspec.DecodeError, ParseError):
+        return frozenset()
 
 
 def _check_entry(draft: Draft, name: str, entry: str) -> str:

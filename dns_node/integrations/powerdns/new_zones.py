@@ -1,6 +1,7 @@
 """Parses a PowerDNS API request for a new zone, and builds the zone's records."""
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 from msgspec import ValidationError, convert
@@ -18,7 +19,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.slices import Slices
-from dns_node.wire.names import ParseError, name_text
+from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import NS, SOA
@@ -35,7 +36,6 @@ _TYPES: Final[Mapping[str, Any]] = {
     "rrsets": list,
     "zone": str,
 }
-_SOA_EDITS: Final = ("DEFAULT", "INCREASE", "EPOCH", "SOA-EDIT", "SOA-EDIT-INCREASE", "NONE")
 _TEXT_MAX: Final = 255
 
 
@@ -44,6 +44,8 @@ def read_fields(body: Any) -> dict[str, Any]:
     standard name. Raises ActionError for an unknown kind or a value of the wrong type."""
     members = body if isinstance(body, dict) else {}
     fields = {name: value for name, value in members.items() if value is not None}
+    if fields.get("api_rectify") in ("0", "1"):  # Ansible sends the value of the metadata.
+        fields["api_rectify"] = fields["api_rectify"] == "1"
     for name in sorted(_TYPES.keys() & fields.keys()):
         try:
             convert(fields[name], _TYPES[name])
@@ -55,6 +57,16 @@ def read_fields(body: Any) -> dict[str, Any]:
             raise ActionError.of(Code.INVALID, "The kind can be Native, Master, Slave or Consumer")
         fields["kind"] = KINDS[kind.lower()]
     return fields
+
+
+def check_supported(fields: Mapping[str, Any], own_catalog: str | None) -> None:
+    """Raise ActionError if one of a zone's *fields* is refused. They may name *own_catalog*, the
+    catalog of the cluster."""
+    others = dict(fields)
+    with suppress(ParseError):
+        if own_catalog and parse_name(fields.get("catalog", ".")) == parse_name(own_catalog):
+            others.pop("catalog", None)
+    check_fields("Zone", others)
 
 
 def check_primary(fields: Mapping[str, Any]) -> None:
@@ -70,9 +82,9 @@ class ZoneBody:
     *view_name* if it is a variant, and the unparsed *rrsets* or *zone_text*. Raises ActionError if
     the body is invalid."""
 
-    def __init__(self, body: Any):
+    def __init__(self, body: Any, own_catalog: str | None):
         self.members: Mapping[str, Any] = read_fields(body)
-        check_fields("Zone", self.members)
+        check_supported(self.members, own_catalog)
         try:
             name, self.view_name = split_variant(text_in(body, "name"))
             self.apex = parse_canonical(name)
@@ -125,7 +137,7 @@ def note_of(members: Mapping[str, Any], before: ZoneNote | None = None) -> ZoneN
     """Return a zone's PowerDNS attributes, such as its kind and account: those in *before*, updated
     with the *members* from `read_fields`. Only the settings say that a zone is secondary."""
     note = before or ZoneNote()
-    for name in ("account", "catalog", "soa_edit"):
+    for name in ("account", "catalog", "soa_edit", "soa_edit_api"):
         if isinstance(members.get(name), str):
             note = with_members(note, **{name: members[name][:_TEXT_MAX]})
     if isinstance(members.get("masters"), list):
@@ -133,10 +145,8 @@ def note_of(members: Mapping[str, Any], before: ZoneNote | None = None) -> ZoneN
         note = with_members(note, masters=masters)
     if isinstance(members.get("api_rectify"), bool):
         note = with_members(note, api_rectify=members["api_rectify"])
-    if isinstance(members.get("soa_edit_api"), str):
-        # Some clients fail on any other value, or on lower case.
-        given = members["soa_edit_api"].upper()
-        note = with_members(note, soa_edit_api=given if given in _SOA_EDITS else "DEFAULT")
+    if note.soa_edit_api == "default":  # octoDNS writes this, and DNSControl can't read it.
+        note = with_members(note, soa_edit_api="DEFAULT")
     if members.get("kind") in ("Native", "Master"):
         note = with_members(note, kind=members["kind"])
     return note

@@ -1,4 +1,4 @@
-"""Zone attributes that are stored only so that PowerDNS API clients can read back what they wrote.
+"""Zone attributes that are stored so that PowerDNS API clients can read back what they wrote.
 
 PowerDNS keeps an account and a kind for each zone, and clients compare them with their desired
 state. Comments and disabled records are shared with the other interfaces (`record_notes`).
@@ -16,7 +16,7 @@ from dns_node.wire.rrset import WireName
 
 
 class ZoneNote(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Attributes of a zone that PowerDNS keeps, but that have no effect here.
+    """Attributes of a zone that PowerDNS keeps. Most of them have no effect here.
 
     A zone can also have one note per view, and only those notes set *in_view*. "variant" means that
     the view has a variant of the zone, even if it is identical to the zone; "base" means that a
@@ -32,6 +32,10 @@ class ZoneNote(msgspec.Struct, frozen=True, omit_defaults=True):
     api_rectify: bool = False
     in_view: Literal["", "variant", "base"] = ""
     metadata: dict[str, tuple[str, ...]] = {}
+    may_omit_servers: bool = False
+    """Whether the zone was created without name servers (see `default_servers`)."""
+    omitted_servers: tuple[str, ...] = ()
+    """The default name servers that took the place of deleted ones."""
 
 
 def read_zone_note(snapshot: LmdbReader, apex: WireName, view_name: str = "") -> ZoneNote:

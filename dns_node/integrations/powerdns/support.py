@@ -1,6 +1,6 @@
 """Our handling of each request, parameter, field and metadata kind of the PowerDNS API.
 
-The API and the importer read `TABLE`, and `scripts/generate` copies it into the manual.
+The API, `/api/docs` and the importer read `TABLE`. `scripts/generate` copies it into the manual.
 """
 
 from collections.abc import Iterator, Mapping
@@ -43,8 +43,6 @@ class Row:
         """The names in the row."""
         return self.listed.split(", ")
 
-
-_SERIALS: Final = "Each change and each renewal of signatures raises the serial."
 
 _REQUESTS: Final = (
     Row("GET /servers, GET /servers/localhost", APPLIED, "The version is 5.1.0-dnsnode."),
@@ -93,22 +91,22 @@ _ZONE: Final = (
         "After `false`, the zone stays signed until its parent has no DS record. "
         "`true` uses the former keys again."),
     Row("nsec3param", APPLIED, "It can be empty, `1 0 0 -` or `1 1 0 -` (RFC 9276)."),
-    Row("master_tsig_key_ids", APPLIED, "A secondary zone must have been transferred first."),
+    Row("master_tsig_key_ids", APPLIED),
     Row("kind", APPLIED, "Native and Master both send NOTIFY. An unknown kind is refused."),
     Row("masters", APPLIED, "A secondary zone needs at least one. Other zones only store them."),
     Row("slave_tsig_key_ids", APPLIED, "It takes one key, and only for a secondary zone."),
     Row("rrsets", APPLIED, "PUT accepts only the current records; change them with PATCH."),
     Row("account", STORED),
     Row("api_rectify", STORED, "Zones are always rectified."),
-    Row("soa_edit, soa_edit_api", STORED,
-        f"{_SERIALS} An empty or unknown `soa_edit_api` is returned as `DEFAULT`, because "
-        "dnscontrol can't read it otherwise."),
+    Row("soa_edit, soa_edit_api", APPLIED,
+        "They only choose between dates and Unix times as [serials](#serials). The `default` "
+        "that octoDNS sends is returned as `DEFAULT`, so that DNSControl can read it."),
     Row("id, type, url, record_count", READ_ONLY),
     Row("serial, edited_serial", READ_ONLY, "A request that changes no record keeps the serial."),
     Row("notified_serial, last_check", READ_ONLY, "They are always 0."),
     Row("kind=Producer, catalog", REFUSED,
-        "The cluster has one catalog of its zones; set `transfers.catalog`."),
-    Row("soa_edit=EPOCH, soa_edit=INCEPTION-EPOCH", REFUSED, "Serials don't follow the clock."),
+        "Only the catalog that `transfers.catalog` names is accepted. It lists the cluster's "
+        "zones whatever their `catalog` says."),
     Row("nsec3narrow", REFUSED, "Zones are signed in advance, with a full NSEC3 chain."),
     Row("presigned", REFUSED, "Signatures in a transfer or a zone file are recognized without it."),
     Row("zone", APPLIED,
@@ -128,8 +126,9 @@ _METADATA_KINDS: Final = (
         "Change the zone's fields instead."),
     Row("IXFR, NOTIFY-DNSUPDATE, SLAVE-RENOTIFY", REFUSED, "This is always on.", ("1",)),
     Row("SOA-EDIT-DNSUPDATE", REFUSED, "Each change raises the serial.", ("DEFAULT", "INCREASE")),
-    Row("PUBLISH-CDS, PUBLISH-CDNSKEY, PRESIGNED, CATALOG-HASH", REFUSED,
-        "The cluster manages this by itself."),
+    Row("PUBLISH-CDS", REFUSED, "The cluster publishes SHA-256 digests by itself.", ("2",)),
+    Row("PUBLISH-CDNSKEY", REFUSED, "The cluster publishes these records by itself.", ("1",)),
+    Row("PRESIGNED, CATALOG-HASH", REFUSED, "The cluster manages this by itself."),
     Row("GSS-ACCEPTOR-PRINCIPAL, GSS-ALLOW-AXFR-PRINCIPAL", REFUSED,
         "Kerberos clients get their rights from rules."),
     Row("AXFR-SOURCE", REFUSED, "Set `nodes.ID.source_addresses`."),
@@ -148,7 +147,8 @@ TABLE: Final[Mapping[str, tuple[Row, ...]]] = {
             "Only served records conflict with a CNAME, once the whole request is applied. Of "
             "nested delegations, the highest is served. A CNAME loop does not give SERVFAIL."),
         Row("ttl", APPLIED, "It is 0 to 2147483647. An RRset that has only comments keeps it."),
-        Row("changetype, records", APPLIED, "A zone keeps its SOA and at least one NS record."),
+        Row("changetype, records", APPLIED,
+            "A zone keeps its SOA and at least one [NS record](#zones-without-name-servers)."),
         Row("comments", STORED,
             "The nth comment stays with the nth record. Comments are deleted with their RRset."),
         Row("write_unchanged", REFUSED, "Records have no modification time to update."),

@@ -18,6 +18,7 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import need_of, record_key, variant_text, zone_key
 from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.record_notes import write
+from dns_node.cluster.operations.time_serials import has_time_serials
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.errors import StoreError
@@ -42,6 +43,7 @@ from dns_node.integrations.powerdns.changes import (
     operations_for,
     write_note,
 )
+from dns_node.integrations.powerdns.default_servers import search_shown_rrsets, with_default_servers
 from dns_node.integrations.powerdns.lookup import (
     AnyQuery,
     Variant,
@@ -200,7 +202,7 @@ def _selected(
 ) -> Iterator[dict[str, Any] | None]:
     """Yield the RRsets that *query* selects, and None for each that it skips."""
     name = query.rrset_name.lower()
-    for owner, rrtype, rrset, note in search_rrsets(call, snapshot, variant, name):
+    for owner, rrtype, rrset, note in search_shown_rrsets(call, snapshot, variant, name):
         if not query.include_disabled:
             note = replace(note, disabled=())
         has_content = rrset or note.disabled or note.comments
@@ -236,10 +238,11 @@ async def change_records(call: Call) -> HttpReply:
 
     async def plan(snapshot: LmdbReader) -> Edits:
         nonlocal header
-        header = find_variant(call, snapshot).header
-        require_records(Variant(apex, header))
-        operations, slices = [], Slices()
-        for operation in operations_for(snapshot, apex, edits, view_name):
+        variant, slices = find_variant(call, snapshot), Slices()
+        header = variant.header
+        require_records(variant)
+        planned, operations = with_default_servers(call, snapshot, variant, edits)
+        for operation in operations_for(snapshot, apex, planned, view_name):
             await slices.rest()
             operations.append(operation)
         if operations and view_name and call.may(need_of(key := zone_key(apex, view_name))):
@@ -273,7 +276,7 @@ def _serials_around(call: Call, done: Done, apex: WireName) -> tuple[int, int] |
 
 async def create_zone(files: ManagedFiles, call: Call[ZoneQuery]) -> HttpReply:
     """Create a zone or a variant with the records of the request, and return it."""
-    body = ZoneBody(call.body)
+    body = ZoneBody(call.body, call.api.settings.transfers.catalog)
     if body.view_name:
         await create_variant(call, body)
     elif body.is_secondary:
@@ -298,12 +301,13 @@ async def _create_secondary(call: Call, body: ZoneBody) -> None:
 
     def plan(snapshot: LmdbReader) -> Edits:
         _check_new(call, snapshot, apex)
-        for name in filter(body.members.get, ("rrsets", "dnssec", "nsec3param", MASTER_KEY_IDS)):
+        for name in filter(body.members.get, ("rrsets", "dnssec", "nsec3param")):
             what = f"A secondary zone can't have '{name}' before its first transfer."
             raise ActionError.of(Code.INVALID, what)
         note = tuple(write(snapshot, zone_key(apex), note_of(body.members)))
         listing = plan_secondary(call, snapshot, apex, body.members)
-        return joined(listing, Edits(note, (ZoneIs(apex, None),)))
+        grants = master_key_edits(call, snapshot, apex, body.members.get(MASTER_KEY_IDS, []))
+        return joined(listing, grants, Edits(note, (ZoneIs(apex, None),)))
 
     await make_planned(call, Resource.zone(apex), plan, _SECONDARIES)
 
@@ -339,7 +343,9 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
     rows = await compose_contents(apex, edits, zone_template(apex, chosen))
     with call.api.store.snapshot() as snapshot:
         grants = master_key_edits(call, snapshot, apex, body.members.get(MASTER_KEY_IDS, []))
-        notes: list[Operation] = list(write(snapshot, zone_key(apex), note_of(body.members)))
+        may_omit = not servers and call.may(need_of(zone_key(apex)))
+        attributes = replace(note_of(body.members), may_omit_servers=may_omit)
+        notes: list[Operation] = list(write(snapshot, zone_key(apex), attributes))
         slices = Slices()
         for edit in edits:
             await slices.rest()
@@ -353,7 +359,7 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
         await make(call, operations, (ZoneIs(apex, None), *grants.preconditions))
         notes = notes[NOTES_AT_ONCE:]
     else:
-        await _load(files, call, apex, rows)
+        await _load(files, call, body, rows)
         if grants.operations:
             await make(call, grants.operations, grants.preconditions)
     for at in range(0, len(notes), NOTES_AT_ONCE):
@@ -364,19 +370,23 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
 async def _load(
     files: ManagedFiles,
     call: Call[ZoneQuery],
-    apex: WireName,
+    body: ZoneBody,
     rows: tuple[tuple[WireName, RRset], ...],
 ) -> None:
     """Create a large zone through the zone file loader, with the serial that a small new zone would
     get."""
-    floor, slices = serial_floor(call.api.store.now_ms()), Slices()
+    now_ms = call.api.store.now_ms()
+    floor, slices = serial_floor(now_ms), Slices()
+    note = msgspec.json.encode(note_of(body.members)).decode()
+    if floor and has_time_serials(note, call.api.store.shared_snapshot().meta().schema):
+        floor = now_ms // 1000
     lines: list[str] = []
     for owner, rrset in rows:
         await slices.rest()
         if rrset.rrtype == SOA:
             rrset = with_serial(rrset, serial_from(soa_serial(rrset.rdatas[0]), floor))
         lines += rrset_lines(owner, rrset, portable_text)
-    await _load_lines(files, call, apex, lines)
+    await _load_lines(files, call, body.apex, lines)
 
 
 async def _load_lines(

@@ -3,15 +3,19 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from dns_node.cluster.operations.note_keys import variant_text, zone_key
 from dns_node.cluster.operations.record_notes import write
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.owner import OwnCatalog, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.access_metadata import master_key_edits, master_key_ids
 from dns_node.integrations.powerdns.changes import joined
-from dns_node.integrations.powerdns.lookup import Variant, refuse_signing, search_rrsets
-from dns_node.integrations.powerdns.new_zones import check_primary, note_of
+from dns_node.integrations.powerdns.default_servers import search_shown_rrsets
+from dns_node.integrations.powerdns.lookup import Variant, refuse_signing
+from dns_node.integrations.powerdns.new_zones import check_primary, check_supported, note_of
 from dns_node.integrations.powerdns.notes import read_zone_note
 from dns_node.integrations.powerdns.secondaries import (
     AWAITED,
@@ -24,7 +28,6 @@ from dns_node.integrations.powerdns.secondaries import (
     read_entries,
 )
 from dns_node.integrations.powerdns.signing_fields import nsec3param_of
-from dns_node.integrations.powerdns.support import check_fields
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.request import Edits
@@ -66,7 +69,10 @@ def plan_fields(
     values need no rights, because clients send whole documents back. Raises ActionError."""
     (apex, _, view_name), shown = variant, describe(call, snapshot, variant)
     changed = {name: value for name, value in fields.items() if value != shown.get(name)}
-    check_fields("Zone", changed)
+    note = read_zone_note(snapshot, apex, view_name)
+    if changed.get("kind") == "Producer" and owner_of(variant.header) == OwnCatalog():
+        note = replace(note, kind=changed.pop("kind"))
+    check_supported(changed, call.api.settings.transfers.catalog)
     wanted, transfers = shown | changed, Edits(())
     if wanted["kind"] in SECONDARY_KINDS and not view_name:
         if "kind" in changed and shown["masters"]:
@@ -78,7 +84,7 @@ def plan_fields(
         if shown["kind"] in SECONDARY_KINDS and not view_name:
             require_records(variant)
             transfers = plan_release(call, snapshot, apex)
-    note = note_of(changed, read_zone_note(snapshot, apex, view_name))
+    note = note_of(changed, note)
     return joined(
         transfers,
         plan_master_keys(call, snapshot, variant, changed),
@@ -93,10 +99,8 @@ def plan_master_keys(
     if MASTER_KEY_IDS not in fields:
         return Edits(())
     edits = master_key_edits(call, snapshot, variant.apex, fields[MASTER_KEY_IDS])
-    if edits.operations:
-        require_records(variant)
-        if variant.view_name:
-            refuse_signing(variant.apex)
+    if edits.operations and variant.view_name:
+        refuse_signing(variant.apex)
     return edits
 
 
@@ -111,7 +115,7 @@ async def check_same_records(
 ) -> None:
     """Raise ActionError unless *rrsets* are those of *variant*, apart from the serial."""
     ours, slices = set(), Slices()
-    for found in search_rrsets(call, snapshot, variant):
+    for found in search_shown_rrsets(call, snapshot, variant):
         await slices.rest()
         ours.add(_contents(replies.describe_rrset(*found)))
     try:

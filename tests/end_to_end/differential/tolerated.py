@@ -288,11 +288,6 @@ def _retrieval_is_awaited(found: Difference) -> bool:
     return found.is_at("reply/body/result") and found.request.target.endswith("/axfr-retrieve")
 
 
-@_row("Zone.soa_edit_api")
-def _empty_serial_policy(found: Difference) -> bool:
-    return found.is_at("*/soa_edit_api") and (found.theirs, found.ours) == ("", "DEFAULT")
-
-
 @_row("Request.GET PUT PATCH DELETE zones/{zone}", diverges=True)
 def _secondary_zones_are_read_only(found: Difference) -> bool:
     return found.is_stricter and found.request.method == "PATCH" and found.zone["kind"] == "Slave"

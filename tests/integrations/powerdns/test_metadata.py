@@ -275,3 +275,39 @@ def test_a_limited_account_brings_no_grant_back_by_undo(panel):
     target = f"/v1/history/{panel.revision()}/undo"
     assert limited.raw("POST", target, authorization=f"Bearer {limited.token}").status == 403
     assert not panel.transferring()
+
+
+def test_a_delegated_zone_inherits_the_grants_and_another_new_zone_does_not(panel):
+    panel.say(f"ADD: db.lab.{A} A {INSIDE}")
+    panel.put(AXFR_KEYS, "one")
+    panel.put(UPDATE_FROM, NETWORK)
+    panel.put("ALSO-NOTIFY", INSIDE)
+    panel.say(f"DELEGATE lab.{A}")
+    assert panel.shown(f"lab.{A}") == panel.shown()
+    panel.say(f"UNDO {panel.revision()}")
+    panel.say(f"UNDO {panel.revision()}")
+    assert (panel.transferring(f"lab.{A}"), panel.updating(f"lab.{A}")) == (ONE, {("", INSIDE)})
+    assert panel.create(f"other.{A}") == 201 and not panel.shown(f"other.{A}")
+
+
+SECONDARY = {"kind": "Slave", "masters": [OUTSIDE]}
+C = "c.example"
+
+
+def test_a_secondary_zone_takes_grants_before_its_first_transfer(panel):
+    assert panel.create(C, **SECONDARY, master_tsig_key_ids=["one."]) == 201
+    assert panel.put(AXFR_FROM, NETWORK, zone=C) == 200
+    assert panel.ask("DELETE", f"{ZONES}/{C}.")[0] == 204
+    assert not panel.transferring(C)
+    panel.say(f"UNDO {panel.revision()}")
+    assert panel.transferring(C) == ONE | {("", INSIDE)}
+    assert panel.ask("PUT", f"{ZONES}/{C}.", {"master_tsig_key_ids": []})[0] == 204
+    assert panel.transferring(C) == {("", INSIDE)}
+    panel.say("SETTINGS transfers.secondaries []")
+    assert panel.create(C) == 201 and not panel.transferring(C)
+
+
+def test_early_grants_are_refused_while_an_older_member_would_refuse_them(tmp_path):
+    with closing(FakeNode(tmp_path, 10)) as node:
+        panel = Panel(node, "allow all")
+        assert (panel.create(C, **SECONDARY), panel.put(AXFR_FROM, NETWORK, zone=C)) == (201, 422)

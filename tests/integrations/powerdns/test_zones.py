@@ -63,8 +63,10 @@ def test_values_that_programs_compare_are_kept(program):
     assert program.ask("PUT", f"{ZONES}/{A}", body) == (204, "")
     _, zone = program.ask("GET", f"{ZONES}/{A}?rrsets=false")
     kept = zone["kind"], zone["account"], zone["masters"], zone["soa_edit_api"]
-    assert kept == ("Master", "admin", ["192.0.2.1"], "EPOCH")
+    assert kept == ("Master", "admin", ["192.0.2.1"], "epoch")
     program.ask("PUT", f"{ZONES}/{A}", {"soa_edit_api": ""})
+    assert program.ask("GET", f"{ZONES}/{A}")[1]["soa_edit_api"] == ""
+    program.ask("PUT", f"{ZONES}/{A}", {"soa_edit_api": "default"})
     assert program.ask("GET", f"{ZONES}/{A}")[1]["soa_edit_api"] == "DEFAULT"
 
 

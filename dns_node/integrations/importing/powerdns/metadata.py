@@ -113,7 +113,7 @@ class ZoneReader:
             hint = "Set catalog in its entry of transfers.secondaries."
             self._report("it is imported as a zone, not as a catalog.", hint)
         fields = {"kind": kind, "account": self.listed.account}
-        fields["soa_edit_api"] = self._first("SOA-EDIT-API")
+        fields["soa_edit_api"] = self._first("SOA-EDIT-API") or "DEFAULT"
         note = replace(
             note_of(fields),
             api_rectify=self._first("API-RECTIFY") == "1",
