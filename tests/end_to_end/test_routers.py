@@ -112,3 +112,4 @@ def test_the_defaults_of_ansible_work_with_an_md5_key(site):
     assert "FAILED" in update("")
     said = update("hmac-md5")
     assert "CHANGED" in said and site.served("d") == ["198.51.100.4"], said
+    assert '"changed": false' in (said := update("hmac-md5")) and "SUCCESS" in said, said

@@ -36,7 +36,7 @@ class Observer:
     server that secondary zones come from."""
 
     def __init__(self, port: int, token: str, dns_port: int, primary: str):
-        self.port, self._token, self._dns_port, self._primary = port, token, dns_port, primary
+        self.port, self.token, self._dns_port, self.primary = port, token, dns_port, primary
         self._key_ids: list[int] = []
         """The ids of DNSSEC keys, in order of appearance. `$key0` in a path names the first."""
         self._uploaded: set[int] = set()
@@ -46,8 +46,8 @@ class Observer:
     def request(self, request: Request) -> dict[str, Any]:
         """Return the status, the content type and the body of the reply to *request*."""
         target = re.sub(r"\$key(\d)", lambda found: self._key_id(int(found[1])), request.target)
-        sent = json.loads(json.dumps(request.body).replace("$primary", self._primary))
-        status, kind, body = ask(self.port, self._token, request.method, target, sent)
+        sent = json.loads(json.dumps(request.body).replace("$primary", self.primary))
+        status, kind, body = ask(self.port, self.token, request.method, target, sent)
         self.error = str(body) if status >= 400 else ""
         if status >= 400 and isinstance(body, dict):
             body = {"error": bool(body.get("error"))}
@@ -61,7 +61,7 @@ class Observer:
 
     def delete_keys(self) -> None:
         """Delete the DNSSEC keys of the main zone, and start numbering keys from zero again."""
-        for key in ask(self.port, self._token, "GET", f"{ZONE}/cryptokeys")[2]:
+        for key in ask(self.port, self.token, "GET", f"{ZONE}/cryptokeys")[2]:
             reply = self.request(Request("DELETE", f"{ZONE}/cryptokeys/{key['id']}?force=true"))
             assert reply["status"] == 204, self.error
         self._key_ids.clear()
@@ -131,7 +131,7 @@ class Observer:
         numbers = {
             dns.dnssec.key_id(dns.rdata.from_text("IN", "DNSKEY", key["dnskey"])):
             self._normalize_key(key)["id"]
-            for key in ask(self.port, self._token, "GET", path)[2]
+            for key in ask(self.port, self.token, "GET", path)[2]
         }  # fmt: skip
         found: dict[str, Any] = {"published": set(), "DNSKEY": set(), "SOA": set(), "proof": None}
         for rrtype in "DNSKEY", "SOA", "NULL":
