@@ -52,6 +52,10 @@ BLOCKING_TOUR = """
 """The same for the steps about blocking, devices and local names."""
 
 RARE_SEQUENCES = {
+    "a delegated zone of a signed parent keeps its own copy of the grants": """
+        sign firm.example combined; memo www.lab.firm.example -; grant firm.example 192.0.2.53;
+        delegate lab.firm.example; undo 1 console; delegate lab.firm.example;
+        grant firm.example 192.0.2.54; drop lab.firm.example; undelete; restart 40""",
     "turning signing off under a slow clock does not prolong the wait of a rollover": """
         sign shop.example combined; wait_hours 200; dnssec shop.example roll; back_up;
         set_clock 0 -5h running; restore -; dnssec shop.example off; correct_clocks running""",
