@@ -33,6 +33,7 @@ from dns_node.config.load import parse_settings
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.metrics import NAMES
 from dns_node.dns.dnssec.validity import SigningTime
+from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.openid.flow import ProviderLogins
 from dns_node.features.pools.state import PoolStates
@@ -366,7 +367,7 @@ class FakeFiles:
 
     async def reload(
         self, path: str | None, options: Options = NO_OPTIONS, actor: Actor | None = None,
-        note_progress: ProgressCallback = ignore_progress,
+        note_progress: ProgressCallback = ignore_progress, sent: SentFiles = NOT_SENT,
     ) -> LoadReport:  # fmt: skip
         """Return what the test said."""
         self.loaded.append((path, None))
@@ -375,6 +376,7 @@ class FakeFiles:
     async def load(
         self, path: str, mode: str | None, options: Options = NO_OPTIONS,
         actor: Actor | None = None, note_progress: ProgressCallback = ignore_progress,
+        sent: SentFiles = NOT_SENT,
     ) -> LoadReport:  # fmt: skip
         """Return what the test said."""
         self.loaded.append((path, mode))

@@ -92,7 +92,8 @@ class SlowFiles(FakeFiles):
 
     async def load(self, *arguments: Any) -> LoadReport:
         """Do a quarter, and wait."""
-        arguments[-1](1, 4)
+        *_, note_progress, _ = arguments
+        note_progress(1, 4)
         await self.finished
         return self.report
 
