@@ -290,6 +290,15 @@ def test_a_delegated_zone_inherits_the_grants_and_another_new_zone_does_not(pane
     assert panel.create(f"other.{A}") == 201 and not panel.shown(f"other.{A}")
 
 
+def test_an_account_that_may_not_grant_is_warned_when_it_delegates(panel):
+    panel.put(AXFR_KEYS, "one")
+    operator = Program(panel.node, "allow read, update, apex, create", name="operator")
+    headers = {"authorization": f"Bearer {operator.token}", "content-type": "application/json"}
+    reply = operator.raw("PUT", f"/v1/zones/lab.{A}/delegation", {}, **headers)
+    assert reply.status == 200 and b"PowerDNS" in reply.octets, reply
+    assert not panel.transferring(f"lab.{A}")
+
+
 SECONDARY = {"kind": "Slave", "masters": [OUTSIDE]}
 C = "c.example"
 
