@@ -167,3 +167,10 @@ def test_hosts_in_several_networks_stay_but_the_ipv4_address_is_set(router):
     assert router.send(f"{HOME}&ip6lanprefix=2001:db8:2::/64") == "dnserr"
     assert router.shown("h1.home") == {"2001:db8:1::7": 90}
     assert router.shown() == {CLIENT: 300}
+
+
+@pytest.mark.parametrize("key", ["myip", "myipv6"])
+def test_a_prefix_in_place_of_an_address_leaves_the_ipv4_address_alone(router, key):
+    router.prepare("ADD: home.example.com 90 AAAA 2001:db8:1::7")
+    assert router.send(f"{HOME}&{key}=2001:db8:2::/64") == "good 2001:db8:2::/64"
+    assert router.shown() == {OLD: 300, "2001:db8:2::7": 90}

@@ -60,7 +60,9 @@ class Parameters:
     def addresses(self, client: str | None) -> list[Address]:
         """Return the addresses to publish: those in the request, or else that of the *client*,
         which is None if a proxy hides it. With a prefix, there may be none. Raises DynDnsError."""
-        given = list(map(_parse, self._addresses)) or self._default_addresses(client)
+        given = list(map(_parse, self._addresses))
+        if not self._items(*_ADDRESS_KEYS):
+            given = self._default_addresses(client)
         # A router may send 0.0.0.0 or :: for the family in which it has no address.
         found = [each for each in dict.fromkeys(given) if not each.is_unspecified]
         if len(found) > ADDRESSES_MAX or not (found or self.prefix()):
@@ -81,7 +83,7 @@ class Parameters:
             why = "A proxy hides the client's address. Send myip, or check http.proxies."
             raise DynDnsError("911", why)
         address = _parse(client)
-        is_for_hosts = self._prefixes or any(key in self._fields for key in _PREFIX_KEYS)
+        is_for_hosts = any(key in self._fields for key in _PREFIX_KEYS)
         if is_for_hosts and address.version == 6:
             return []  # The router's address would overwrite the interface identifier of a host.
         for key, meant in self._misplaced():
