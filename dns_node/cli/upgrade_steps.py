@@ -112,6 +112,8 @@ def _from_1_1(snapshot: LmdbReader, settings: Settings) -> Iterator[str]:
             "key rollovers now wait for secondary servers. Take servers that no longer exist out "
             "of transfers.notify."
         )
+    if settings.http.proxies or settings.access.proxy:
+        yield "dyndns2 clients at the addresses of listed proxies must now send myip."
     if views := [view.name for view in settings.views if view.devices and not view.networks]:
         yield (
             f"views for devices ({_some(views)}) stay in force. To have a device follow the view "
