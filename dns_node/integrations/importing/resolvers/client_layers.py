@@ -33,7 +33,7 @@ _SPARE_VIEWS: Final = 2
 
 @dataclass(frozen=True, slots=True)
 class Destination:
-    """What the plan needs to know about the cluster."""
+    """The facts about the cluster that the plan depends on."""
 
     has_layers: bool = True
     """Whether all members know device rules, exemptions from services and the AAAA filter."""
