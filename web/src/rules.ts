@@ -87,6 +87,7 @@ function entriesOf(layer: Layer): Rule[] {
     state: "active",
     cause: null,
     exceptions: [],
+    keep_own_rules: false,
     ...fields,
   });
   const timed = [
