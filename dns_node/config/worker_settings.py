@@ -205,7 +205,10 @@ def _server_id() -> Shape:
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """`identity`: what a node reveals about itself."""
+    """`identity`: what a node reveals about itself.
+
+    These keys set the version and the server id that clients can ask for.
+    """
 
     version: str | None = setting(
         optional(text()), "The answer to `version.bind` CHAOS TXT; null: REFUSED.", "dns-node",

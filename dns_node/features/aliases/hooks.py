@@ -133,8 +133,11 @@ class _AddressPlan:
     def _beside_alias(
         self, name: ZoneName, before: Node, after: Node
     ) -> tuple[Node, WireName | None]:
-        """Return the addresses of a name that has an ALIAS record, and their source. Whatever
-        addresses there are stay until the target is resolved, so that the name has no gap."""
+        """Return the addresses of a name that has an ALIAS record, and their source.
+
+        The name keeps its existing addresses until the target is resolved, so that clients still
+        get an answer in the meantime.
+        """
         if name in self._private:
             return {}, None
         if ALIAS in before and (kept := addresses_in(before)):

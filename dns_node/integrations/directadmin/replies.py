@@ -5,7 +5,7 @@ from urllib.parse import urlencode
 
 from dns_node.dns.zone.owner import Owner, Panel, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.wire.names import name_text, parent
+from dns_node.wire.names import parent
 from dns_node.wire.rrset import WireName
 
 TEXT_CHARACTERS_MAX: Final = 500
@@ -52,8 +52,3 @@ def _host_and_user(owner: Owner) -> tuple[str, str]:
         case Panel(_, hostname, username):
             return hostname or _ELSEWHERE, username
     return _ELSEWHERE, ""
-
-
-def domain_text(apex: WireName) -> str:
-    """Return *apex* in DirectAdmin's format, without the final dot."""
-    return name_text(apex).removesuffix(".")

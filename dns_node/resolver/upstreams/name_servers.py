@@ -303,11 +303,6 @@ class NameServer:
         if self.ignored is not None:
             self.ignored.reopen(kind)
 
-    def is_over_tcp(self, now_s: float) -> bool:
-        """Return whether to query the server over TCP only, because spoofing is suspected or the
-        server changes the letter case of questions."""
-        return self.over_tcp_until_s > now_s
-
 
 class NameServers:
     """All known servers, in at most *size_octets_max* of memory. *shared* is the table of all
