@@ -1,5 +1,4 @@
-"""Four hundred seeds of whole clusters under faults, each replayed by its number; and what the
-rules are good for."""
+"""Simulated clusters keep their promises under faults, and each safety rule is needed."""
 
 import os
 import re
@@ -11,6 +10,9 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 JOBS = min(4, len(os.sched_getaffinity(0)))
+BATCH_SEEDS = 50
+CI_BATCHES = range(1, 301, BATCH_SEEDS)
+SOAK_BATCHES = range(301, 501, BATCH_SEEDS)
 
 
 def simulate(*options: str) -> subprocess.CompletedProcess:
@@ -23,11 +25,13 @@ def simulate(*options: str) -> subprocess.CompletedProcess:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seeds", [80, pytest.param(400, marks=pytest.mark.soak)])
-def test_no_seed_breaks_a_promise(seeds):
-    ended = simulate("--seeds", str(seeds), "--jobs", str(JOBS))
+@pytest.mark.parametrize(
+    "first_seed", [*CI_BATCHES, *(pytest.param(n, marks=pytest.mark.soak) for n in SOAK_BATCHES)]
+)
+def test_no_seed_breaks_a_promise(first_seed):
+    ended = simulate(f"--first-seed={first_seed}", f"--seeds={BATCH_SEEDS}", f"--jobs={JOBS}")
     assert ended.returncode == 0, ended.stdout + ended.stderr
-    assert f"{seeds} seeds from 1, 0 violations" in ended.stdout
+    assert f"{BATCH_SEEDS} seeds from {first_seed}, 0 violations" in ended.stdout
 
 
 @pytest.mark.long
