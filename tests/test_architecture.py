@@ -313,3 +313,10 @@ def test_no_callback_is_assigned_from_outside_its_object():
 def test_the_rule_about_callbacks_tells_them_from_data(owner, is_callback):
     found = overwritten_callbacks({"owner": owner, "user": "job.name, job.done = name, done"})
     assert found == (["user:1"] if is_callback else [])
+
+
+def test_scripts_shows_only_commands():
+    files = [path for path in (ROOT / "scripts").glob("[!.]*") if path.is_file()]
+    others = [path.name for path in files if path.suffix or not path.stat().st_mode & 0o100]
+    assert files
+    assert not others, "move modules and data files to scripts/lib"

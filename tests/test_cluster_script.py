@@ -32,8 +32,8 @@ for line in sys.stdin:
 
 RUN = """
 import sys
-sys.path[:0] = [{scripts!r}, {root!r}]
-import run_cluster
+sys.path.insert(0, {root!r})
+from scripts.lib import run_cluster
 sys.exit(run_cluster.main((sys.executable, {stand_in!r})))
 """
 
@@ -53,7 +53,7 @@ def write_stand_ins(folder: Path, node_ids) -> None:
 def words(folder: Path) -> list[str]:
     """Return the program that runs the stand-ins, and its arguments."""
     stand_in = str(folder / "stand_in.py")
-    program = RUN.format(scripts=str(ROOT / "scripts"), root=str(ROOT), stand_in=stand_in)
+    program = RUN.format(root=str(ROOT), stand_in=stand_in)
     return [program, "-c", str(folder / "conf.json")]
 
 
@@ -168,7 +168,7 @@ def test_the_others_go_on_when_a_node_that_served_ends(terminal, tmp_path):
 def test_a_configuration_with_mistakes_starts_nothing(tmp_path):
     (tmp_path / "c.json").write_text("{}")
     done = subprocess.run(
-        [sys.executable, ROOT / "scripts" / "run_cluster.py", "-c", tmp_path / "c.json"],
+        [sys.executable, ROOT / "scripts/lib/run_cluster.py", "-c", tmp_path / "c.json"],
         capture_output=True, text=True, env={"PYTHONPATH": str(ROOT)},
     )  # fmt: skip
     assert done.returncode == 78
@@ -270,7 +270,7 @@ def test_tab_completes_from_the_node_that_the_line_is_for(tmp_path):
     raft, query = (f"127.0.0.1:{port}" for port in free_ports(2))
     node = {"raft_loc": raft, "query_loc": query}
     (tmp_path / "conf.json").write_text(json.dumps({"nodes": {"one": node}, "workers": 1}))
-    script = ROOT / "scripts" / "run_cluster.py"
+    script = ROOT / "scripts/lib/run_cluster.py"
     window = PtyTerminal(
         [sys.executable, "-P", script, "-c", tmp_path / "conf.json"], tmp_path, PYTHONPATH=str(ROOT)
     )

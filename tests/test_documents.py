@@ -9,7 +9,7 @@ import pytest
 from dns_node.config.load import parse_settings
 from dns_node.config.shared_settings import ALL
 from dns_node.features.settings.list_edits import VIEW_KEYS
-from scripts import reference
+from scripts.lib import reference
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCUMENTS = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"),

@@ -2,7 +2,7 @@
 
 import pytest
 
-from scripts.generated_files import FILES, ROOT
+from scripts.lib.generated_files import FILES, ROOT
 
 
 @pytest.mark.parametrize("name", FILES)

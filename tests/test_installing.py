@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 import pytest
 from uv import find_uv_bin
 
-from scripts.lock_files import ROOT, versions
+from scripts.lib.lock_files import ROOT, versions
 
 pytestmark = pytest.mark.long
 
@@ -64,9 +64,9 @@ class Machine:
         self.advice = ""  # The last line of the launcher's messages.
         self.checkout = home / "my checkout"
         self.locks = self.checkout / "deploy/requirements"
-        for folder in self.locks, self.checkout / "scripts", self.checkout / "dns_node":
+        for folder in self.locks, self.checkout / "scripts/lib", self.checkout / "dns_node":
             folder.mkdir(parents=True)
-        for name in "dns-node", "scripts/run_uv.py", "scripts/lock_files.py":
+        for name in "dns-node", "scripts/lib/run_uv.py", "scripts/lib/lock_files.py":
             shutil.copy(ROOT / name, self.checkout / name)
         (self.checkout / "setup.cfg").write_text(SETUP)
         (self.checkout / "pyproject.toml").write_text(PROJECT)
@@ -111,12 +111,12 @@ class Machine:
         return done
 
     def can_install(self, **variables):
-        uv = sys.executable, self.checkout / "scripts/run_uv.py"
+        uv = sys.executable, self.checkout / "scripts/lib/run_uv.py"
         words = "pip", "install", "--dry-run", "--python", sys.executable, "--target", "t", "apple"
         return self.run(*uv, *words, **variables).returncode == 0
 
     def lock(self, *words):
-        return self.run(sys.executable, self.checkout / "scripts/lock_files.py", *words)
+        return self.run(sys.executable, self.checkout / "scripts/lib/lock_files.py", *words)
 
     def locked(self, name):
         return versions("".join(path.read_text() for path in self.locks.iterdir()))[name]

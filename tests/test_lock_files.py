@@ -8,7 +8,7 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from scripts.lock_files import LOCKS, ROOT, declared_groups, header, pins, python_versions
+from scripts.lib.lock_files import LOCKS, ROOT, declared_groups, header, pins, python_versions
 
 GROUPS = declared_groups()
 ENTRY = r"[a-z0-9-]+==[\w.]+( ; [\w '.*<>=!()]+)?( \\\n    --hash=sha256:[0-9a-f]{64})+\n"

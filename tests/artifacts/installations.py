@@ -18,7 +18,7 @@ from tests.needs import PYTHONS
 
 AGES = ("oldest", "newest")
 _STEPS = """
-. "$home/scripts/release_steps.sh"
+. "$home/scripts/lib/release_steps.sh"
 choose "$(dpkg --print-architecture)"
 export_source
 cp -r "$home/dns_node/page" "$source/dns_node/"

@@ -37,7 +37,7 @@ def run(*words: object, **options) -> str:
 
 def uv(*words: object, **options) -> str:
     """Run the installer of the checkout, and return its output."""
-    return run(sys.executable, ROOT / "scripts/run_uv.py", *words, **options)
+    return run(sys.executable, ROOT / "scripts/lib/run_uv.py", *words, **options)
 
 
 def package_names(depends: str) -> list[str]:

@@ -9,7 +9,7 @@ from dns_node.config import schema
 from dns_node.config.section import section_shape
 from dns_node.config.shared_settings import ALL
 from dns_node.config.typed_values import ParseContext, Shape
-from scripts import reference
+from scripts.lib import reference
 
 ROOT = Path(__file__).resolve().parents[2]
 NESTINGS = {"": lambda it: it, ".N": lambda it: [it], ".ID": lambda it: {"ID": it}}

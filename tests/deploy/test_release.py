@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from dns_node.config.load import load
-from scripts.release_contents import bill_of_materials, debian_packages, python_packages
+from scripts.lib.release_contents import bill_of_materials, debian_packages, python_packages
 
 ROOT = Path(__file__).resolve().parents[2]
 DEPLOY = ROOT / "deploy"

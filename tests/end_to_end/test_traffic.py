@@ -10,7 +10,7 @@ import dns.query
 import pytest
 
 from dns_node.features.statistics.files import TOP_FILE
-from scripts.simulated_week import write_week
+from scripts.lib.simulated_week import write_week
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually

@@ -14,7 +14,7 @@ from typing import Any
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.interfaces.http.openapi import compose_document
 from dns_node.processes.node.features import FEATURES
-from scripts import reference
+from scripts.lib import reference
 
 FOLDER = Path(__file__).parent
 RELEASES = ("d5a6b4c9", "8fee8308", "19379bcd")

@@ -9,7 +9,7 @@ import statistics
 from typing import Any
 
 from scripts.benchmarks.machine import HOME
-from scripts.page_cluster import BIG, PageCluster, browser
+from scripts.lib.page_cluster import BIG, PageCluster, browser
 
 PAINTS = 15
 SCROLL = """

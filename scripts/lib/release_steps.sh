@@ -8,7 +8,7 @@ PYTHONS="3.11 3.12 3.13 3.14"
 
 say() { printf '%s\n' "scripts/release: $*" >&2; }
 
-uv() { python "$home/scripts/run_uv.py" "$@"; }
+uv() { python "$home/scripts/lib/run_uv.py" "$@"; }
 
 # Sets the names that the tools have for Debian's architecture $1.
 choose() {

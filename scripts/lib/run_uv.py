@@ -3,7 +3,7 @@
 uv ignores pip's files and variables, so this translates them.  uv's own variables take precedence.
 It uses only the standard library, because the launcher runs it before anything is installed.
 
-    .venv/bin/python scripts/run_uv.py pip install NAME
+    .venv/bin/python scripts/lib/run_uv.py pip install NAME
 """
 
 import configparser

@@ -15,7 +15,7 @@ import tomllib
 from collections.abc import Iterable
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 LOCKS = ROOT / "deploy" / "requirements"
 PLATFORMS = ("x86_64-manylinux_2_34", "aarch64-manylinux_2_34")
 """amd64 and arm64, with the oldest C library that the Debian package allows."""
@@ -68,7 +68,7 @@ def versions(lock: str) -> dict[str, set[str]]:
 
 def run_uv(command: str, lines: Iterable[str], *options: str | Path) -> None:
     """Run `uv pip COMMAND` with *lines* as its input; raises CalledProcessError."""
-    uv = [sys.executable, ROOT / "scripts" / "run_uv.py", "pip", command, "--quiet"]
+    uv = [sys.executable, ROOT / "scripts/lib/run_uv.py", "pip", command, "--quiet"]
     words = [*uv, "--python", sys.executable, *options]
     subprocess.run(words, input="\n".join(lines), text=True, check=True)
 

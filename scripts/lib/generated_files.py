@@ -14,9 +14,9 @@ from dns_node.dns.zone.entered_values import FIELDS
 from dns_node.wire.compression import COMPRESSED_NAMES, RDATA_NAMES
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrtypes import TYPES
-from scripts import native_sources, reference
+from scripts.lib import native_sources, reference
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 INDENT = "    "
 MADE_FROM = "Made by `scripts/generate` from"
 

@@ -11,7 +11,7 @@ from base64 import b64decode
 from pathlib import Path
 from typing import Any
 
-from scripts.page_cluster import PageCluster, browser
+from scripts.lib.page_cluster import PageCluster, browser
 
 ZONE = "zones/bakery-north.example."
 SIGNED = "bakery-south.example"

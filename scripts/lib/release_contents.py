@@ -9,7 +9,7 @@ from importlib.metadata import distributions
 from pathlib import Path
 from urllib.parse import quote
 
-HOME = Path(__file__).resolve().parents[1]
+HOME = Path(__file__).resolve().parents[2]
 
 Package = tuple[str, str, str]
 """Its kind in package URLs (purl), its name and its version."""

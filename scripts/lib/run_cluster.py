@@ -17,24 +17,21 @@ import threading
 from pathlib import Path
 from typing import NoReturn
 
-sys.path.insert(0, str(Path(__file__).resolve().parent))
-
-from cluster_terminal import OutputFilter, Terminal, labelled  # noqa: E402
-
-from dns_node.config.load import load  # noqa: E402
-from dns_node.config.schema import Settings  # noqa: E402
-from dns_node.diagnostics.errors import DnsNodeError  # noqa: E402
-from dns_node.diagnostics.printable import fit_to_terminal  # noqa: E402
-from dns_node.interfaces.console.ctl import completions  # noqa: E402
-from dns_node.interfaces.console.line_reader import prompt_for  # noqa: E402
-from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, share_terminal  # noqa: E402
-from dns_node.interfaces.console.transaction_lines import (  # noqa: E402
+from dns_node.config.load import load
+from dns_node.config.schema import Settings
+from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.diagnostics.printable import fit_to_terminal
+from dns_node.interfaces.console.ctl import completions
+from dns_node.interfaces.console.line_reader import prompt_for
+from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, share_terminal
+from dns_node.interfaces.console.transaction_lines import (
     ends_transaction,
     fails_transaction,
     is_meant_as_begin,
 )
-from dns_node.interfaces.console.verb_table import verb_table  # noqa: E402
-from dns_node.processes.node.features import FEATURES  # noqa: E402
+from dns_node.interfaces.console.verb_table import verb_table
+from dns_node.processes.node.features import FEATURES
+from scripts.lib.cluster_terminal import OutputFilter, Terminal, labelled
 
 READY_LINE = "Starting DNS server on port"
 STOP_TIMEOUT_S = 20
@@ -154,7 +151,7 @@ class RunningCluster:
             self.has_failed = True
             os.kill(os.getpid(), signal.SIGTERM)
             return
-        program = str(Path(__file__).resolve().parent.parent / "dns-node")
+        program = str(Path(__file__).resolve().parents[2] / "dns-node")
         again = shlex.join([program, *self._words(node.node_id)[len(self._program) :]])
         self.say(f"To start it again, run this in another terminal: {again}")
 
@@ -258,7 +255,7 @@ def main(program: tuple[str, ...] = NODE_PROGRAM) -> int:
     parser = argparse.ArgumentParser(prog="scripts/cluster", description=__doc__)
     parser.add_argument("-c", "--config", metavar="FILE", help="default: dns-config.json")
     options = parser.parse_args()
-    home = Path(__file__).resolve().parent.parent
+    home = Path(__file__).resolve().parents[2]
     try:
         settings = load(options.config or str(home / "dns-config.json"))
     except DnsNodeError as error:

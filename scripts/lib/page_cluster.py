@@ -23,7 +23,7 @@ import dns.rrset
 
 from scripts.benchmarks.machine import HOME
 from scripts.benchmarks.real_cluster import Api, BenchCluster, until
-from scripts.simulated_week import write_week
+from scripts.lib.simulated_week import write_week
 
 CHROMIUM = "/usr/bin/chromium"
 FLAGS = (

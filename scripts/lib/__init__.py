@@ -1,0 +1,1 @@
+"""The modules and data files of the commands in `scripts/`."""
