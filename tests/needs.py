@@ -37,6 +37,7 @@ PACKAGES = {
     "nsupdate": "bind9-dnsutils",
     "dnsdist": "dnsdist",
     "dnsmasq": "dnsmasq-base",
+    "dnsperf": "dnsperf",
     "dnssec-keygen": "bind9-utils",
     "dnssec-signzone": "bind9-utils",
     "dpkg": "dpkg",

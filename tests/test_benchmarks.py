@@ -100,9 +100,9 @@ def test_browsing_reports_ratios_within_rounds_and_fallbacks_as_shares_of_misses
 
 
 @pytest.mark.slow
-@pytest.mark.needs("root", "netns", *PROGRAMS, *TRAFFIC_PEERS)
+@pytest.mark.needs("root", "netns", "dnsperf", *PROGRAMS, *TRAFFIC_PEERS)
 def test_a_small_browsing_run_gets_the_right_response_codes_from_all_resolvers():
-    setups = {"forward+list": 4, "tls+list": 3, "views+log": 3}
+    setups = {"forward+list": 4, "tls+list": 3, "views+log": 3, "tls-clients": 2}
     # Timeouts at dead name servers would make the result depend on the machine's load.
     options = "--rounds 1 --sites 30 --queries 300 --blocked 100 --signed 0.2 --broken 0"
     words = [sys.executable, "-m", "scripts.benchmarks", "browsing", *setups, "cache"]

@@ -25,8 +25,8 @@ WAIT_S = 120.0
 
 
 class BenchCluster:
-    """*nodes* with one worker each, their data below *directory*; *settings* are further keys of
-    the configuration."""
+    """*nodes* with their data below *directory*, and with default settings except for
+    *settings*."""
 
     python = sys.executable
     """The interpreter that runs the nodes."""
@@ -49,7 +49,7 @@ class BenchCluster:
                    "query_loc": f"127.0.0.1:{self.query_ports[node]}",
                    "http_loc": f"127.0.0.1:{self.http_ports[node]}"}
             for i, node in enumerate(nodes)
-        }, "workers": 1, **(settings or {})}))  # fmt: skip
+        }, **(settings or {})}))  # fmt: skip
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.away = ""
 
@@ -74,7 +74,7 @@ class BenchCluster:
         self.query_ports[node] = query_port
         seed_loc = json.loads(self._config.read_text())["nodes"][seed]["raft_loc"]
         words = [
-            self.python, "-P", "-m", "dns_node", "-n", node, "--workers", "1",
+            self.python, "-P", "-m", "dns_node", "-n", node,
             "--join", seed_loc, "--raft-loc", f"{self.raft_address(node)}:{raft_port}",
             "--query-loc", f"127.0.0.1:{query_port}", "--data-dir", self.data_dir(node),
         ]  # fmt: skip

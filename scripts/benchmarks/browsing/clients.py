@@ -1,13 +1,15 @@
 """The queries of browsers, the response codes that they must get, and the load generator."""
 
 import json
+import math
 import random
+import re
 import subprocess
 import tempfile
 from collections.abc import Set
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from scripts.benchmarks import machine
 from scripts.benchmarks.server import Server
@@ -16,6 +18,10 @@ FIRST_ADDRESS = "127.1.0.124"
 VIEWS = {"staff": "127.1.0.124/30", "guests": "127.1.0.128/25"}
 """The networks of the clients, whose addresses are consecutive."""
 
+Encryption = Literal["tls", "https"]
+
+_DNSPERF_MODES = {"tls": "dot", "https": "doh"}
+_ENCRYPTED_PORTS = {"dns-node": 8531, "unbound": 8532}
 _TYPE_WEIGHTS = {"A": 55, "AAAA": 30, "HTTPS": 15}
 _MISSING_PREFIX = "old."
 _MISSING_SHARE = 0.03
@@ -53,8 +59,14 @@ class Replies(NamedTuple):
 
     rcodes: Rcodes
     qps: float
-    p50_us: float
-    p99_us: float
+    p50_us: float = math.nan
+    p99_us: float = math.nan
+    """Latency is measured only over UDP."""
+
+
+def encrypted_port(server: Server) -> int:
+    """Return the port at which *server* accepts encrypted clients."""
+    return _ENCRYPTED_PORTS[server.name]
 
 
 def draw_questions(sites: list[list[str]], count: int, zipf: float, seed: int) -> list[Question]:
@@ -94,24 +106,47 @@ class Clients:
     tools: Path
     processor: int
     count: int = 8
+    encryption: Encryption | None = None
 
     def ask(self, server: Server, questions: list[Question], rate_qps: float = 0) -> Replies:
         """Send *questions* at *rate_qps*, or else as fast as they are answered."""
+        if self.encryption:
+            return self._ask_with_dnsperf(server, questions, rate_qps, self.encryption)
         pace = ["-r", str(rate_qps), "-q", "4096"] if rate_qps else ["-q", str(max(64, self.count))]
-        with tempfile.NamedTemporaryFile("w", dir=self.tools) as file:
-            file.writelines(f"{name} {rrtype}\n" for name, rrtype in questions)
-            file.flush()
-            words = [
-                "taskset", "-c", str(self.processor), str(self.tools / "load"), "-d", file.name,
-                "-p", str(server.port), "-n", str(len(questions)), "-b", FIRST_ADDRESS,
-                "-c", str(self.count), "-l", "300", "-t", "3000", "-e", "-i", *pace,
-            ]  # fmt: skip
-            with subprocess.Popen(words, stdout=subprocess.PIPE, start_new_session=True) as process:
-                try:
-                    machine.prefer(process.pid)
-                    found = json.loads(process.communicate()[0])
-                finally:
-                    process.kill()
+        words = [
+            str(self.tools / "load"), "-p", str(server.port), "-n", str(len(questions)),
+            "-b", FIRST_ADDRESS, "-c", str(self.count), "-l", "300", "-t", "3000", "-e", "-i",
+        ]  # fmt: skip
+        found = json.loads(self._run([*words, *pace], questions))
         failed = len(questions) - found["noerror"] - found["nxdomain"]
         rcodes = Rcodes(found["noerror"], found["nxdomain"], failed)
         return Replies(rcodes, found["qps"], found["p50_us"], found["p99_us"])
+
+    def _ask_with_dnsperf(
+        self, server: Server, questions: list[Question], rate_qps: float, encryption: Encryption
+    ) -> Replies:
+        words = [
+            "dnsperf", "-s", "127.0.0.1", "-p", str(encrypted_port(server)), "-n", "1", "-e",
+            "-m", _DNSPERF_MODES[encryption], "-c", str(self.count), "-q", "64", "-t", "3",
+        ]  # fmt: skip
+        if rate_qps:
+            words += ["-Q", str(round(rate_qps))]
+        report = self._run(words, questions)
+        counts = dict(re.findall(r"(NOERROR|NXDOMAIN) (\d+) \(", report))
+        noerror = int(counts.get("NOERROR", 0))
+        nxdomain = int(counts.get("NXDOMAIN", 0))
+        rcodes = Rcodes(noerror, nxdomain, len(questions) - noerror - nxdomain)
+        return Replies(rcodes, float(re.findall(r"per second: +([\d.]+)", report)[0]))
+
+    def _run(self, generator: list[str], questions: list[Question]) -> str:
+        """Run the command *generator* with a file of *questions*, and return its output."""
+        with tempfile.NamedTemporaryFile("w", dir=self.tools) as file:
+            file.writelines(f"{name} {rrtype}\n" for name, rrtype in questions)
+            file.flush()
+            words = ["taskset", "-c", str(self.processor), *generator, "-d", file.name]
+            with subprocess.Popen(words, stdout=subprocess.PIPE, start_new_session=True) as process:
+                try:
+                    machine.prefer(process.pid)
+                    return process.communicate()[0].decode()
+                finally:
+                    process.kill()

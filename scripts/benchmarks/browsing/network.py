@@ -75,7 +75,7 @@ def start_upstream(environment: Environment, processor: int) -> Server:
     server = Server("unbound", machine.free_port(), str(processor), directory)
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-         "-nodes", "-subj", f"/CN={UPSTREAM_NAME}", "-keyout", directory / "key",
+         "-nodes", "-subj", f"/CN={UPSTREAM_NAME}", "-keyout", environment.key,
          "-addext", f"subjectAltName=DNS:{UPSTREAM_NAME}", "-out", environment.certificate],
         capture_output=True, check=True,
     )  # fmt: skip
@@ -84,7 +84,7 @@ def start_upstream(environment: Environment, processor: int) -> Server:
   interface: {UPSTREAM_ADDRESS}@53
   interface: {UPSTREAM_ADDRESS}@853
   access-control: {NETWORK} allow
-  tls-service-key: "{directory}/key"
+  tls-service-key: "{environment.key}"
   tls-service-pem: "{environment.certificate}"
   incoming-num-tcp: 200
   serve-original-ttl: yes

@@ -19,7 +19,7 @@ import dns.rcode
 from dns_node.transports import kept_queries
 from scripts.benchmarks import machine
 from scripts.benchmarks.browsing import home
-from scripts.benchmarks.browsing.clients import FIRST_ADDRESS, VIEWS
+from scripts.benchmarks.browsing.clients import FIRST_ADDRESS, VIEWS, Encryption, encrypted_port
 from scripts.benchmarks.browsing.internet import SIGNED_NAME, Internet
 from scripts.benchmarks.real_cluster import until
 from scripts.benchmarks.server import Server, StartError, make_directory, write_file
@@ -46,6 +46,8 @@ class Setup:
     """Whether dns-node also has the features of `home.py`; the peers don't."""
     has_device_rules: bool = False
     clients: int = 8
+    encryption: Encryption | None = None
+    """The encrypted transport of the clients; None for UDP."""
     workers: int = 1
     upstreams: tuple[str, ...] = (UPSTREAM_ADDRESS,)
     is_distant: bool = False
@@ -69,6 +71,11 @@ SETUPS = {
         has_device_rules=True,
         clients=100,
     ),
+    "recursive+workers": Setup(workers=4),
+    "forward+list+workers": Setup("udp", has_list=True, workers=4),
+    "tls+list+workers": Setup("tls", has_list=True, workers=4),
+    "tls-clients": Setup(encryption="tls", workers=4),
+    "https-clients": Setup(encryption="https", workers=4),
 }
 
 
@@ -84,6 +91,11 @@ class Environment:
     def certificate(self) -> Path:
         """The self-signed certificate of the upstream resolver."""
         return self.directory / "upstream.pem"
+
+    @property
+    def key(self) -> Path:
+        """The private key of `certificate`."""
+        return self.directory / "upstream.key"
 
     @property
     def ds_fields(self) -> list[str]:
@@ -147,21 +159,24 @@ def _configure_dns_node(server: Server, setup: Setup, environment: Environment) 
         "root_hints": str(environment.internet.hints),
         "trust_anchors": str(environment.internet.anchor),
         "ipv6": False,
-        # Each client sends the queries of a whole network.
-        "limits": {"questions": 4096, "questions_per_client": 4096,
-                   "negative_answers_per_s": 1_000_000},
-        "cache": {"messages_mib": 64, "rrsets_mib": 128, "persistent": False},
-    }  # fmt: skip
+    }
+    node = {
+        "raft_loc": f"127.0.0.1:{machine.free_port()}",
+        "query_loc": f"127.0.0.1:{server.port}",
+        "metrics_loc": _METRICS_LOC,
+    }
+    if setup.encryption:
+        node[f"{setup.encryption}_loc"] = f"127.0.0.1:{encrypted_port(server)}"
     config = {
-        "nodes": {"0": {"raft_loc": f"127.0.0.1:{machine.free_port()}",
-                        "query_loc": f"127.0.0.1:{server.port}", "metrics_loc": _METRICS_LOC}},
+        "nodes": {"0": node},
         "workers": setup.workers,
         "data_dir": str(server.directory / "data"),
         "logging": {"keep_queries": setup.has_log},
         "recursion": recursion,
-    }  # fmt: skip
-    if setup.is_distant:
-        del recursion["limits"]  # A flood must meet the default limits.
+    }
+    if not setup.is_distant:
+        # Each client sends hours of browsing within a second.
+        recursion["limits"] = {"negative_answers_per_s": 1_000_000}
     if setup.transport:
         suffix = f":853#{UPSTREAM_NAME}" if setup.transport == "tls" else ""
         recursion |= {
@@ -209,6 +224,14 @@ def unbound_server_clause(server: Server, internet: Internet, workers: int = 1) 
 
 def _configure_unbound(server: Server, setup: Setup, environment: Environment) -> list[str]:
     lines = [unbound_server_clause(server, environment.internet, setup.workers)]
+    if setup.encryption:
+        lines += [
+            f"interface: 127.0.0.1@{encrypted_port(server)}",
+            f"{setup.encryption}-port: {encrypted_port(server)}",
+            f'tls-service-key: "{environment.key}"',
+            f'tls-service-pem: "{environment.certificate}"',
+            "incoming-num-tcp: 200",
+        ]
     if setup.has_log:
         lines += ["log-replies: yes", f'logfile: "{_QUERY_LOG}"']
     if setup.has_list:
@@ -344,12 +367,22 @@ class Peer(NamedTuple):
     configure: Callable[[Server, Setup, Environment], list[str]]
     """Writes the configuration, and returns the command line."""
     transports: tuple[str | None, ...] = (None, "udp", "tls")
+    has_workers: bool = True
+    has_encrypted_listeners: bool = False
+
+    def supports(self, setup: Setup) -> bool:
+        """Return whether `configure` can give the peer *setup*."""
+        if setup.encryption and not self.has_encrypted_listeners:
+            return False
+        if setup.workers > 1 and not self.has_workers:
+            return False
+        return setup.transport in self.transports
 
 
 PEERS = {
-    "unbound": Peer("Unbound", "-V", _configure_unbound),
+    "unbound": Peer("Unbound", "-V", _configure_unbound, has_encrypted_listeners=True),
     "kresd": Peer("Knot Resolver", "-V", _configure_kresd),
-    "dnsmasq": Peer("dnsmasq", "-v", _configure_dnsmasq, ("udp",)),
+    "dnsmasq": Peer("dnsmasq", "-v", _configure_dnsmasq, ("udp",), has_workers=False),
     "named": Peer("BIND", "-v", _configure_bind, (None, "udp")),
     "pdns_recursor": Peer("PowerDNS Recursor", "--version", _configure_recursor, (None, "udp")),
 }

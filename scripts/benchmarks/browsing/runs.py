@@ -57,10 +57,10 @@ class CacheRun:
 
 @dataclass
 class Bench:
-    """Runs resolvers on *processor*, and collects wrong response codes in *errors*."""
+    """Runs resolvers on *processors*, and collects wrong response codes in *errors*."""
 
     environment: Environment
-    processor: int
+    processors: list[int]
     clients: Clients
     name_servers: list[Server]
     upstream: Server
@@ -72,6 +72,8 @@ class Bench:
         """Start and warm up the resolvers *names*, then measure one after the other."""
         with contextlib.ExitStack() as stack:
             servers = [stack.enter_context(self._running(name, setup)) for name in names]
+            if SETUPS[setup].workers > 1:
+                time.sleep(_SETTLE_S)
             expired_at_s, runs = {}, {}
             for server in servers:
                 self._clients_of(setup).ask(server, self.warm_up)
@@ -86,7 +88,9 @@ class Bench:
         return runs
 
     def _clients_of(self, setup: str) -> Clients:
-        return replace(self.clients, count=SETUPS[setup].clients)
+        return replace(
+            self.clients, count=SETUPS[setup].clients, encryption=SETUPS[setup].encryption
+        )
 
     def _measure_traffic(self, server: Server, setup: str) -> TrafficRun:
         upstreams = [self.upstream] if SETUPS[setup].transport else self.name_servers
@@ -137,7 +141,8 @@ class Bench:
         return (machine.spent_s([server.pid]) - before_s) / len(hits) * 1e6
 
     def _running(self, name: str, setup: str) -> contextlib.AbstractContextManager[Server]:
-        return resolvers.running(name, SETUPS[setup], self.environment, [self.processor])
+        processors = self.processors[: SETUPS[setup].workers]
+        return resolvers.running(name, SETUPS[setup], self.environment, processors)
 
     def _ask(
         self, server: Server, setup: str, questions: list[Question], rate_qps: int = 0

@@ -1,10 +1,11 @@
 """Resolving traffic like that of web browsers, beside other resolvers.
 
-Every resolver validates, and has one worker on the first processor. The clients and a small
-generated Internet use other processors. In the parts waiting and waiting+forward, servers are far
-away, packets get lost, and resolvers have several workers on all processors. Everything runs in a
-new network namespace, which needs root. The tables are Markdown. The exit status is 1 if a resolver
-gives wrong answers.
+Every resolver validates. It has one worker on the first processor, or four workers in the set-ups
+whose names end in "workers" or "clients". The clients and a small generated Internet run on the
+second and third processor. In the parts waiting and waiting+forward, servers are far away, packets
+get lost, and resolvers have several workers on all processors. Everything runs in a new network
+namespace, which needs root. The tables are Markdown. The exit status is 1 if a resolver gives wrong
+answers.
 """
 
 import argparse
@@ -63,7 +64,10 @@ def main(parser: argparse.ArgumentParser, arguments: list[str]) -> None:
     distant = [name for name in options.setups if name in waiting.PARTS]
     defaults = (TRAFFIC_PEERS if near else []) + (WAITING_PEERS if distant else [])
     peers = dict.fromkeys(options.peers or defaults)
-    if missing := needs.missing(*PROGRAMS, *peers):
+    programs = [*PROGRAMS, *peers]
+    if any(SETUPS[name].encryption for name in near if name != CACHE):
+        programs.append("dnsperf")
+    if missing := needs.missing(*programs):
         sys.exit(f"bench browsing: programs are missing. On Debian: {needs.how_to_get(*missing)}")
     network.enter_namespace()
     print(f"{machine.describe()}\n{', '.join(map(_version, peers))}", flush=True)
@@ -156,7 +160,7 @@ def _prepare(options: argparse.Namespace, environment: Environment) -> Iterator[
         upstream = network.start_upstream(environment, for_servers)
         try:
             browsers.ask(upstream, questions)
-            yield Bench(environment, processors[0], browsers, name_servers, upstream, *halves)
+            yield Bench(environment, processors, browsers, name_servers, upstream, *halves)
         finally:
             upstream.stop()
             os.sched_setaffinity(0, processors)
@@ -224,7 +228,7 @@ def _run_traffic(bench: Bench, setups: list[str], options: argparse.Namespace) -
     peers = [name for name in TRAFFIC_PEERS if name in (options.peers or TRAFFIC_PEERS)]
     for number in range(1, (options.rounds or _ROUNDS) + 1):
         for setup in setups:
-            able = [name for name in peers if SETUPS[setup].transport in PEERS[name].transports]
+            able = [name for name in peers if PEERS[name].supports(SETUPS[setup])]
             runs = bench.run_traffic(setup, [OWN, *able])
             results[setup].append(runs)
             times = ", ".join(f"{name} {run.processor_us:.1f} µs" for name, run in runs.items())

@@ -2,7 +2,7 @@
 
 Each node has its own network namespace, without a route to the outside.  A relay carries the IP
 packets between them, with delay, loss and a rate limit.  Node 0 leads, and node 2 is the far
-follower.  Clients run beside their node.  The nodes have default settings, and one worker each.
+follower.  Clients run beside their node.  The nodes have default settings.
 
 The parts are: rate (changes per second), rounds (round trips of one change), cuts (elections after
 short cuts of a follower), failover (after the leader is killed), bulk (signing and loading a zone,

@@ -1,7 +1,7 @@
 """Processor time and wake-ups of idle nodes, beside etcd.
 
 A node alone and a cluster of three run at the same time as one and three members of etcd: they
-hardly disturb each other, and all meet the same machine.  Each node has one worker.
+hardly disturb each other, and all meet the same machine.  The nodes have default settings.
 """
 
 import argparse
