@@ -105,7 +105,7 @@ class AcmeSection:
     directory: str | None = setting(
         optional(_directory()),
         "The URL of the certificate authority's ACME directory. By setting it, you accept the "
-        "authority's terms of service. null: no certificate is ordered.",
+        "authority's terms of service. Without it, no certificate is ordered.",
         None,
         is_live=True,
         since=8,
@@ -119,15 +119,16 @@ class AcmeSection:
     )
     profile: str | None = setting(
         optional(text("the name of a profile")),
-        "The kind of certificate, if the authority offers several; null: its default.",
+        "The kind of certificate, if the authority offers several. By default, the authority "
+        "chooses.",
         None,
         is_live=True,
         since=8,
     )
     alias: str | None = setting(
         optional(domain_name(may_be_root=False)),
-        "For names whose zone is hosted elsewhere: the name in a zone of this cluster to which "
-        "their `_acme-challenge` CNAME records point.",
+        "The target of your `_acme-challenge` CNAME records, which must be in a zone of this "
+        "cluster. Set it if the certificate's names are hosted elsewhere.",
         None,
         is_live=True,
         since=8,

@@ -11,8 +11,8 @@ class AlarmsSection:
 
     webhook: str | None = setting(
         optional(web_address()),
-        "The URL to which each node sends a POST request when an alarm begins or ends; null: none. "
-        "Accounts that may read the settings can see it.",
+        "The URL to which each node sends a POST request when an alarm begins or ends. Accounts "
+        "that may read the settings can see the URL.",
         None,
         is_live=True,
     )

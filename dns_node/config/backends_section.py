@@ -58,28 +58,30 @@ class BackendSection:
     )
     node: str | None = setting(
         optional(text("the id of a node")),
-        "The node that feeds the backend; null: the leader. Servers that get zone files must name "
-        "the node on their machine.",
+        "The node that feeds the backend; by default, the leader. For a server that gets zone "
+        "files, you must name the node that runs on the server's machine.",
         None,
         is_live=True,
     )
     host: str = setting(
         host("a host name, an IP address or the path of a socket", may_be_path=True),
-        "The address of the database, or the one where the server answers DNS. For a database "
-        "on the same machine, the path of its Unix socket, such as `/run/mysqld/mysqld.sock`.",
+        "The address of the database, or the address at which the nameserver answers DNS. For a "
+        "database on the same machine, you can give the path of its Unix socket, such as "
+        "`/run/mysqld/mysqld.sock`.",
         "127.0.0.1",
         is_live=True,
     )
     port: int | None = setting(
         optional(whole(1, 65535)),
-        "The backend's port; null: 3306. Required for servers that get zone files.",
+        "The backend's port. It is required for servers that get zone files. For a database, the "
+        "default is 3306.",
         None,
         is_live=True,
     )
     zones: tuple[str, ...] = setting(
         list_of(name_pattern(), least=1),
-        "Patterns for the names of the zones that it gets, without the final dot. `*` stands for "
-        "any characters.",
+        "The backend gets the zones whose names match these patterns. Leave out the final dot. `*` "
+        "stands for any characters.",
         ["*"],
         is_live=True,
     )
@@ -212,8 +214,8 @@ class BackendsSection:
     )
     directory: str | None = setting(
         optional(file_path("a directory", is_per_node=True)),
-        "The directory for zone files, with a directory for each backend; null: `backends` in the "
-        "node's data directory.",
+        "The directory for zone files, with a subdirectory for each backend. The default is "
+        "`backends` in the node's data directory.",
         None,
         is_live=True,
     )

@@ -11,7 +11,8 @@ class BackupsSection:
 
     every: str | None = setting(
         optional(duration()),
-        "How often each voter backs itself up, such as `6h` or `1d`; null: only on request.",
+        "How often each voter backs itself up, such as `6h` or `1d`. By default, backups are made "
+        "only on request.",
         None,
         is_live=True,
     )
@@ -23,7 +24,7 @@ class BackupsSection:
     )
     directory: str | None = setting(
         optional(file_path("a directory", is_per_node=True)),
-        "The directory for the backups; null: `backups` in the node's data directory.",
+        "The directory for the backups. The default is `backups` in the node's data directory.",
         None,
         is_live=True,
     )

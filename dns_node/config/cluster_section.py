@@ -26,7 +26,7 @@ class Cluster:
     )
     snapshot_rate_mib_s: int = setting(
         whole(0, 65_536, "MiB per second"),
-        "How fast a node sends snapshots to other members, after compression; 0: no limit.",
+        "How fast a node sends snapshots to other members, after compression; 0 means no limit.",
         64,
         is_live=True,
     )

@@ -70,12 +70,12 @@ class ClusterSetting:
 RECORDS_PER_TYPE = ClusterSetting(
     "limits.records_per_type",
     whole(1, 5000),
-    "The most records of one type at one name. They must also fit into one DNS message of 64 KiB, "
-    "which holds about 4,000 addresses.",
+    "The maximum number of records of one type at one name. The records must also fit into one DNS "
+    "message of 64 KiB.",
     5000,
 )
 TYPES_PER_NAME = ClusterSetting(
-    "limits.types_per_name", whole(1, 1000), "The most record types at one name.", 100
+    "limits.types_per_name", whole(1, 1000), "The maximum number of record types at one name.", 100
 )
 
 SETTINGS = {setting.name: setting for setting in (RECORDS_PER_TYPE, TYPES_PER_NAME)}

@@ -46,7 +46,8 @@ class DeviceRules:
     )
     blocked_names: tuple[str, ...] = setting(
         list_of(blocked_name()),
-        "Names that are blocked. The device's allowed and blocked names go before all others.",
+        "Names that are blocked. The device's allowed and blocked names take precedence over all "
+        "others.",
         [],
         is_live=True,
     )
@@ -77,20 +78,21 @@ class DeviceRules:
     )
     safe_search: bool | None = setting(
         optional(boolean()),
-        "Whether the device gets safe search; null: as for its view.",
+        "Whether the device gets safe search. By default, it follows its view.",
         None,
         is_live=True,
     )
     safe_search_youtube: bool | None = setting(
         optional(boolean()),
-        "Whether its safe search includes YouTube's restricted mode; null: as for its view.",
+        "Whether the device's safe search includes YouTube's restricted mode. By default, the "
+        "device follows its view.",
         None,
         is_live=True,
     )
     filter_aaaa: bool | None = setting(
         optional(boolean()),
-        "Whether AAAA records are removed from all resolved answers; null: as for its view. With "
-        "false, only its own `filter_aaaa_names` apply.",
+        "Whether AAAA records are removed from all resolved answers. By default, the device "
+        "follows its view. If this is false, only the device's own `filter_aaaa_names` apply.",
         None,
         is_live=True,
     )

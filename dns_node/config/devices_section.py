@@ -124,33 +124,33 @@ class DeviceSection:
 
     name: str = setting(
         _shape(_parse_name, f"a name of up to {NAME_CHARACTERS_MAX} characters, not an address"),
-        "The name that the query log and the top lists show, and by which views and the rules of "
-        "block lists refer to the device.",
+        "The name that the query log and the top lists show. Views and the rules of block lists "
+        "refer to the device by this name.",
         is_live=True,
     )
     addresses: tuple[str, ...] = setting(
         list_of(_shape(parse_address, 'a single address like "192.168.1.20"')),
-        "Its IP addresses.",
+        "The device's IP addresses.",
         [],
         is_live=True,
     )
     macs: tuple[str, ...] = setting(
         list_of(_shape(parse_mac, 'a MAC address like "00:00:5e:00:53:01"')),
-        "Its MAC addresses. They count in the node's connected networks, and behind a router in "
-        "`access.routers`.",
+        "The device's MAC addresses. A node recognizes them in the networks to which it is "
+        "connected, and behind a router in `access.routers`.",
         [],
         is_live=True,
     )
     ids: tuple[str, ...] = setting(
         list_of(_shape(parse_id, "an id of up to 63 letters, digits and hyphens")),
-        "The ids that it sends over encrypted DNS, in the path `/dns-query/ID` or as the first "
-        "label of the TLS server name.",
+        "The ids that the device sends over encrypted DNS, in the path `/dns-query/ID` or as the "
+        "first label of the TLS server name.",
         [],
         is_live=True,
     )
     roaming: bool = setting(
         boolean(),
-        "Whether its ids let it use the resolver from any address. They then need at least "
+        "Whether the device may use the resolver from any address. Its ids then need at least "
         f"{ROAMING_ID_CHARACTERS_MIN} characters.",
         False,
         is_live=True,

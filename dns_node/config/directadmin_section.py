@@ -26,7 +26,9 @@ class DirectAdminServer:
 
     hostname: str = setting(host("a host name"), "The server's own host name.", is_live=True)
     account: str = setting(
-        text("the name of an account"), "The account with which it sends its zones.", is_live=True
+        text("the name of an account"),
+        "The account with which the server sends its zones.",
+        is_live=True,
     )
     url: str = setting(
         web_address(), "The server's URL, such as `https://da1.example.net:2222`.", is_live=True
@@ -39,7 +41,10 @@ class DirectAdminServer:
         is_live=True,
     )
     verify_certificate: bool = setting(
-        boolean(), "Whether its certificate has to be valid for its name.", True, is_live=True
+        boolean(),
+        "Whether the server's certificate must be valid for its name.",
+        True,
+        is_live=True,
     )
 
     def __str__(self) -> str:
@@ -67,8 +72,9 @@ class DirectAdminSection:
     )
     has_owner_check: bool = setting(
         boolean(),
-        "Whether a server that wants to create a subdomain is told which user has the domain above "
-        "it (DirectAdmin 1.59 and later), and not only that there is one.",
+        "Whether a server that wants to create a subdomain is told which user owns the parent "
+        "domain (DirectAdmin 1.59 and later). Otherwise it is told only that the parent domain "
+        "exists.",
         True,
         is_live=True,
     )

@@ -46,21 +46,22 @@ class Http:
 
     certificate: str | None = setting(
         optional(pem_file()),
-        "The certificate for HTTPS, followed by those of its issuers. It is read again when it "
-        "changes. null: the one from `acme`, or else a self-signed one.",
+        "The certificate for HTTPS, followed by the certificates of its issuers. The file is read "
+        "again when it changes. By default, the node uses the certificate from `acme`, or else a "
+        "self-signed one.",
         None,
         is_live=True,
     )
     key: str | None = setting(
         optional(pem_file()),
-        "The private key of the certificate; null: it is in the same file.",
+        "The private key, if it is not in the certificate's file.",
         None,
         is_live=True,
     )
     proxies: tuple[str, ...] = setting(
         list_of(client_network()),
-        "Proxies that may use plain HTTP, and name the client in `X-Forwarded-For` "
-        "or `Forwarded`; also for DNS over HTTPS.",
+        "Proxies that may use plain HTTP, and name the client in `X-Forwarded-For` or `Forwarded`. "
+        "The list also applies to DNS over HTTPS.",
         [],
         is_live=True,
     )

@@ -11,8 +11,8 @@ class KerberosSection:
 
     keytab: str | None = setting(
         optional(file_path("a file", is_per_node=True)),
-        "The keytab of the service `DNS/NAME@REALM`; null: updates with Kerberos are refused. It "
-        "is read again when it changes.",
+        "The keytab of the service `DNS/NAME@REALM`. It is read again when it changes. Without a "
+        "keytab, updates with Kerberos are refused.",
         None,
         is_live=True,
     )

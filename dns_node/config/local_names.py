@@ -51,8 +51,8 @@ class LocalNameSection:
     )
     type: str | None = setting(
         optional(text()),
-        "A record type, `PASS` to resolve the name normally, or `NXDOMAIN`; null: A or AAAA if the "
-        "value is an address, and otherwise CNAME.",
+        "A record type, `PASS` to resolve the name normally, or `NXDOMAIN`. The default is A or "
+        "AAAA if the value is an address, and otherwise CNAME.",
         None,
         is_live=True,
     )
@@ -67,7 +67,7 @@ class LocalNameSection:
     )
     view: str | None = setting(
         optional(replace(text(), is_literal=True)),
-        "The view whose clients get the record; null: all clients of the resolver.",
+        "The view whose clients get the record. By default, all clients of the resolver get it.",
         None,
         is_live=True,
     )

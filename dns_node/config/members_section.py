@@ -26,8 +26,8 @@ class MembersSection:
     )
     edge_absence_s_max: int = setting(
         whole(10, 31_536_000, "seconds"),
-        "How long an edge without an id of its own may be absent before the cluster forgets it. "
-        "With a join token that is still valid, it can come back at any time.",
+        "How long an edge with a generated id may be absent before the cluster removes it. The "
+        "edge can come back at any time if its join token is still valid.",
         86_400,
         is_live=True,
     )

@@ -78,9 +78,9 @@ class NodeEntry:
     )
     query_loc: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=True), may_be_single=True),
-        "DNS over UDP and TCP. On a wildcard address, replies come from the address that was "
-        "queried. The node waits for an address that the machine does not have yet. Only a witness "
-        "needs none.",
+        "The addresses for DNS over UDP and TCP. On a wildcard address, replies come from the "
+        "address that was queried. If the machine does not have an address yet, the node answers "
+        "there once it appears. Every node except a witness needs this key.",
     )
     raft_listen: Address | None = setting(
         optional(address(is_wildcard_allowed=True)),
@@ -131,8 +131,8 @@ class NodeEntry:
     source_addresses: tuple[str, ...] = setting(
         list_of(source_address(), may_be_single=True),
         "The IPv4 and IPv6 addresses from which the node sends NOTIFY, transfers zones and checks "
-        "other servers. `0.0.0.0` and `::` let the operating system choose. Without an address of "
-        "the server's IP version, the node tries the address in `query_loc` first.",
+        "other servers. `0.0.0.0` and `::` let the operating system choose. If you list no address "
+        "for IPv4 or for IPv6, the node first tries the address in `query_loc`.",
         [],
     )
     data_dir: str | None = setting(
@@ -141,9 +141,9 @@ class NodeEntry:
     role: str = setting(
         choice("voter", "witness", "learner", "edge"),
         "Only voters vote and count towards the majority. A witness is a voter that answers no DNS "
-        "and lets others lead. A learner keeps the Raft log but has no vote; an edge has neither. "
-        "A learner becomes a voter when its own configuration and the leader's say so. For any "
-        "other change, remove the node and let it join again.",
+        "and lets others lead. A learner keeps the Raft log but has no vote. An edge has neither "
+        "the log nor a vote. To make a learner a voter, change its role in its own configuration "
+        "and in the leader's. For any other change, remove the node and let it join again.",
         "voter",
     )
     zone_files: tuple[ZoneFile, ...] = setting(

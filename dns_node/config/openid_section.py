@@ -110,7 +110,7 @@ class Provider:
     )
     label: str | None = setting(
         optional(text("a name", size_max=60)),
-        "What the login page calls the provider; null: its host name.",
+        "The provider's name on the login page. The default is its host name.",
         None,
         is_live=True,
     )
@@ -144,7 +144,7 @@ class OpenIdSection:
 
     provider: Provider | None = setting(
         optional(section_shape(Provider)),
-        "The identity provider through which people log in with OpenID Connect; null: none.",
+        "The identity provider through which people log in with OpenID Connect.",
         None,
         is_live=True,
     )

@@ -173,7 +173,8 @@ class QuestionLimitsSection:
     )  # fmt: skip
     questions_per_known_client: int = setting(
         whole(1, 60_000),
-        "The same for a client that has proved its address, by using TCP or a valid cookie.",
+        "Replaces `questions_per_client` for a client that has proved its address, by using TCP or "
+        "a valid cookie.",
         2000,
         is_live=True,
     )
@@ -198,11 +199,16 @@ class QuestionLimitsSection:
         1900,
         is_live=True,
     )
-    queries: int = setting(whole(4, 200), "Queries to servers for one question.", 50, is_live=True)
+    queries: int = setting(
+        whole(4, 200),
+        "The maximum number of queries that the resolver sends to answer one question.",
+        50,
+        is_live=True,
+    )
     queries_per_alias: int | None = setting(
         optional(whole(0, 20)),
-        "Additional queries for each alias (CNAME) that a question follows; null: 6, or 0 if "
-        "`queries` differs from its default.",
+        "Additional queries for each alias (CNAME) that a question follows. The default is 6, or 0 "
+        "if you have changed `queries`.",
         None,
         is_live=True,
         since=10,
@@ -253,8 +259,8 @@ class Cache:
     )
     stale_max_s: int = setting(
         whole(0, 259_200, "seconds"),
-        "How long expired answers may still be served when no server can be reached (RFC 8767); "
-        "0: never.",
+        "How long expired answers may still be served when no server can be reached (RFC 8767). "
+        "With 0, they are never served.",
         86_400,
         is_live=True,
     )
@@ -266,13 +272,14 @@ class Cache:
     )
     prefetch_uses: int = setting(
         whole(1, 1_000_000),
-        "How often an answer must have been used since it was cached to be refreshed.",
+        "A cached answer is refreshed only if it has been used at least this many times.",
         1,
         is_live=True,
     )
     prefetch_percent: int = setting(
         whole(1, 90, "percent"),
-        "An answer is refreshed when it is used while at most this part of its TTL is left.",
+        "An answer is refreshed if a client asks for it when at most this percentage of its TTL is "
+        "left.",
         10,
         is_live=True,
     )
@@ -312,8 +319,8 @@ class RecursionSection:
     )
     bootstrap: tuple[Upstream, ...] = setting(
         list_of(bootstrap_server()),
-        "The resolvers that look up the host names of upstreams and of the servers of routes. With "
-        "none, the node asks the machine's other resolvers, and then the root servers.",
+        "The resolvers that look up the host names in upstreams and routes. If the list is empty, "
+        "the node asks the machine's other resolvers, and then the root servers.",
         [],
         is_live=True,
         since=7,
@@ -321,7 +328,8 @@ class RecursionSection:
     upstream_tls: bool = setting(
         boolean(),
         "Whether upstreams that are not URLs are queried over TLS (RFC 7858), on port 853 unless "
-        "another port is given. Those with a name after `#`, or with port 853, always are.",
+        "another port is given. An upstream with a name after `#`, or with port 853, always uses "
+        "TLS.",
         False,
         is_live=True,
     )
@@ -349,13 +357,16 @@ class RecursionSection:
         is_live=True,
     )
     root_hints: tuple[Hint, ...] | None = setting(
-        optional(hints_file()), "The root servers to start with; null: the public root servers.",
-        None, is_live=True)  # fmt: skip
+        optional(hints_file()),
+        "The root servers to start with. The default is the public root servers.",
+        None,
+        is_live=True,
+    )
     local_name_servers: tuple[str, ...] = setting(
         list_of(network()),
-        "Addresses of this machine, such as 127.53.0.0/24, that delegations may lead to. All "
-        "other loopback and link-local addresses, and those at which this node answers, are "
-        "skipped. Servers in `upstreams`, `routes` and `root_hints` need no entry here.",
+        "Addresses of this machine, such as 127.53.0.0/24, that delegations may lead to. Otherwise "
+        "the resolver skips name servers at loopback and link-local addresses, and at the node's "
+        "own addresses. Servers in `upstreams`, `routes` and `root_hints` need no entry here.",
         [],
         is_live=True,
     )
@@ -390,7 +401,7 @@ class RecursionSection:
     )
     trust_anchors: tuple[Anchor, ...] | None = setting(
         optional(anchors_file()),
-        "The trust anchors for validation; null: those of the DNS root zone.",
+        "The trust anchors for validation. The default is the anchors of the DNS root zone.",
         None,
         is_live=True,
     )
@@ -403,9 +414,9 @@ class RecursionSection:
     )
     time_servers: tuple[str, ...] = setting(
         list_of(plain_name(domain_name())),
-        "The addresses of these names, and of the names below them, are resolved even if the dates "
-        "of signatures or certificates seem wrong, so that the machine can set its clock. The "
-        "servers in the machine's NTP configuration need no entry.",
+        "Time servers whose names are resolved even if the dates of signatures or certificates "
+        "seem wrong, so that the machine can set its clock. An entry includes all names below it. "
+        "The servers in the machine's NTP configuration need no entry.",
         ["pool.ntp.org", "ntp.ubuntu.com"],
         is_live=True,
         since=9,

@@ -83,7 +83,8 @@ class PolicyZoneSection:
 
     name: str = setting(
         plain_name(domain_name()),
-        "The name of the zone. Without a file and primaries it is one of the cluster's own zones.",
+        "The name of the zone. If you give neither `file` nor `primaries`, the cluster's own zone "
+        "of this name is used.",
         is_live=True,
     )
     file: str | None = setting(
@@ -192,8 +193,9 @@ class PolicySection:
     )
     dns64: Networks = setting(
         list_of(dns64_prefix()),
-        "The prefixes for the IPv6 addresses that are given to names with only IPv4 addresses "
-        "(RFC 6147), in the cluster's zones too. Only clients in `access.recursion` get them.",
+        "The NAT64 prefixes. A name that has only IPv4 addresses gets IPv6 addresses with these "
+        "prefixes (RFC 6147), even in the cluster's zones. Only clients in `access.recursion` get "
+        "these addresses.",
         [],
         is_live=True,
     )
@@ -231,8 +233,8 @@ class PolicySection:
     )
     blocked_names: tuple[str, ...] = setting(
         list_of(blocked_name()),
-        "Names that are blocked for all clients, with all names below them, in the form of "
-        "`allowed_names`. Of the entries of both settings, the closest one decides.",
+        "Names that are blocked for all clients, with all names below them. If a name also matches "
+        "`allowed_names`, the more specific entry decides.",
         [],
         is_live=True,
         since=6,
@@ -253,15 +255,17 @@ class PolicySection:
     )
     services_url: str | None = setting(
         optional(services_source()),
-        "The definitions of services; null: AdGuard's, loaded only while a service is blocked.",
+        "The URL of the definitions of services. By default, AdGuard's definitions are loaded, but "
+        "only while a service is blocked.",
         None,
         is_live=True,
         since=9,
     )
     blocking_mode: str = setting(
         choice("nxdomain", "nodata", "null", "refused", "address"),
-        "The answer for a blocked name. `null` is 0.0.0.0 or ::, and `address` stands for "
-        "`blocking_addresses`. It does not apply to `zones`.",
+        "The answer for a blocked name. The mode `null` answers with 0.0.0.0 or ::, and the mode "
+        "`address` with `blocking_addresses`. The mode does not apply to the policy zones in "
+        "`zones`.",
         "nxdomain",
         is_live=True,
         since=9,
@@ -326,7 +330,7 @@ class PolicySection:
     )
     time_zone: str | None = setting(
         optional(time_zone()),
-        "The time zone of all schedules; null: UTC.",
+        "The time zone of all schedules. The default is UTC.",
         None,
         is_live=True,
         since=6,

@@ -54,7 +54,7 @@ class FollowedZone:
     )
     networks: tuple[str, ...] = setting(
         list_of(network()),
-        "Only addresses in these networks get PTR records. If there are none, all addresses do.",
+        "Only addresses in these networks get PTR records. If the list is empty, all addresses do.",
         [],
         is_live=True,
     )

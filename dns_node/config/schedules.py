@@ -84,11 +84,13 @@ PERIOD_KEYS: Final[dict[str, Field[Any]]] = {
     "days": setting(
         list_of(choice(*DAYS), least=1), "The days on which the period begins.", list(DAYS)
     ),
-    "from": setting(_time_of_day(), "Its start, in `recursion.policy.time_zone`."),
-    "to": setting(_time_of_day(), "Its end, which may be on the next day."),
+    "from": setting(_time_of_day(), "The start of the period, in `recursion.policy.time_zone`."),
+    "to": setting(_time_of_day(), "The end of the period, which may be on the next day."),
     "block_lists": setting(list_of(block_list()), "Block lists that apply during the period.", []),
     "block_all": setting(
-        boolean(), "Instead of `block_lists`: block all names that are not allowed.", False
+        boolean(),
+        "Whether all names are blocked, except allowed names. Use this instead of `block_lists`.",
+        False,
     ),
     "blocked_names": setting(
         list_of(blocked_name()), "Names that are blocked during the period.", [], since=9

@@ -73,8 +73,9 @@ class AutoZones:
     )
     name_servers: tuple[str, ...] = setting(
         list_of(name_server(), least=1),
-        "The NS records; the first is also the SOA's MNAME. `{zone}` stands for the zone's name. "
-        "The default applies only while the nodes answer on loopback alone.",
+        "The NS records of new zones. The first server is also the SOA's MNAME. `{zone}` stands "
+        "for the zone's name. The default, localhost, is used only while all nodes listen on "
+        "loopback addresses alone.",
         ["localhost."],
         is_live=True,
     )
@@ -158,8 +159,8 @@ class General:
 
     workers: int = setting(
         whole(0, 256),
-        "Worker processes that answer DNS; 0 means one per processor core. Raising it above that "
-        "needs a restart.",
+        "The number of worker processes that answer DNS; 0 means one per processor core. To have "
+        "more workers than cores, you must restart the node.",
         0,
         is_live=True,
     )
@@ -176,7 +177,8 @@ class General:
     )
     zone_dir: str | None = setting(
         optional(file_path("a directory")),
-        "The directory from which `$INCLUDE` may read files; null: that of the zone file.",
+        "The directory from which `$INCLUDE` may read files. The default is the zone file's "
+        "directory.",
         None,
         is_live=True,
     )
@@ -187,7 +189,7 @@ class General:
     )
     zone_templates: dict[str, tuple[str, ...]] = setting(
         by_name(list_of(text("a record", size_max=4096))),
-        "Records for zones that are created over HTTP, by the name of the template. `{zone}` "
+        "Named lists of records for zones that are created with `ZONE add` or over HTTP. `{zone}` "
         "stands for the name of the zone.",
         {},
         is_live=True,
@@ -200,8 +202,8 @@ class General:
     )  # fmt: skip
     round_robin: bool = setting(
         boolean(),
-        "Whether the A and AAAA records in answers from the cluster's zones vary in order. "
-        "Resolved addresses always do.",
+        "Whether the A and AAAA records in answers from the cluster's zones vary in order. Answers "
+        "from the resolver always vary.",
         False,
         is_live=True,
         since=10,
@@ -288,8 +290,8 @@ class General:
     )
     user: str | None = setting(
         optional(text("a user name")),
-        "The user to which a node switches if it was started as root; null: the owner of its data "
-        "directory.",
+        "The user to which a node switches if it was started as root. The default is the owner of "
+        "its data directory.",
         None,
     )
     leave_on_stop: bool = setting(

@@ -90,14 +90,14 @@ class SecondarySection:
     )
     key: str | None = setting(
         optional(_key_name()),
-        "The account whose TSIG key signs the requests; null: they are not signed.",
+        "The account whose TSIG key signs the requests. By default, requests are not signed.",
         None,
         is_live=True,
     )
     tls: str | None = setting(
         _certificate(),
-        "Whether to use TLS (RFC 9103): the name for which the server's certificate has to be "
-        "valid, or `pin-sha256:` with the SHA-256 of its public key in Base64.",
+        "Turns on TLS (RFC 9103). Give the name for which the server's certificate must be valid, "
+        "or `pin-sha256:` followed by the SHA-256 of its public key in Base64.",
         None,
         is_live=True,
     )

@@ -28,8 +28,8 @@ class SharedCacheSection:
 
     servers: tuple[Address, ...] = setting(
         list_of(address(is_wildcard_allowed=False, may_be_name=True)),
-        "The Redis server, or some of the Sentinels or of the nodes of a Redis Cluster. Without "
-        "any, each node has only its own cache.",
+        "The address of the Redis server. With Sentinel or Redis Cluster, list some of the "
+        "Sentinels or Redis nodes. An empty list turns the shared cache off.",
         [],
         is_live=True,
     )
@@ -44,9 +44,11 @@ class SharedCacheSection:
         is_live=True,
     )  # fmt: skip
     username: str | None = setting(
-        optional(text("a user name")), "The user at Redis; null: the default one.", None,
+        optional(text("a user name")),
+        "The user name at Redis, unless it is the default user.",
+        None,
         is_live=True,
-    )  # fmt: skip
+    )
     password_file: str | None = setting(
         optional(file_path("a file")),
         "The file whose first line is the password for Redis. It is read at each connection.",
@@ -54,17 +56,20 @@ class SharedCacheSection:
         is_live=True,
     )
     sentinel_password_file: str | None = setting(
-        optional(file_path("a file")), "The same for the Sentinels.", None, is_live=True
+        optional(file_path("a file")),
+        "The file whose first line is the password for the Sentinels.",
+        None,
+        is_live=True,
     )
     tls: bool = setting(
         boolean(),
-        "Whether to connect with TLS and check the certificates, those of Sentinels too.",
+        "Whether to connect to Redis and the Sentinels with TLS, and check their certificates.",
         False,
         is_live=True,
     )
     ca_file: str | None = setting(
         optional(file_path("a PEM file")),
-        "The certificates that may sign those of the servers; null: those of the system.",
+        "The certificate authorities to trust. The default is the system's authorities.",
         None,
         is_live=True,
     )

@@ -48,9 +48,9 @@ class TransfersSection:
 
     rules: tuple[str, ...] = setting(
         list_of(text("a rule", size_max=TRANSFER_RULE_OCTETS_MAX)),
-        "What clients without a TSIG key may do, as rules of accounts: for example `allow transfer "
-        "on example.com from 192.0.2.53`. Source addresses can be spoofed over UDP, so give keys "
-        "to clients that change records.",
+        "What clients without a TSIG key may do. The rules are written like those of accounts, for "
+        "example `allow transfer on example.com from 192.0.2.53`. Source addresses can be spoofed "
+        "over UDP, so give keys to clients that change records.",
         [],
         is_live=True,
     )
@@ -70,15 +70,16 @@ class TransfersSection:
     )
     notify_ns: bool = setting(
         boolean(),
-        "Also notify the servers in the NS records of a zone, once a rule allows anyone to "
-        "transfer zones. The nodes themselves and the server in the SOA record are left out.",
+        "Whether the servers in a zone's NS records are notified too. This takes effect once there "
+        "is any rule that allows transfers. The nodes themselves and the server in the SOA record "
+        "are left out.",
         True,
         is_live=True,
     )
     catalog: str | None = setting(
         optional(_catalog_name()),
-        "The name of a catalog zone (RFC 9432) that lists all zones, for secondary servers; "
-        "null: none. The leader creates and updates it.",
+        "The name of a catalog zone (RFC 9432) that lists all zones for secondary servers. The "
+        "leader creates and updates it.",
         None,
         is_live=True,
     )

@@ -84,27 +84,25 @@ class ViewSection:
         list_of(_view_network()), "The networks of the view's clients.", [], is_live=True
     )
     countries: tuple[str, ...] = setting(
-        list_of(country()),
-        "Countries whose clients belong to it.",
-        [],
-        is_live=True,
+        list_of(country()), "Clients in these countries belong to the view.", [], is_live=True
     )
     continents: tuple[str, ...] = setting(
         list_of(choice("AF", "AN", "AS", "EU", "NA", "OC", "SA")),
-        "Continents whose clients belong to it.",
+        "Clients on these continents belong to the view.",
         [],
         is_live=True,
     )
     keys: tuple[str, ...] = setting(
         list_of(domain_name()),
-        "Requests that are signed with one of these keys belong to it, wherever they come from.",
+        "Requests that are signed with one of these TSIG keys belong to the view, wherever they "
+        "come from.",
         [],
         is_live=True,
     )
     devices: tuple[str, ...] = setting(
         list_of(device_reference()),
-        "Devices that belong to it, whatever their network: names from `devices`, ids, MAC "
-        "addresses or IP addresses.",
+        "These devices belong to the view, whatever their network. Write names from `devices`, "
+        "ids, MAC addresses or IP addresses.",
         [],
         is_live=True,
         since=7,
@@ -117,13 +115,13 @@ class ViewSection:
     )
     recursion: bool | None = setting(
         optional(boolean()),
-        "Whether other names are resolved for its clients; null: `access.recursion` decides.",
+        "Whether the view's clients may use the resolver. By default, `access.recursion` decides.",
         None,
         is_live=True,
     )
     block_lists: tuple[str, ...] | None = setting(
         optional(list_of(block_list())),
-        "The view's block lists; null: `recursion.policy.block_lists` applies.",
+        "The view's block lists. By default, `recursion.policy.block_lists` applies.",
         None,
         is_live=True,
     )
@@ -151,8 +149,8 @@ class ViewSection:
     )
     blocked_names: tuple[str, ...] = setting(
         list_of(blocked_name()),
-        "Names that are blocked in this view. The view's allowed and blocked names go before "
-        "those of the cluster.",
+        "Names that are blocked in this view. The view's allowed and blocked names take precedence "
+        "over those of the cluster.",
         [],
         is_live=True,
         since=6,
@@ -208,22 +206,25 @@ class ViewSection:
     )
     safe_search: bool | None = setting(
         optional(boolean()),
-        "Whether its clients get safe search; null: `recursion.policy.safe_search` decides.",
+        "Whether the view's clients get safe search. By default, `recursion.policy.safe_search` "
+        "decides.",
         None,
         is_live=True,
         since=6,
     )
     safe_search_youtube: bool | None = setting(
         optional(boolean()),
-        "Whether its safe search includes YouTube's restricted mode; null: as for the cluster.",
+        "Whether the view's safe search includes YouTube's restricted mode. By default, the "
+        "cluster's setting applies.",
         None,
         is_live=True,
         since=9,
     )
     filter_aaaa: bool | None = setting(
         optional(boolean()),
-        "Whether AAAA records are removed from all resolved answers; null: as for the cluster. "
-        "With false, the cluster's `filter_aaaa_names` don't apply either.",
+        "Whether AAAA records are removed from all resolved answers. By default, the cluster's "
+        "setting applies. If this is false, the view also ignores the cluster's "
+        "`filter_aaaa_names`.",
         None,
         is_live=True,
         since=LAYERS_SINCE,
@@ -237,14 +238,14 @@ class ViewSection:
     )
     routes: tuple[RouteSection, ...] | None = setting(
         optional(route_list()),
-        "The view's routes; null: `recursion.routes` applies.",
+        "The view's routes. By default, `recursion.routes` applies.",
         None,
         is_live=True,
     )
     upstreams: tuple[Upstream, ...] | None = setting(
         optional(list_of(upstream())),
-        "The resolvers to which its questions are forwarded; with none, they are resolved from "
-        "the root. null: as `recursion` says.",
+        "The resolvers to which the view's questions are forwarded. With an empty list, questions "
+        "are resolved from the root. By default, the settings under `recursion` apply.",
         None,
         is_live=True,
     )

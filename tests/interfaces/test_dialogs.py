@@ -139,7 +139,7 @@ def test_settings_are_listed_with_default_and_meaning_changed_and_undone(console
         console,
         """
         > SETTINGS limits.records_per_type
-        < …The most records of one type at one name. …
+        < …The maximum number of records of one type at one name. …
         < …Expected: a whole number from 1 to 5000. Default: 5000.
         < SETTINGS limits.records_per_type 5000
         > SETTINGS limits.records_per_type=300 reason="a test"
