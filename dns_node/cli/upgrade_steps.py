@@ -43,7 +43,7 @@ def upgrade_steps(settings: Settings, data_dir: str) -> list[str]:
 def _steps(snapshot: LmdbReader, settings: Settings) -> Iterator[str]:
     schema = snapshot.meta().schema
     if schema < SCHEMA_OF_1_0:
-        yield f'take the "Steps from 0.1.0" for schema {schema} in docs/upgrading.md.'
+        yield f"take the steps for schema {schema} in docs/upgrading-before-1.0.md."
     yield from _private_aliases(snapshot, settings)
     yield from _unnamed_clients(snapshot, settings)
     if schema <= SCHEMA_OF_1_0:

@@ -13,6 +13,7 @@ pytestmark = MARKS
         "monitoring.md#the-query-log",
         "backup.md#rotate-the-cluster-key",
         "upgrading.md",
+        "upgrading-before-1.0.md",
         "development/releasing.md",
         "development/simulation.md",
     ),

@@ -46,6 +46,7 @@ PLANS = {
             "docker volume": Check(NO_ENGINE, "check_docker"),
         },
     ),
+    "upgrading-before-1.0.md": Plan(),
     "upgrading.md": Plan(
         before={"git pull": "go_to_a_checkout; expect_notice dns-node"},
         after={"systemctl kill": "soon is_ready_dns-node dns-node"},
