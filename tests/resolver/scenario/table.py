@@ -14,17 +14,20 @@ PLACE = Path(__file__).resolve().parents[3] / "docs" / "development/resolver-lim
 
 HEAD = """# Limits of the resolver
 
-The first table shows the highest cost of one question in each known attack, and in parentheses
-the bound that the attack's [scenario](../../tests/scenarios/README.md) enforces.
-The costs are measured in Python; the same bounds are enforced with the native core.
-`python -m tests.resolver.scenario` writes this page.
+The resolver limits the work for each question, so that a hostile zone or client can't exhaust it.
+This page lists the attacks that are tested. `python -m tests.resolver.scenario` generates it.
+
+## Limits for one question
+
+Where a limit is a key, the [configuration](../configuration.md#recursionlimits) gives its default.
+The last three measures have no general limit, but some scenarios set a bound for them.
 
 | measure | counts | limit for any question |
 |---|---|---|
-| queries | queries to servers | {limits.queries_max} (`recursion.limits.queries`), \
-plus {limits.queries_per_alias} for each restart |
-| octets | the size of their replies | {limits.octets_max:,} (`recursion.limits.received_kib`) |
-| seconds | the time until the answer | {limits.time_max_s:g} (`recursion.limits.time_ms`) |
+| queries | queries to servers | `recursion.limits.queries`, \
+plus `recursion.limits.queries_per_alias` for each restart |
+| octets | the size of their replies | `recursion.limits.received_kib` |
+| seconds | the time until the answer | `recursion.limits.time_ms` |
 | checks | signatures that are checked | {limits.checks_max} |
 | hashes | rounds of NSEC3 hashing | {limits.nsec3_hashes_max:,} |
 | restarts | further names to resolve, such as the target of an alias | {limits.restarts_max} |
@@ -32,12 +35,22 @@ plus {limits.queries_per_alias} for each restart |
 | per-second-at-ADDRESS | queries per second to a server | |
 | outstanding-at-ADDRESS | queries to a server that wait for a reply | |
 
+## The cost of known attacks
+
+Each attack has a [scenario](../../tests/scenarios/README.md). The table shows the highest cost of
+one question in that scenario. For example, "queries 4 (10)" means that the resolver sent 4 queries,
+and that the test fails above 10. The costs are measured in Python, and the native core must stay
+within the same bounds.
+
 | attack | cost (bound) |
 |---|---|
 """
 
 MORE = """
 ## Other limits
+
+These limits have separate tests, which `tests/resolver/scenario/elsewhere.py` names. A row with an
+empty first column belongs to the attack above it.
 
 | attack | limit |
 |---|---|
@@ -51,8 +64,8 @@ TAIL = """
 | RSA with SHA-256 or SHA-512, ECDSA P-256 or P-384, Ed25519, Ed448 | validated |
 | only other algorithms, including RSA with SHA-1 (RFC 9905) | treated as unsigned |
 | the digest SHA-256 or SHA-384 | validated |
-| the digest SHA-1 | validated (RFC 9904). Beside a usable record with a \
-stronger digest, this one is ignored (RFC 4509) |
+| the digest SHA-1 | validated (RFC 9904). If there is also a usable record with a \
+stronger digest, the SHA-1 record is ignored (RFC 4509) |
 | only other digests | treated as unsigned |
 """
 
