@@ -12,7 +12,8 @@ from dns_node.features.settings.list_edits import VIEW_KEYS
 from scripts.lib import reference
 
 ROOT = Path(__file__).resolve().parents[1]
-DOCUMENTS = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"),
+DESIGN_NOTES = [*sorted((ROOT / "dns_node").rglob("DESIGN.md")), ROOT / "web" / "DESIGN.md"]
+DOCUMENTS = sorted([*DESIGN_NOTES, *ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"),
                     *(ROOT / "tests" / "scenarios").glob("*.md")])  # fmt: skip
 FOLDERS = "docs|scripts|metrics|zone-files|tests|deploy|native"
 ROOMS = "|".join(path.name for path in (ROOT / "dns_node").iterdir() if path.is_dir())
@@ -26,7 +27,9 @@ SET_AS_A_WHOLE = {
 }
 """The lists that examples may replace, and why."""
 
-each_document = pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: path.name)
+each_document = pytest.mark.parametrize(
+    "document", DOCUMENTS, ids=lambda path: str(path.relative_to(ROOT))
+)
 
 
 @each_document
@@ -93,6 +96,22 @@ def test_the_index_links_to_every_page():
     docs = ROOT / "docs"
     linked = set(re.findall(r"\]\(([^)#]+)", (docs / "README.md").read_text()))
     assert {str(page.relative_to(docs)) for page in docs.rglob("*.md")} - linked == {"README.md"}
+
+
+def test_the_architecture_links_to_all_design_notes():
+    linked = re.findall(r"\]\(([^)#]+)", (ROOT / "ARCHITECTURE.md").read_text())
+    assert set(DESIGN_NOTES) <= {ROOT / target for target in linked}
+
+
+def test_every_source_file_that_a_design_note_or_a_package_docstring_names_exists():
+    package = ROOT / "dns_node"
+    missing = [
+        f"{note.relative_to(ROOT)} names {name}"
+        for note in [*DESIGN_NOTES, *package.rglob("__init__.py")]
+        for name in re.findall(r"`([\w/]+\.(?:py|rs|ts))`", note.read_text())
+        if not any((folder / name).exists() for folder in (note.parent, package, ROOT))
+    ]
+    assert not missing
 
 
 def test_the_readme_is_one_screen_before_its_links():
