@@ -112,17 +112,18 @@ def start_helper(
     parameters in *start*. It has its own process group, so signals from the terminal don't reach
     it. The kernel kills it when the calling thread ends.
     """
+    # This process has threads, so it can't safely call `die_with` between fork and exec.
+    command = (*module_command("dns_node.system.helper_start"), module, str(os.getpid()))
     return _spawn(
-        module_command(module), {**start, "parent": os.getpid()}, descriptors,
+        command, {**start, "parent": os.getpid()}, descriptors,
         is_foreground=False, stdin=stdin, stdout=stdout, stderr=stderr,
     )  # fmt: skip
 
 
 def init_helper(title: str) -> dict[str, Any]:
     """Set up a helper process to die with its parent, and return its start parameters."""
-    # The parent has threads, so it can't safely do this between fork and exec.
     start = read_start(os.environ)  # type: ignore[arg-type]
-    die_with(start["parent"])
+    die_with(start["parent"])  # During an upgrade, an older parent may not use `helper_start`.
     set_title(title)
     return start
 
