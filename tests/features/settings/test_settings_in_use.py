@@ -1,5 +1,6 @@
 """What is accepted can be applied: all that use settings take each value that the doors accept."""
 
+import gc
 import json
 import re
 from contextlib import suppress
@@ -23,6 +24,7 @@ from dns_node.integrations.directadmin.client import PanelClient
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.service.changes.compose import zone_template
+from dns_node.system.gc_pauses import collect_in_this_thread
 from dns_node.transfers.catalog import member_owner
 from dns_node.transports.answering import Answering
 from dns_node.transports.lan_watcher import LanWatcher
@@ -87,6 +89,7 @@ def complain(what, error):
 
 def use(launch):
     """Give the settings of *launch* to the workers and to all else that reads them."""
+    collect_in_this_thread()
     json.dumps(node_arguments(launch))
     given = msgspec.convert(json.loads(json.dumps(worker_settings(launch))), WorkerSettings)
     answering = Answering(Counters(), complain)
@@ -118,7 +121,19 @@ def use(launch):
         URI.fromBytes(settings.alarms.webhook.encode())
 
 
+@pytest.fixture
+def manual_collection():
+    """Turn off automatic garbage collection, as a worker does. It could run in the thread that
+    reads netlink, which may not free native objects."""
+    gc.disable()
+    yield
+    gc.collect()
+    gc.enable()
+
+
 @pytest.mark.long
+@pytest.mark.usefixtures("manual_collection")
+@pytest.mark.filterwarnings("error::pytest.PytestUnraisableExceptionWarning")
 def test_every_value_that_is_accepted_can_be_applied(tmp_path):
     base = prepare(Arguments(home=str(tmp_path)))
     values = {name: accepted(name) for name in LIVE}
