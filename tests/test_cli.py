@@ -158,9 +158,17 @@ FAKE_CARGO = """#!/bin/sh
 echo build >>"$LOG-cargo"
 [ -n "${GO:-}" ] || exit 1
 for _ in $(seq 1000); do [ -e "$GO" ] && break; sleep 0.02; done
-mkdir -p target/release
-echo core >target/release/lib_native.so
+while [ "$1" != --profile ]; do shift; done
+mkdir -p "target/$2"
+printf %s "$2" >"target/$2/lib_native.so"
 """
+
+PRINT_PROFILE = """
+import importlib.util
+if found := importlib.util.find_spec("dns_node._native"):
+    print(open(found.origin).read(), end="")
+"""
+IN_TESTS = {"TEST_NATIVE_BUILD": "1"}
 
 
 class Checkout:
@@ -173,7 +181,7 @@ class Checkout:
             (folder / name).mkdir()
         scripts = "scripts/beside", "scripts/build-native", "scripts/build-page"
         shutil.copytree(ROOT / "deploy/requirements", folder / "deploy/requirements")
-        for name in "dns-node", *scripts:
+        for name in "dns-node", "dns_node/__init__.py", *scripts:
             shutil.copy(ROOT / name, folder / name)
         for name, text in ("fake-python", FAKE_PYTHON), ("bin/cargo", FAKE_CARGO):
             (folder / name).write_text(text)
@@ -184,7 +192,7 @@ class Checkout:
         return subprocess.Popen(
             [self.folder / "dns-node", *words],
             env={**os.environ, "DNS_NODE_PYTHON": str(self.folder / "fake-python"),
-                 "PATH": f"{self.folder / 'bin'}:{os.environ['PATH']}",
+                 "PATH": f"{self.folder / 'bin'}:{os.environ['PATH']}", "TEST_NATIVE_BUILD": "",
                  "CARGO_TARGET_DIR": "target", "LOG": str(self.log), **environment},
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
         )  # fmt: skip
@@ -193,6 +201,15 @@ class Checkout:
         process = self.start(*words, **environment)
         out, err = process.communicate(timeout=30)
         return process.returncode, out, err
+
+    def prepare(self, **environment):
+        """Prepare the environment, and wait for a build that succeeds."""
+        assert self.run(DNS_NODE_PREPARE="test", GO=str(self.folder), **environment)[0] == 0
+
+    def profile(self, **environment) -> str:
+        """Return the profile of the native module that Python finds, or "" if it finds none."""
+        command = sys.executable, "-S", "-c", PRINT_PROFILE
+        return subprocess.check_output(command, cwd=self.folder, env=environment, text=True)
 
     @property
     def installs(self) -> int:
@@ -288,6 +305,47 @@ def test_a_core_of_other_sources_is_out_of_the_way_before_a_node_starts(checkout
     assert not checkout.core.exists()
     (checkout.folder / "never").touch()
     eventually(checkout.core.exists, 20)
+
+
+def test_only_tests_and_their_nodes_use_the_test_build(checkout):
+    checkout.prepare(**IN_TESTS)
+    checkout.run("-n", "0", **IN_TESTS)
+    assert (checkout.profile(**IN_TESTS), checkout.profile()) == ("quick", "")
+    assert (checkout.builds, checkout.why_no_core) == (1, "")
+
+
+def test_alternating_between_tests_and_nodes_builds_each_profile_once(checkout):
+    for _ in range(2):
+        checkout.prepare(**IN_TESTS)
+        checkout.prepare()
+    assert checkout.profile() == checkout.profile(**IN_TESTS) == "release"
+    assert checkout.builds == 2
+
+
+def test_tests_use_the_optimized_module_until_the_sources_change(checkout):
+    checkout.prepare()
+    checkout.prepare(**IN_TESTS)
+    assert (checkout.profile(**IN_TESTS), checkout.builds) == ("release", 1)
+    (checkout.folder / "native" / "Cargo.toml").write_text("newer")
+    checkout.prepare(**IN_TESTS)
+    assert checkout.profile(**IN_TESTS) == "quick"
+
+
+def test_a_running_node_keeps_waiting_for_its_own_build_while_tests_build(checkout):
+    go = checkout.folder / "go"
+    checkout.run("-n", "0", GO=str(go))
+    eventually(lambda: checkout.builds == 1, 20)
+    checkout.prepare(**IN_TESTS)
+    assert checkout.why_no_core and not checkout.profile()
+    go.touch()
+    eventually(lambda: checkout.profile() == "release", 20)
+
+
+def test_a_failed_test_build_leaves_no_older_module(checkout):
+    checkout.prepare(**IN_TESTS)
+    (checkout.folder / "native" / "Cargo.toml").write_text("broken")
+    checkout.run(DNS_NODE_PREPARE="test", **IN_TESTS)
+    assert not checkout.profile(**IN_TESTS)
 
 
 def test_a_failed_build_stops_no_node_and_says_where_to_read_why(checkout):

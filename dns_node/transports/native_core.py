@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+import dns_node
 from dns_node.diagnostics.metrics import FIRST_BUCKET, NAMES
 from dns_node.native_module import (
     CHOICE_VARIABLE,
@@ -25,8 +26,9 @@ __all__ = [
 
 NATIVE: Final = "native"
 
-BUILT: Final = Path(__file__).resolve().parents[1] / "_native.abi3.so"
-"""Where scripts/build-native puts the core."""
+_PLACES: Final = [Path(folder).resolve() / "_native.abi3.so" for folder in dns_node.__path__]
+BUILT: Final = next(filter(Path.exists, _PLACES), _PLACES[0])
+"""Where scripts/build-native has put the core, or will put it."""
 
 
 def load_core(environment: Mapping[str, str] = os.environ) -> "type[Core]":

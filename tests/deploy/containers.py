@@ -29,6 +29,7 @@ IMAGE = {
     "DNS_NODE_CONFIG": "/etc/dns-node/dns-config.json",
     "DNS_NODE_ID": "0",
     "container": "oci",
+    "TEST_NATIVE_BUILD": "1",
 }
 """What the environment has in every container."""
 HOME = "/var/lib/dns-node"

@@ -27,7 +27,7 @@ def package(tmp_path, monkeypatch):
         pytest.skip("the native core is not built")
     without = shutil.ignore_patterns("_native*.so", "__pycache__")
     shutil.copytree(Path(dns_node.__file__).parent, tmp_path / "dns_node", ignore=without)
-    (tmp_path / "native").symlink_to(BUILT.parents[1] / "native")
+    (tmp_path / "native").symlink_to(Path(dns_node.__file__).parents[1] / "native")
     monkeypatch.setattr("dns_node.system.process.PACKAGE_ROOT", str(tmp_path))
     monkeypatch.delenv(CHOICE_VARIABLE, raising=False)
     return tmp_path / "dns_node"
