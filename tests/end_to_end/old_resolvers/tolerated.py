@@ -1,4 +1,4 @@
-"""The intended differences. Each is in the import's report, or in docs/home.md."""
+"""The intended differences. Each is in the import's report, or in docs/moving-resolvers.md."""
 
 import re
 from dataclasses import dataclass

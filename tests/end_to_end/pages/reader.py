@@ -13,7 +13,10 @@ LOOKS = (
     "kdig ",
     "api http",
     "ctl MEMBER list",
+    "ctl -n 0 MEMBER list",
+    "ctl -n 0 STATUS",
     "ctl POLICY",
+    "ctl QUERIES",
     "ctl STATUS",
     "ctl WHY",
 )

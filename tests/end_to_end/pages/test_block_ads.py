@@ -9,7 +9,6 @@ pytestmark = MARKS
 @each_session(
     home.PLANS,
     ("resolving.md", "resolving.md#share-a-cache-between-nodes", "devices.md"),
-    ("blocking.md", "home.md"),
 )
 def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:
     run_session(session)

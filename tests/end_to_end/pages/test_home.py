@@ -36,9 +36,9 @@ ip netns exec pc dhclient -1 -cf pc.conf -lf $PWD/pc.leases -pf $PWD/pc.pid -sf 
 
 
 def test_a_client_of_dnsmasq_has_a_name_and_gets_no_ads() -> None:
-    with Reader("home.md") as reader:
+    with Reader("dhcp.md") as reader:
         reader.do(PACKAGE)
-        said = reader.follow(reader.find("ctl SETUP ads"))
+        said = reader.do("ctl SETUP ads query-log; ctl SETUP")
         (line,) = re.findall(r'"query_loc": .*', said)
         shipped = (ROOT / "deploy/debian/dns-config.json").read_text()
         reader.save(re.sub(r'"query_loc": .*\]', line, shipped), *re.findall(r"/\S+\.json", said))

@@ -8,7 +8,7 @@ pytestmark = MARKS
 
 @each_session(
     zones.PLANS,
-    ("zones.md", "console.md", "configuration.md"),
+    ("zone-checks.md", "zone-files.md", "records.md", "console.md", "configuration.md"),
     ("delegations.md", "views.md", "dnssec.md"),
     ("web-page.md", "accounts.md", "http.md", "updates.md", "powerdns-api.md", "directadmin.md"),
     ("transfers.md#backends", "transfers.md"),

@@ -8,6 +8,7 @@ pytestmark = MARKS
 
 @each_session(
     cluster.PLANS | kubernetes.PLANS,
+    ("cluster.md", "members.md"),
     (
         "monitoring.md",
         "monitoring.md#the-query-log",

@@ -56,31 +56,45 @@ PLANS = {
         },
     ),
     "cluster.md": Plan(
-        needs=("jq",),
+        needs=(*INTERNET, "venv"),
         before={
-            "ctl SETTINGS auto_zones": """
-                lose_the_node
-                cp $CHECKOUT/deploy/debian/dns-config.json $DNS_NODE_CONFIG
-                configure '.access.recursion = [] | .recursion.root_hints = "/etc/root.hints"'
-                systemctl start dns-node
-                configure '.nodes."0".raft_loc = "192.0.2.1:4321"'
-                configure '.nodes."0".query_loc += ["192.0.2.1:53"]'
+            "./dns-node -n 0": "go_to_a_clone",
+            "rm -rf": "exit_in_all_terminals",
+            # As with the Debian package, the reader has to correct the addresses.
+            "ctl ADD: test.example": """
+                install_the_service 127.0.0.1
+                sed -i s/127.0.0.1/192.0.2.1/ $DNS_NODE_CONFIG
                 systemctl restart dns-node
             """,
             "mkdir -p /etc/dns-node": "go_to_the_second_machine",
+        },
+        after={
+            "./dns-node -n 2": "wait_for_terminals Ready",
+            "kill -9": "wait_for_terminals 'ALARM.*node 2'",
+            "rm -rf": "rmdir data",
+            "mkdir -p /etc/dns-node": "come_back",
+        },
+        own_words={
+            "./dns-node -n": "in_a_terminal ./dns-node -n",
+            "./metrics/metrics-collection.py": "./metrics/metrics-collection.py --seconds 0.1",
+        },
+        checked={
+            "/usr/bin/python3 -m venv": Check("install.md runs it", "check_program"),
+            "/opt/dns-node/bin/pip": Check("the package index can't be reached"),
+        },
+    ),
+    "members.md": Plan(
+        before={
             "$ ctl MOVE-LEADER": "add_the_node_again",
             "sed -i 's/192": "go_to_the_second_machine",
         },
-        after={
-            "mkdir -p /etc/dns-node": "come_back",
-            "sed -i 's/192": "come_back; soon has_member 192.0.2.22:4321",
-        },
+        after={"sed -i 's/192": "come_back; soon has_member 192.0.2.22:4321"},
         left_out={
             "ssh ns2": "there is no SSH server",
             "scp": "there is no SSH server",
         },
     ),
-    "cluster.md#keep-one-address-up": Plan(
+    "failover.md": Plan(
         left_out={
             '"nodes"': "test_failover.py has it",
             "apt install keepalived": "test_failover.py has it",

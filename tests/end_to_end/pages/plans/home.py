@@ -5,10 +5,23 @@ from tests.end_to_end.pages.plan import INTERNET, TOKEN, Plan
 PLANS = {
     "home.md": Plan(
         needs=INTERNET,
-        before={"ctl LOCAL add": "resolve_for_the_office"},
-        left_out=dict.fromkeys(("ctl SETUP", "dhcp-range", "ctl ROUTE"), "test_home.py has it"),
+        before={
+            "./dns-node --data-dir": "go_to_a_clone; mock_the_defaults_of_setup",
+            "rm -r": "exit_in_all_terminals",
+            '  "data_dir"': "join_a_home_network; install_the_service 192.168.1.2",
+        },
+        after={
+            "./dns-node --data-dir": "wait_for_terminals Ready",
+            "$ systemctl restart": """
+                ctl LOGIN | grep https://192.168.1.2:8443/
+                soon answers 192.168.1.2 github.com
+            """,
+        },
+        files={'  "data_dir"': "/etc/dns-node/dns-config.json"},
+        own_words={"./dns-node --data-dir": "in_a_terminal ./dns-node --data-dir"},
     ),
-    "home.md#move-from-pi-hole-or-another-resolver": Plan(
+    "dhcp.md": Plan(left_out=dict.fromkeys(("dhcp-range", "ctl ROUTE"), "test_home.py has it")),
+    "moving-resolvers.md": Plan(
         left_out=dict.fromkeys(
             ("dns-node import", "ctl POLICY", "ctl SETTINGS"), "test_moving_resolvers.py has it"
         ),

@@ -4,6 +4,7 @@ import sys
 
 from tests.end_to_end.pages.plan import (
     FOR_ANOTHER_PROGRAM,
+    INTERNET,
     NO_ENGINE,
     SHOWN,
     TOKEN,
@@ -17,20 +18,25 @@ ctl DNSSEC example.com | sed -En "s/.* IN DS (\S+) (\S+) (\S+) (\S+)/$anchor/p" 
 
 PLANS = {
     "zones.md": Plan(
+        needs=INTERNET,
+        before={"./dns-node --data-dir": "go_to_a_clone", "rm -r": "exit_in_all_terminals"},
+        after={"./dns-node --data-dir": "wait_for_terminals Ready"},
+        own_words={"./dns-node --data-dir": "in_a_terminal ./dns-node --data-dir"},
+    ),
+    "zone-files.md": Plan(
         needs=("dnssec-keygen", "dnssec-signzone", "jq", "named", "rndc"),
         before={
-            "ctl ZONE add": "ctl DROP example.com; ctl SETTINGS auto_zones.name_servers default",
             "$ ctl LOAD /etc/bind/db": "zone_file example.org >/etc/bind/db.example.org",
             "dig @192.0.2.53": "start_old_bind; mkdir /etc/zones",
             "$ ctl RELOAD": "edit_a_listed_file",
             "$ dnssec-signzone": "make_a_zone_to_sign",
             "$ ctl LOAD /etc/zones/example.net": "make_a_wrong_digest",
         },
-        after={
-            "dig @192.0.2.53": "systemctl stop named",
-            "ctl SETTINGS round_robin": "ctl SETTINGS round_robin default",
-        },
+        after={"dig @192.0.2.53": "systemctl stop named"},
         configured=('"zone_files"',),
+    ),
+    "records.md": Plan(after={"ctl SETTINGS round_robin": "ctl SETTINGS round_robin default"}),
+    "zone-checks.md": Plan(
         left_out={"$ ctl CHECK": "test_zone_checks.py has an Internet for it"},
     ),
     "console.md": Plan(

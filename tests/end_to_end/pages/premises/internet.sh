@@ -7,6 +7,7 @@ start_internet() {
 . 3600 SOA root. root. 1 3600 600 86400 300
 www.iana.org. 3600 A 198.51.100.80
 github.com. 3600 A 198.51.100.85
+pagead2.googlesyndication.com. 3600 A 198.51.100.87
 www.badsig.example. 3600 A 198.51.100.81
 www.bad.example. 3600 A 198.51.100.82
 corp.example. 3600 A 198.51.100.83
