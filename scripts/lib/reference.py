@@ -174,7 +174,7 @@ def _keywords(forms: Iterable[Form]) -> str:
 def rights() -> Iterator[str]:
     """Yield the lines of the table of what rules can allow."""
     rows = ((f"`{verb}`", text) for verb, text in RIGHTS.items())
-    yield from table(("verb", "allows an account to"), rows)
+    yield from table(("right", "allows an account to"), rows)
 
 
 def powerdns_api() -> Iterator[str]:
