@@ -46,6 +46,18 @@ PLANS = {
             "docker volume": Check(NO_ENGINE, "check_docker"),
         },
     ),
+    "troubleshooting.md": Plan(
+        needs=INTERNET,
+        before={
+            "$ ctl WHY github.com": "start_internet; configure 'del(.access)'; ctl RELOAD",
+            "$ ctl WHY www.bad.example": "ctl BLOCK add bad.example",
+            "ctl ACCOUNT show anna": "ctl ACCOUNT add anna operator",
+        },
+        after={
+            "ctl NTA add": "soon answers 192.0.2.1 www.badsig.example",
+            "ctl ALLOW add": "soon answers 192.0.2.1 www.bad.example",
+        },
+    ),
     "upgrading-before-1.0.md": Plan(),
     "upgrading.md": Plan(
         before={"git pull": "go_to_a_checkout; expect_notice dns-node"},
