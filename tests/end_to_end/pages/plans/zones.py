@@ -70,7 +70,10 @@ PLANS = {
         },
     ),
     "dnssec.md": Plan(
-        before={"$ cat anchors": ANCHORS},
+        before={
+            "$ cat anchors": ANCHORS,
+            "dnssec-verify": "ctl ADD: store.example.com ALIAS intranet.example.com",
+        },
         left_out={
             "ctl DNSSEC example.com on RSASHA256": "the zone is signed already",
             "$ dns-node import @127.0.0.1": "there is no old server",
