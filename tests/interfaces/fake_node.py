@@ -180,7 +180,7 @@ class FakeMember:
     def __init__(self, node: "FakeNode"):
         self._node, self.replica, self.changes = node, node.replica, FakeMembers(node)
         self.keys, self.leading = SimpleNamespace(keys={}), SimpleNamespace(move=self._move)
-        self.serve_statistics = self.serve_questions = lambda *_: SimpleNamespace(ask=self._ask)
+        self.serve_statistics = lambda *_: SimpleNamespace(ask=self._ask)
         self.kept_out = dict
         self.progress = ""
 
@@ -188,6 +188,11 @@ class FakeMember:
     def machine(self) -> StoreMachine:
         """The store that the node has now."""
         return self._node.machine
+
+    def serve_questions(self, topic: str, handler: Any) -> Any:
+        """Keep *handler*, so that a test can ask as another member."""
+        self._node.handlers[topic] = handler
+        return SimpleNamespace(ask=self._ask)
 
     def snapshot_progress(self):
         """Return *progress*, which a test may set."""
@@ -297,6 +302,8 @@ class FakeNode(NodeApi):
         found = parse_settings({"nodes": {"0": node}, **settings}, base_dir=str(folder))
         self.machine = _open_store(Path(folder))
         self.replica, self.workers = FakeReplica(self.machine, schema), FakeWorkers()
+        self.handlers: dict[str, Any] = {}
+        """The functions that answer the questions of other members, by topic."""
         member = FakeMember(self)
         super().__init__(
             Launch(found, found.node("0"), None, Arguments()),

@@ -12,6 +12,7 @@ from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.request import Edits, principal_actor
 from dns_node.wire.names import parse_name
 from tests.features.delegations.conftest import CHILD, PARENT, VIEWS, ParentNode
+from tests.integrations.powerdns.test_metadata import Panel
 from tests.interfaces.fake_node import ME
 from tests.interfaces.http.conftest import Client
 
@@ -84,6 +85,20 @@ def test_the_zone_of_another_tenant_inherits_no_permissions(node):
     status, reply = tenant.ask("POST", "/v1/zones", {"name": CHILD})
     assert status == 200 and "landlord" not in str(reply)
     assert may_write(tenant) and not may_write(owner)
+
+
+def test_the_zone_of_another_tenant_inherits_nothing_even_if_an_administrator_creates_it(node):
+    boss = Panel(node, "allow all", name="boss")
+    assert boss.put("ALSO-NOTIFY", "192.0.2.8", zone=PARENT) == 200
+    node.do(
+        f"ACCOUNT landlord allow update on {PARENT}",
+        f'SETTINGS transfers.rules ["allow transfer on {PARENT} from 192.0.2.9"]',
+        f'SETTINGS transfers.notify ["192.0.2.9 on {PARENT}"]',
+        f'SETTINGS openid.groups {{"staff": "zone {PARENT}"}}',
+    )
+    before = stored(node)
+    assert boss.create(CHILD) == 201
+    assert stored(node) == before and not boss.shown(CHILD)
 
 
 @pytest.mark.parametrize("rules", [
