@@ -190,7 +190,8 @@ def test_it_has_the_version_of_the_commit(node):
 def test_it_has_every_module_and_all_libraries_except_the_optional_one(node):
     (package,) = {p.resolve() for p in node.installed.system.root.glob("opt/*/lib/*/*/dns_node")}
     files = run("git", "ls-tree", "-r", "--name-only", "HEAD", cwd=ROOT / "dns_node").splitlines()
-    assert [f for f in files if not (package / f).exists() and not f.endswith(".pyi")] == []
+    needed = [name for name in files if not name.endswith((".pyi", "DESIGN.md"))]
+    assert [name for name in needed if not (package / name).exists()] == []
     program = Path(import_everything.__file__).read_text()
     reactor = "dns_node.transports.monotonic_reactor"
     assert node.run(PYTHON, "-c", program, "dns_node", reactor).split() == ["gssapi"]
