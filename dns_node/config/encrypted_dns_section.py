@@ -46,22 +46,21 @@ class EncryptedDns:
 
     certificate: str | None = setting(
         optional(pem_file()),
-        "The certificate, followed by the certificates of its issuers. The file is read again when "
-        "it changes. By default, the node uses the same certificate as for HTTPS "
-        "(`http.certificate`).",
+        "The certificate, followed by those of its issuers. It is read again when it changes. "
+        "null: the one in `http.certificate`, else the one from `acme`, else the node's own.",
         None,
         is_live=True,
     )
     key: str | None = setting(
         optional(pem_file()),
-        "The private key, if it is not in the certificate's file.",
+        "The private key of the certificate; null: it is in the same file.",
         None,
         is_live=True,
     )
     name: str | None = setting(
         optional(_resolver_name()),
-        "The name of the resolver, as in its certificate. If it is set, clients of the resolver "
-        "can discover the addresses for encrypted DNS (RFC 9462).",
+        "The name of the resolver, as in its certificate. Clients that may use the resolver find "
+        "its encrypted addresses by it (RFC 9462). null: they are not told.",
         None,
         is_live=True,
     )

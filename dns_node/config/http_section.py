@@ -54,7 +54,7 @@ class Http:
     )
     key: str | None = setting(
         optional(pem_file()),
-        "The private key, if it is not in the certificate's file.",
+        "The private key of the certificate; null: it is in the same file.",
         None,
         is_live=True,
     )

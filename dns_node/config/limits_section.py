@@ -11,9 +11,8 @@ class ResourceLimits:
 
     tcp_connections: int = setting(
         whole(1, 1_000_000),
-        "The maximum number of open TCP connections of a node. At the limit, the node makes room "
-        "for a new one: it picks the network with the most connections, and closes the one that "
-        "has been idle longest.",
+        "TCP connections that a node has open at once. At the limit, a new one replaces the one "
+        "that has been idle longest in the network with the most connections.",
         1000,
         is_live=True,
     )
@@ -31,15 +30,15 @@ class ResourceLimits:
     disk_reserve_mib: int = setting(
         whole(0, 1_048_576, "MiB"),
         "A node with less free disk space than this accepts no changes and lets another node lead. "
-        "The reserve is at most a tenth of the file system. 0 turns the check off.",
+        "If a tenth of the file system is less than this, the tenth applies. 0: no limit.",
         256,
         is_live=True,
     )
     mass_delete_percent: int = setting(
         whole(1, 100, "percent"),
-        "A change needs `force` if it removes more than this percentage of a zone's records, or of "
-        "all zones. Removing fewer than 100 records, or fewer than 3 zones, is exempt. The value "
-        "100 turns the check off.",
+        "A change needs `force` if it removes at least 100 records and more than this percentage "
+        "of a zone, or at least 3 zones and more than this percentage of all zones. 100: `force` "
+        "is never needed.",
         50,
         is_live=True,
     )

@@ -26,32 +26,30 @@ class RateLimit:
     )
     answers_per_s: int = setting(
         whole(0, 1_000_000, "answers per second"),
-        "The maximum number of identical answers per second to one netblock; 0 means no limit. "
-        "Answers about nonexistent names, wildcard matches and delegated names are counted per "
-        "zone, not per name.",
+        "Identical answers per second to one netblock; 0: no limit. Answers about nonexistent "
+        "names, wildcard matches and delegated names are counted per zone, not per name.",
         200,
         is_live=True,
     )
     errors_per_s: int = setting(
         whole(0, 1_000_000, "answers per second"),
-        "The maximum number of errors (REFUSED, FORMERR, SERVFAIL, …) per second to one netblock; "
-        "0 means no limit. Further errors are dropped.",
+        "Errors (REFUSED, FORMERR, SERVFAIL, …) per second to one netblock; 0: no limit.",
         50,
         is_live=True,
     )
     octets_per_s: int = setting(
         whole(0, 1_000_000_000, "octets per second"),
-        "Limits amplification: each second, a netblock may receive this many octets more than it "
-        "sends; 0 means no limit. Above the limit, each reply is replaced by a short one, unless "
-        "`slip` is 0.",
+        "By how many octets per second the replies to one netblock may exceed its queries in "
+        "total; 0: no limit. Each reply above the limit is replaced by a short one (see `slip`).",
         500_000,
         is_live=True,
     )
     slip: int = setting(
         whole(0, 7),
-        "Above `answers_per_s`, one in this many answers is replaced by a short reply, and the "
-        "others are dropped. The short reply lets real clients retry: it is BADCOOKIE for clients "
-        "with cookies, and truncated (TC) for others. With 0, all are dropped.",
+        "One in this many answers above `answers_per_s` is replaced by a short one (BADCOOKIE for "
+        "clients with cookies, otherwise TC), so that real clients can retry; the others are "
+        "dropped. 0: all are dropped. Errors above `errors_per_s` are always dropped. Above "
+        "`octets_per_s`, clients without cookies get TC for every reply, unless this is 0.",
         2,
         is_live=True,
     )

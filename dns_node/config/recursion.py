@@ -173,8 +173,7 @@ class QuestionLimitsSection:
     )  # fmt: skip
     questions_per_known_client: int = setting(
         whole(1, 60_000),
-        "Replaces `questions_per_client` for a client that has proved its address, by using TCP or "
-        "a valid cookie.",
+        "The same for a client that has proved its address, by using TCP or a valid cookie.",
         2000,
         is_live=True,
     )
@@ -199,16 +198,11 @@ class QuestionLimitsSection:
         1900,
         is_live=True,
     )
-    queries: int = setting(
-        whole(4, 200),
-        "The maximum number of queries that the resolver sends to answer one question.",
-        50,
-        is_live=True,
-    )
+    queries: int = setting(whole(4, 200), "Queries to servers for one question.", 50, is_live=True)
     queries_per_alias: int | None = setting(
         optional(whole(0, 20)),
-        "Additional queries for each alias (CNAME) that a question follows. The default is 6, or 0 "
-        "if you have changed `queries`.",
+        "Additional queries for each alias (CNAME) that a question follows; null: 6, or 0 if "
+        "`queries` differs from its default.",
         None,
         is_live=True,
         since=10,
@@ -259,8 +253,8 @@ class Cache:
     )
     stale_max_s: int = setting(
         whole(0, 259_200, "seconds"),
-        "How long expired answers may still be served when no server can be reached (RFC 8767). "
-        "With 0, they are never served.",
+        "How long expired answers may still be served when no server can be reached (RFC 8767); 0: "
+        "never.",
         86_400,
         is_live=True,
     )
@@ -272,14 +266,13 @@ class Cache:
     )
     prefetch_uses: int = setting(
         whole(1, 1_000_000),
-        "A cached answer is refreshed only if it has been used at least this many times.",
+        "How often an answer must have been used since it was cached to be refreshed.",
         1,
         is_live=True,
     )
     prefetch_percent: int = setting(
         whole(1, 90, "percent"),
-        "An answer is refreshed if a client asks for it when at most this percentage of its TTL is "
-        "left.",
+        "An answer is refreshed when it is used while at most this part of its TTL is left.",
         10,
         is_live=True,
     )
@@ -328,8 +321,7 @@ class RecursionSection:
     upstream_tls: bool = setting(
         boolean(),
         "Whether upstreams that are not URLs are queried over TLS (RFC 7858), on port 853 unless "
-        "another port is given. An upstream with a name after `#`, or with port 853, always uses "
-        "TLS.",
+        "another port is given. Those with a name after `#`, or with port 853, always are.",
         False,
         is_live=True,
     )

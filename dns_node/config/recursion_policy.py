@@ -193,9 +193,8 @@ class PolicySection:
     )
     dns64: Networks = setting(
         list_of(dns64_prefix()),
-        "The NAT64 prefixes. A name that has only IPv4 addresses gets IPv6 addresses with these "
-        "prefixes (RFC 6147), even in the cluster's zones. Only clients in `access.recursion` get "
-        "these addresses.",
+        "The prefixes for the IPv6 addresses that are given to names with only IPv4 addresses (RFC "
+        "6147), in the cluster's zones too. Only clients in `access.recursion` get them.",
         [],
         is_live=True,
     )
@@ -255,17 +254,15 @@ class PolicySection:
     )
     services_url: str | None = setting(
         optional(services_source()),
-        "The URL of the definitions of services. By default, AdGuard's definitions are loaded, but "
-        "only while a service is blocked.",
+        "The definitions of services; null: AdGuard's, loaded only while a service is blocked.",
         None,
         is_live=True,
         since=9,
     )
     blocking_mode: str = setting(
         choice("nxdomain", "nodata", "null", "refused", "address"),
-        "The answer for a blocked name. The mode `null` answers with 0.0.0.0 or ::, and the mode "
-        "`address` with `blocking_addresses`. The mode does not apply to the policy zones in "
-        "`zones`.",
+        "The answer for a blocked name. `null` is 0.0.0.0 or ::, and `address` stands for "
+        "`blocking_addresses`. It does not apply to `zones`.",
         "nxdomain",
         is_live=True,
         since=9,
@@ -330,7 +327,7 @@ class PolicySection:
     )
     time_zone: str | None = setting(
         optional(time_zone()),
-        "The time zone of all schedules. The default is UTC.",
+        "The time zone of all schedules; null: UTC.",
         None,
         is_live=True,
         since=6,

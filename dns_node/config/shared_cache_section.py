@@ -45,7 +45,7 @@ class SharedCacheSection:
     )  # fmt: skip
     username: str | None = setting(
         optional(text("a user name")),
-        "The user name at Redis, unless it is the default user.",
+        "The user at Redis; null: the default one.",
         None,
         is_live=True,
     )
@@ -56,20 +56,17 @@ class SharedCacheSection:
         is_live=True,
     )
     sentinel_password_file: str | None = setting(
-        optional(file_path("a file")),
-        "The file whose first line is the password for the Sentinels.",
-        None,
-        is_live=True,
+        optional(file_path("a file")), "The same for the Sentinels.", None, is_live=True
     )
     tls: bool = setting(
         boolean(),
-        "Whether to connect to Redis and the Sentinels with TLS, and check their certificates.",
+        "Whether to connect with TLS and check the certificates, those of Sentinels too.",
         False,
         is_live=True,
     )
     ca_file: str | None = setting(
         optional(file_path("a PEM file")),
-        "The certificate authorities to trust. The default is the system's authorities.",
+        "The certificates that may sign those of the servers; null: those of the system.",
         None,
         is_live=True,
     )

@@ -76,15 +76,14 @@ class Access:
     recursion: Networks = setting(
         list_of(_client()),
         "Clients for which names outside the cluster's zones are resolved. All others get a "
-        "referral or REFUSED. Admitting `127.0.0.1` also admits the node's own addresses in "
-        "`query_loc`.",
+        "referral or REFUSED. If `127.0.0.1` is among them, so are the addresses in `query_loc`: "
+        "they are those of the machine itself.",
         ["127.0.0.0/8", "::1"],
         is_live=True,
     )
     proxy: Networks = setting(
         list_of(client_network()),
-        "Proxies that may name the client in a PROXY header, version 1 or 2. A header from any "
-        "other address is refused.",
+        "Proxies that may name the client in a PROXY header, version 1 or 2; others are refused.",
         [],
         is_live=True,
     )
@@ -98,15 +97,15 @@ class Access:
     routers: Networks = setting(
         list_of(_router()),
         "Routers that add their client's address or MAC address to the queries that they forward. "
-        "That client's view applies, including its private zones. The node ignores these EDNS "
-        "options from all other senders.",
+        "That client's view applies, including its private zones. From others, these EDNS options "
+        "are ignored.",
         [],
         is_live=True,
         since=7,
     )
     kv: Networks | None = setting(
         optional(list_of(client_network())),
-        "Clients that may use the key-value protocol. By default, only loopback addresses may.",
+        "Clients that may use the key-value protocol; null: only loopback.",
         None,
         is_live=True,
     )
@@ -135,8 +134,8 @@ class Logging:
     )
     keep_queries: bool = setting(
         boolean(),
-        "Whether the cluster keeps a query log. Each node stores the queries that it answers in "
-        "its data directory. Turning this off deletes the stored queries.",
+        "Keep the cluster's query log: each node stores the queries that it answers in its data "
+        "directory. false: each node deletes those that it has.",
         False,
         is_live=True,
         since=7,
@@ -150,16 +149,16 @@ class Logging:
     )
     query_log: str | None = setting(
         optional(file_path("a file", is_per_node=True)),
-        "A file to which all queries are logged, one JSON object per line. Logging never delays "
-        "answers: queries that can't be written in time are left out and counted.",
+        "The file for a log of all queries, one JSON object per line; null: no log. It never "
+        "delays answers: queries that can't be written in time are left out and counted.",
         None,
         is_live=True,
     )
     query_log_mib: int = setting(
         whole(0, 1_048_576, "MiB"),
-        "Disk space on each node for the cluster's query log. The same limit applies separately to "
-        "the file `query_log` with its rotated copies, FILE.1 to FILE.4. That file is rotated at a "
-        "fifth of the limit. With 0, there is no limit and no rotation, so you can use logrotate.",
+        "Disk space on each node for the cluster's query log. The file `query_log` and its "
+        "predecessors, FILE.1 to FILE.4, may take as much; it rotates when it reaches a fifth of "
+        "this. 0: no limit and no rotation, for use with logrotate.",
         1024,
         is_live=True,
         since=7,
@@ -180,14 +179,14 @@ class Logging:
     )
     top_lists: bool = setting(
         boolean(),
-        "Whether the statistics keep the most frequent clients and names for 30 days. Turning this "
-        "off deletes the stored clients and names.",
+        "Keep the most frequent clients and names for 30 days. false: the statistics keep no "
+        "clients or names, and each node deletes those that it has.",
         True,
         is_live=True,
     )
     dnstap: str | None = setting(
         optional(file_path("a UNIX socket")),
-        "The UNIX socket of a dnstap collector (Frame Streams).",
+        "The UNIX socket of a dnstap collector (Frame Streams); null: none.",
         None,
         is_live=True,
     )
@@ -213,14 +212,13 @@ class Identity:
 
     version: str | None = setting(
         optional(text()),
-        "The answer to `version.bind` CHAOS TXT. With null, the query is refused.",
+        "The answer to `version.bind` CHAOS TXT; null: REFUSED.",
         "dns-node",
         is_live=True,
     )
     server_id: str | None = setting(
         optional(_server_id()),
-        "The answer to `id.server` CHAOS TXT and NSID (RFC 5001). With null, the query is refused, "
-        "and no NSID is sent.",
+        "The answer to `id.server` CHAOS TXT and NSID (RFC 5001); null: REFUSED and no NSID.",
         "{id}",
         is_live=True,
     )
