@@ -17,6 +17,7 @@ LONG = (
     "deploy/test_operator.py",
     "end_to_end/*.py",
     "end_to_end/hierarchy/*.py",
+    "end_to_end/pages/*.py",
     "features/accounts/test_openid.py",
     "features/accounts/test_sessions.py",
     "features/backups/test_authenticity.py",
@@ -61,6 +62,7 @@ LONG = (
     "transports/*.py",
 )
 QUICK = (
+    "end_to_end/pages/test_pages.py",
     "end_to_end/test_serve.py",
     "model/test_native_messages.py",
     "resolver/pipeline/test_own_zones.py",
@@ -75,7 +77,8 @@ FIRST = ("test_*.py", "simulation/*.py", "processes/supervisor/*.py")
 
 QUICK_SELECTION = "not (long or slow or soak)"
 """The option -m of the quick run in scripts/test."""
-_LONG_MODULE_MARK = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.(long|slow|soak)[],\n]", re.M)
+_MODULE_MARKS = re.compile(r"^pytestmark = .*(?:\n .*)*", re.M)
+_DURATION_MARK = re.compile(r"pytest\.mark\.(long|slow|soak)\b")
 
 
 @cache
@@ -87,12 +90,22 @@ def _is_long(module: Path) -> bool:
     return _matches(module, LONG) and not _matches(module, QUICK)
 
 
+def module_marks(module: Path) -> set[str]:
+    """Return which of the marks long, slow and soak apply to all of *module*, without importing
+    it. Marks that it takes from another module are missed."""
+    statements = _MODULE_MARKS.findall(module.read_text("utf-8"))
+    marks = set(_DURATION_MARK.findall("".join(statements)))
+    if _is_long(module):
+        marks.add("long")
+    return marks
+
+
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Leave a module out of the quick run if none of its tests would be selected."""
     path = collection_path
     if config.getoption("markexpr") != QUICK_SELECTION or not path.match("test_*.py"):
         return None
-    return True if _is_long(path) or _LONG_MODULE_MARK.search(path.read_text("utf-8")) else None
+    return True if module_marks(path) else None
 
 
 @pytest.hookimpl(trylast=True)

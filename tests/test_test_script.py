@@ -1,4 +1,4 @@
-"""scripts/test, run on a small project: which failures get a second try, and the time limits."""
+"""scripts/test, run on a small project: its selections, second tries and time limits."""
 
 import os
 import shutil
@@ -31,10 +31,10 @@ def test_that_starts_the_server(server):
 
 
 def run_script(
-    home: Path, tests: str, *arguments: str, cores: int = 0
+    home: Path, tests: str, *arguments: str, cores: int = 0, others: dict[str, str] | None = None
 ) -> subprocess.CompletedProcess[str]:
     """Run scripts/test in a project with these *tests*.  Only pytest is real, and with no *cores*
-    it runs in one process."""
+    it runs in one process.  *others* replace the stand-ins for programs."""
     programs = {
         "dns-node": "",
         "scripts/check-page": "",
@@ -42,15 +42,16 @@ def run_script(
         ".venv/bin/nproc": f"echo {cores}",
         ".venv/bin/python": f'[ "$3" != pytest ] || exec "{sys.executable}" "$@"',
     }
-    for name, text in programs.items():
+    for name, text in (programs | (others or {})).items():
         (home / name).parent.mkdir(parents=True, exist_ok=True)
         (home / name).write_text(f"#!/bin/sh\n{text}\n")
         (home / name).chmod(0o755)
-    (home / "native").mkdir()
-    for name in "scripts/test", "tests/retries.py", "tests/time_limits.py":
+    (home / "native").mkdir(exist_ok=True)
+    for name in "scripts/test", "tests/retries.py", "tests/selection.py", "tests/time_limits.py":
         shutil.copy(ROOT / name, home / name.removeprefix("tests/"))
     (home / "conftest.py").write_text(
         'pytest_plugins = ["xdist.plugin", "pytest_timeout", "retries", "time_limits"]\n'
+        'pytest_plugins.append("selection")\n'
         'def pytest_addoption(parser): parser.addoption("--hypothesis-profile")\n'
     )
     (home / "test_it.py").write_text(PRELUDE + tests)
@@ -116,6 +117,46 @@ def test_hangs(): reactor.run()
 """
     done = run_script(tmp_path, tests, "--numprocesses=1", "--max-worker-restart=0")
     assert done.returncode != 0 and "FAILED test_it.py::test_hangs" in done.stdout
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("check", ["scripts/check-page", ".venv/bin/cargo"])
+def test_a_check_that_fails_beside_the_tests_fails_the_run(tmp_path, check):
+    done = run_script(tmp_path, "", others={check: "echo its finding; exit 7"})
+    assert done.returncode == 7 and "its finding" in done.stdout
+
+
+def write_marked_tests(home: Path, *modules: str) -> None:
+    """Write modules with a test for each mark. A test that runs adds a line to the file `ran`."""
+    for module in modules:
+        (home / f"test_{module}.py").write_text(f"""
+import pytest
+MARKS = "quick", "long", "soak"
+@pytest.mark.parametrize("mark", [pytest.param(m, marks=getattr(pytest.mark, m)) for m in MARKS])
+def test(mark): print("{module}-" + mark, file=open("ran", "a"), flush=True)
+""")
+
+
+@pytest.mark.long
+def test_the_parts_together_run_each_test_once(tmp_path):
+    write_marked_tests(tmp_path, "a", "b", "c")
+    for part in "1/2", "2/2":
+        assert run_script(tmp_path, "", "--rest", f"--part={part}").returncode == 0
+    assert (tmp_path / "ran").read_text().split() == ["a-long", "c-long", "b-long"]
+
+
+@pytest.mark.long
+def test_after_a_change_only_the_nearest_modules_run_their_long_tests(tmp_path):
+    write_marked_tests(tmp_path, "a", "b", "c")
+    python = f"""
+[ "$3" != pytest ] || exec "{sys.executable}" "$@"
+[ "$2" = scripts.lib.changed_tests ] || exit 0
+printf '%s\\n' test_a.py --nearest=test_a.py test_b.py >"$3/arguments"
+echo its note >"$3/notes"
+"""
+    done = run_script(tmp_path, "", "--changed", others={".venv/bin/python": python})
+    assert done.returncode == 0 and done.stdout.endswith("its note\n")
+    assert (tmp_path / "ran").read_text().split() == ["a-quick", "a-long", "b-quick"]
 
 
 def test_every_test_of_this_project_has_a_limit(request):

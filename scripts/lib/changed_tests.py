@@ -1,0 +1,208 @@
+"""Selects the checks and tests for `scripts/test --changed`, and prints the selection.
+
+Its argument is a folder for the results: `arguments` for pytest, `notes` about what stays untested,
+and the empty files `rust` and `page` if those checks are needed.
+"""
+
+import os
+import re
+import subprocess
+import sys
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass
+from itertools import chain, zip_longest
+from pathlib import Path
+
+from tests.long_modules import module_marks
+
+NEAREST_MODULES = 2
+"""Number of modules whose long and slow tests run too. Each changed file gets at least one."""
+QUICK_MODULES = 16
+"""Number of further modules whose quick tests run."""
+FAR = 3
+"""Longer chains of imports count as this long: they say little about what a test covers."""
+WHOLE_SYSTEM = tuple(
+    f"tests/{name}"
+    for name in ("artifacts", "chaos", "convergence", "deploy", "end_to_end", "page", "simulation")
+)
+"""Suites with modules that take minutes. Their long tests run only if the module was edited."""
+PROJECT_RULES = {
+    ".md": ("test_documents.py", "test_generated_files.py", "end_to_end/pages/test_pages.py"),
+    ".py": ("test_architecture.py", "test_generated_files.py"),
+    ".rs": ("test_native_modules.py", "test_generated_files.py"),
+    ".ts": ("test_generated_files.py",),
+}
+"""The tests that check all files with a suffix."""
+TEST_FOLDERS = {"dns_node": "", "native": "model", "tests": "", "web": "page"}
+"""The subfolders of `tests` that are not named after the folder that they test."""
+
+_DOTTED_NAME = re.compile(r"\b(?:dns_node|scripts|tests)(?:\.\w+)+")
+_FROM_IMPORT = re.compile(r"from ([\w.]+) import (\([^)]*|.*)")
+
+
+def _git(*words: str) -> str:
+    return subprocess.run(("git", *words), check=True, capture_output=True, text=True).stdout
+
+
+def _base_commit() -> str:
+    for branch in "@{upstream}", "origin/main", "main":
+        try:
+            return _git("merge-base", "HEAD", branch).strip()
+        except subprocess.CalledProcessError:
+            continue
+    return "HEAD"
+
+
+def changed_files() -> list[Path]:
+    """Return the files that differ from the upstream branch, with both names of a renamed file."""
+    names = _git("diff", "-z", "--name-only", "--no-renames", _base_commit(), "--")
+    names += _git("ls-files", "-z", "--others", "--exclude-standard")
+    return sorted({Path(name) for name in names.split("\0") if name})
+
+
+def _dotted(path: Path) -> str:
+    return ".".join(path.with_suffix("").parts).removesuffix(".__init__")
+
+
+def _is_test(path: Path) -> bool:
+    return path.parts[0] == "tests" and path.match("test_*.py")
+
+
+class Sources:
+    """The Python files below the working directory, and the modules that each of them names."""
+
+    def __init__(self) -> None:
+        folders = map(Path, ("dns_node", "scripts", "tests"))
+        paths = sorted(path for folder in folders for path in folder.rglob("*.py"))
+        self._texts = {path: path.read_text("utf-8") for path in paths}
+        self._tests = list(filter(_is_test, paths))
+        self._importers: defaultdict[str, set[Path]] = defaultdict(set)
+        # Parsing all files would take several seconds, and miss the modules that run as processes.
+        for path, text in self._texts.items():
+            names = set(_DOTTED_NAME.findall(text))
+            for package, members in _FROM_IMPORT.findall(text):
+                names.update(f"{package}.{member}" for member in re.findall(r"\w+", members))
+            if _is_test(path):
+                names.update(_dotted(folder / "conftest.py") for folder in path.parents)
+            for name in names:
+                self._importers[name].add(path)
+
+    def _users(self, path: Path) -> set[Path]:
+        """Return the modules that import *path*, or else those that name it or its folder."""
+        if importers := self._importers[_dotted(path)]:
+            return importers
+        for name in path, *path.parents[:-2]:
+            endings = f'{name}"', f'/ "{name.name}"'
+            users = {user for user, text in self._texts.items() if any(e in text for e in endings)}
+            if users:
+                return users
+        return set()
+
+    def _distances(self, path: Path) -> dict[Path, int]:
+        """Return the modules that depend on *path*, each with the number of imports in between."""
+        distances = dict.fromkeys(self._users(path), 1)
+        queue = list(distances)
+        for module in queue:
+            for importer in self._importers[_dotted(module)] - distances.keys():
+                distances[importer] = min(distances[module] + 1, FAR)
+                queue.append(importer)
+        return distances
+
+    def tests_near(self, path: Path) -> list[Path]:
+        """Return the test modules that depend on *path* or test its folder, the nearest first."""
+        if _is_test(path):
+            return sorted(filter(_is_test, self._importers[_dotted(path)]))
+        top, *rest = path.parts
+        mirror = Path(TEST_FOLDERS.get(top, top), *rest).parent.parts
+        distances = self._distances(path)
+        scores = {}
+        for test in self._tests:
+            shared_folders = len(os.path.commonprefix([mirror, test.parts[1:-1]]))
+            if shared_folders or test in distances:
+                scores[test] = distances.get(test, FAR) - shared_folders
+                if f"_{path.stem}" in test.stem:
+                    scores[test] -= 2
+                if test.stem == f"test_{path.stem}":
+                    scores[test] -= 1
+        return sorted(scores, key=lambda test: (scores[test], bool(module_marks(test))))
+
+
+@dataclass(frozen=True)
+class Selection:
+    """The test modules for a change."""
+
+    nearest: list[Path]
+    """The modules that run with their long and slow tests."""
+    quick: list[Path]
+    """The modules of which only the quick tests run."""
+    untested: dict[Path, list[Path]]
+    """The changed files without a selected test, each with the near modules that take too long."""
+
+
+def _may_run_whole(test: Path) -> bool:
+    return not str(test).startswith(WHOLE_SYSTEM) and module_marks(test) <= {"long"}
+
+
+def _take_in_turn(rankings: Iterable[Iterable[Path]], count: int) -> list[Path]:
+    """Return the first module of each ranking, and then further ones until there are *count*."""
+    taken: dict[Path, None] = {}
+    for rank, row in enumerate(zip_longest(*rankings)):
+        for test in filter(None, row):
+            if rank == 0 or len(taken) < count:
+                taken[test] = None
+    return list(taken)
+
+
+def select(changed: list[Path]) -> Selection:
+    """Return the tests for the *changed* files, which need not exist any more."""
+    sources = Sources()
+    near = {path: sources.tests_near(path) for path in changed if path.suffix != ".md"}
+    rankings = [tests for path, tests in near.items() if not _is_test(path)]
+    nearest = _take_in_turn((filter(_may_run_whole, each) for each in rankings), NEAREST_MODULES)
+    for path in filter(_is_test, changed):
+        near[path].insert(0, path)
+        if path.exists() and "soak" not in module_marks(path):
+            nearest.append(path)
+    rankings = [[t for t in tests if t.exists() and not module_marks(t)] for tests in near.values()]
+    quick = _take_in_turn(rankings, QUICK_MODULES)
+    chosen = {*nearest, *quick}
+    untested = {p: tests for p, tests in near.items() if p.exists() and chosen.isdisjoint(tests)}
+    rules = chain.from_iterable(PROJECT_RULES.get(path.suffix, ()) for path in changed)
+    quick += [Path("tests", name) for name in rules]
+    return Selection(sorted(set(nearest)), sorted(set(quick) - set(nearest)), untested)
+
+
+def _print_list(title: str, paths: list[Path]) -> None:
+    if paths:
+        print(f"{title}:", *paths, sep="\n  ")
+
+
+def main(results: Path) -> None:
+    """Print the selection, and write it into the folder *results*."""
+    try:
+        changed = changed_files()
+    except (OSError, subprocess.CalledProcessError):
+        sys.exit("scripts/test: --changed needs git and a clone. Run scripts/test without it.")
+    selection = select(changed)
+    _print_list("Changed files", changed)
+    _print_list("All tests except soak tests in", selection.nearest)
+    _print_list("Quick tests in", selection.quick)
+    for check, folder in ("rust", "native"), ("page", "web"):
+        if any(path.is_relative_to(folder) and path.suffix != ".md" for path in changed):
+            print(f"The checks of {folder}/")
+            (results / check).touch()
+    with (results / "arguments").open("w") as arguments:
+        arguments.writelines(f"{test}\n--nearest={test}\n" for test in selection.nearest)
+        arguments.writelines(f"{test}\n" for test in selection.quick)
+    with (results / "notes").open("w") as notes:
+        if not changed:
+            print("No tests ran, because no file differs from the upstream branch.", file=notes)
+        for path, tests in selection.untested.items():
+            print(f"NOT TESTED by pytest: {path}", file=notes)
+            if tests:
+                print("  Its tests take longer. Run: scripts/test", *tests[:3], file=notes)
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))
