@@ -21,8 +21,13 @@ jobs:
 
   test:
     needs: check-tag
+    uses: ./.github/workflows/test.yml
+
+  # A run of its own, because measuring slows down the tests that wait for real timers.
+  coverage:
+    needs: check-tag
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 90
     # Tests need root on Debian 12, and make network namespaces and mounts.
     container:
       image: rust:1.95-bookworm
@@ -31,10 +36,8 @@ jobs:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
       - uses: ./.github/actions/test
-      # A run of its own, because measuring slows down the tests that wait for real timers.
-      - name: Measure the coverage of the quick tests
-        run: |
-          scripts/test --coverage
+        with: {part: coverage}
+      - run: |
           mkdir -p dist
           tar -czf "dist/dns-node-${GITHUB_REF_NAME#v}-coverage.tar.gz" -C .venv htmlcov
       - uses: actions/upload-artifact@v4
@@ -74,7 +77,7 @@ jobs:
 
   # The only job that may write.  It runs no code from a package registry.
   publish:
-    needs: [test, build]
+    needs: [test, coverage, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

@@ -1,10 +1,11 @@
-# Tests each pull request, and each push to main.
+# Tests each pull request, and each push to main.  The release workflow calls it too.
 name: test
 
 on:
   pull_request:
   push:
     branches: [main]
+  workflow_call:
 
 permissions:
   contents: read
@@ -15,8 +16,12 @@ concurrency:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [quick, rest 1/3, rest 2/3, rest 3/3, others]
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
     # Tests need root on Debian 12, and make network namespaces and mounts.
     container:
       image: rust:1.95-bookworm
@@ -25,3 +30,5 @@ jobs:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
       - uses: ./.github/actions/test
+        with:
+          part: ${{ matrix.part }}

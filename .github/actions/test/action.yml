@@ -1,6 +1,11 @@
 name: test
 description: Runs .ci/run, as root in a privileged container with Debian 12 and Rust.
 
+inputs:
+  part:
+    description: The arguments of .ci/run.
+    required: true
+
 runs:
   using: composite
   steps:
@@ -10,7 +15,10 @@ runs:
     - uses: mamba-org/setup-micromamba@v2
       with: {init-shell: none, generate-run-shell: false, post-cleanup: none}
     - shell: bash
+      env:
+        PART: ${{ inputs.part }}
       run: |
         git config --system --add safe.directory "$PWD"
         rustup component add clippy rustfmt
-        .ci/run
+        read -ra arguments <<<"$PART"
+        .ci/run "${arguments[@]}"

@@ -1,0 +1,32 @@
+# Runs the soak tests once a week.  They take hours, so they run in parts.
+name: soak
+
+on:
+  schedule:
+    - cron: "43 1 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency: soak-${{ github.ref }}
+
+jobs:
+  soak:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1/6, 2/6, 3/6, 4/6, 5/6, 6/6]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    # Tests need root on Debian 12, and make network namespaces and mounts.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+    steps:
+      # Some tests run earlier releases, which they take from the history.
+      - uses: actions/checkout@v5
+        with: {persist-credentials: false, fetch-depth: 0}
+      - uses: ./.github/actions/test
+        with:
+          part: soak ${{ matrix.part }}
