@@ -34,8 +34,6 @@ PROJECT_RULES = {
     ".ts": ("test_generated_files.py",),
 }
 """The tests that check all files with a suffix."""
-TEST_FOLDERS = {"dns_node": "", "native": "model", "tests": "", "web": "page"}
-"""The subfolders of `tests` that are not named after the folder that they test."""
 
 _DOTTED_NAME = re.compile(r"\b(?:dns_node|scripts|tests)(?:\.\w+)+")
 _FROM_IMPORT = re.compile(r"from ([\w.]+) import (\([^)]*|.*)")
@@ -69,6 +67,20 @@ def _is_test(path: Path) -> bool:
     return path.parts[0] == "tests" and path.match("test_*.py")
 
 
+def _test_folder(path: Path) -> Path:
+    """Return the subfolder of `tests` that corresponds to the folder of *path*."""
+    match path.parent.parts:
+        case ("dns_node" | "tests", *rest):
+            return Path(*rest)
+        case ("native", _, "src", "resolver", *rest):
+            return Path("resolver", *rest)
+        case ("native", *_):
+            return Path("model")
+        case ("web", *_):
+            return Path("page")
+    return path.parent
+
+
 class Sources:
     """The Python files below the working directory, and the modules that each of them names."""
 
@@ -92,7 +104,10 @@ class Sources:
         """Return the modules that import *path*, or else those that name it or its folder."""
         if importers := self._importers[_dotted(path)]:
             return importers
-        for name in path, *path.parents[:-2]:
+        names = [path]
+        if path.is_relative_to("tests"):  # Tests read whole folders of data.
+            names += path.parents[:-2]
+        for name in names:
             endings = f'{name}"', f'/ "{name.name}"'
             users = {user for user, text in self._texts.items() if any(e in text for e in endings)}
             if users:
@@ -113,18 +128,20 @@ class Sources:
         """Return the test modules that depend on *path* or test its folder, the nearest first."""
         if _is_test(path):
             return sorted(filter(_is_test, self._importers[_dotted(path)]))
-        top, *rest = path.parts
-        mirror = Path(TEST_FOLDERS.get(top, top), *rest).parent.parts
+        if path == Path("dns-node"):  # Many tests have the launcher's name in other paths.
+            return [Path("tests/test_cli.py"), Path("tests/test_installing.py")]
+        folder = _test_folder(path)
         distances = self._distances(path)
         scores = {}
         for test in self._tests:
-            shared_folders = len(os.path.commonprefix([mirror, test.parts[1:-1]]))
-            if shared_folders or test in distances:
-                scores[test] = distances.get(test, FAR) - shared_folders
-                if f"_{path.stem}" in test.stem:
-                    scores[test] -= 2
-                if test.stem == f"test_{path.stem}":
-                    scores[test] -= 1
+            shared_folders = len(os.path.commonprefix([folder.parts, test.parts[1:-1]]))
+            if not shared_folders and test not in distances:
+                continue
+            scores[test] = distances.get(test, FAR) - 1.5 * shared_folders
+            if scores[test] < FAR and f"_{path.stem}" in test.stem:
+                scores[test] -= 2
+            if path.suffix == ".rs" and "native" in test.stem:
+                scores[test] -= 2
         return sorted(scores, key=lambda test: (scores[test], bool(module_marks(test))))
 
 
@@ -137,7 +154,7 @@ class Selection:
     quick: list[Path]
     """The modules of which only the quick tests run."""
     untested: dict[Path, list[Path]]
-    """The changed files without a selected test, each with the near modules that take too long."""
+    """The changed files without a module in *nearest*, each with its near modules."""
 
 
 def _may_run_whole(test: Path) -> bool:
@@ -166,7 +183,7 @@ def select(changed: list[Path]) -> Selection:
             nearest.append(path)
     rankings = [[t for t in tests if t.exists() and not module_marks(t)] for tests in near.values()]
     quick = _take_in_turn(rankings, QUICK_MODULES)
-    chosen = {*nearest, *quick}
+    chosen = set(nearest)  # The other modules may have no quick test at all.
     untested = {p: tests for p, tests in near.items() if p.exists() and chosen.isdisjoint(tests)}
     rules = chain.from_iterable(PROJECT_RULES.get(path.suffix, ()) for path in changed)
     quick += [Path("tests", name) for name in rules]
@@ -199,9 +216,10 @@ def main(results: Path) -> None:
         if not changed:
             print("No tests ran, because no file differs from the upstream branch.", file=notes)
         for path, tests in selection.untested.items():
-            print(f"NOT TESTED by pytest: {path}", file=notes)
             if tests:
-                print("  Its tests take longer. Run: scripts/test", *tests[:3], file=notes)
+                print(f"NOT FULLY TESTED: {path}. Run: scripts/test", *tests[:3], file=notes)
+            else:
+                print(f"NOT TESTED: no test uses {path}.", file=notes)
 
 
 if __name__ == "__main__":
