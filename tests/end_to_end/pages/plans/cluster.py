@@ -82,12 +82,15 @@ PLANS = {
         after={
             "./dns-node -n 2": "wait_for_terminals Ready",
             "kill -9": "wait_for_terminals 'ALARM.*node 2'",
+            "$ dig @127.0.0.1 -p 10063": "soon has_address 10063 www.example.net 192.0.2.8",
+            "$ ctl -n 0 STATUS": "has_address 10073 www.example.net 192.0.2.8",
             "rm -rf": "rmdir data",
             "mkdir -p /etc/dns-node": "come_back",
         },
         own_words={
             "./dns-node -n": "in_a_terminal ./dns-node -n",
-            "./metrics/metrics-collection.py": "./metrics/metrics-collection.py --seconds 0.1",
+            "./metrics/metrics-collection.py": "tests_python metrics/metrics-collection.py",
+            "--zone example.net": "--zone example.net --seconds 0.1 --rounds 2",
         },
         checked={
             "/usr/bin/python3 -m venv": Check("install.md runs it", "check_program"),

@@ -20,8 +20,14 @@ PLANS = {
     "zones.md": Plan(
         needs=INTERNET,
         before={"./dns-node --data-dir": "go_to_a_clone", "rm -r": "exit_in_all_terminals"},
-        after={"./dns-node --data-dir": "wait_for_terminals Ready"},
-        own_words={"./dns-node --data-dir": "in_a_terminal ./dns-node --data-dir"},
+        after={
+            "./dns-node --data-dir": "wait_for_terminals Ready",
+            "$ ctl UNDO": "has_address 10053 www.example.org 192.0.2.7",
+        },
+        own_words={
+            "./dns-node --data-dir": "in_a_terminal ./dns-node --data-dir",
+            "UNDO 15": "UNDO $(ctl STATUS | sed -n 's/^revision: //p')",
+        },
     ),
     "zone-files.md": Plan(
         needs=("dnssec-keygen", "dnssec-signzone", "jq", "named", "rndc"),

@@ -1,11 +1,16 @@
 # What the tutorials begin with: a clone, terminals, and a home with a connection to the Internet.
 
-# The reader has installed nothing yet.
+# The reader has installed nothing yet.  ctl prints to a wide terminal, unless it is in a pipe.
 go_to_a_clone() {
     start_internet
     uninstall
     go_to_a_checkout
     cp -a $CHECKOUT/metrics .
+    cat >dns-node <<'END'
+#!/bin/bash
+[[ $1 = ctl && ! -p /dev/stdout ]] || exec dns-node "$@"
+SHELL=$BASH TERM=dumb exec script -qec "stty cols 999 rows 99; dns-node ${*@Q}" /dev/null
+END
     unset DNS_NODE_ID DNS_NODE_CONFIG
     unalias ctl
 }
@@ -33,6 +38,9 @@ exit_in_all_terminals() {
         soon test ! -e $terminal
     done
 }
+
+# has_address PORT NAME ADDRESS: an exact check, because numbers may differ from those on a page.
+has_address() { [ "$(dig @127.0.0.1 -p $1 $2 +short)" = $3 ]; }
 
 # install_the_service ADDRESS: leaves the machine and root's shell as install.md does.
 install_the_service() {
