@@ -73,7 +73,7 @@ function errorOf({ status = 500, detail = "", problems = [] }: Failure): ApiErro
 export const warned = signal<{ warnings: string[]; notes?: string[]; revision?: number; changed?: boolean }>({ warnings: [] });
 
 /** Show the warnings and notes in the *reply* to a request, unless that was a dry run. */
-function announce<T>(reply: T, path: string, body: unknown): T {
+export function announce<T>(reply: T, path: string, body: unknown): T {
   const isDryRun = new URL(path, location.href).searchParams.get("dry_run") === "true" || (body as { dry_run?: boolean } | undefined)?.dry_run;
   const { messages = [], revision = 0, changed = true } = (reply ?? {}) as Partial<Changed>;
   const warnings = messages.filter(({ severity }) => severity === "warning").map(({ text }) => text);
@@ -151,7 +151,7 @@ export async function download(path: string, name: string): Promise<void> {
   setTimeout(() => URL.revokeObjectURL(address), 60_000);
 }
 
-async function read<T>(reply: Response): Promise<T> {
+export async function read<T>(reply: Response): Promise<T> {
   const isJson = (reply.headers.get("content-type") ?? "").includes("json");
   const found = isJson ? await reply.json() : await reply.text();
   if (reply.ok) return found as T;

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { get, may, type WrittenSets } from "../api";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
+import { VERBATIM } from "../parts/verbatim";
 import { Warnings } from "../parts/warnings";
 import { readZoneText, shownName } from "../reading";
 import { link } from "../route";
@@ -72,7 +73,7 @@ function Editor({ zone, file }: { zone: string; file: string }) {
       </p>
       <textarea
         aria-label={texts.label}
-        spellcheck={false}
+        {...VERBATIM}
         value={form.edited}
         readOnly={!may("update", zone)}
         onInput={(event) => type(event.currentTarget.value)}

@@ -1,14 +1,16 @@
 // Makes a zone, from a template or a zone file, or a secondary zone.
 import { useState } from "preact/hooks";
-import { ApiError, ask, get, may, readsAll, warned, type NameServers, type Setting } from "../api";
+import { announce, ApiError, get, may, read, readsAll, send, warned, type Changed, type NameServers, type Setting } from "../api";
 import { open } from "../route";
 import { readZone } from "../reading";
+import { withoutAddressWarnings } from "../table/next_step";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { useDelegationOffer } from "./delegation";
 import { Dialog } from "./dialog";
 import { Problems, useAction, useLoad } from "./loading";
 import { SecondaryZoneForm } from "./secondary_zone";
+import { VERBATIM } from "./verbatim";
 
 const DEFAULT = "default";
 
@@ -41,7 +43,11 @@ export function NewZone({ onClose, initialName = "" }: { onClose: () => void; in
     event.preventDefault();
     void run(async () => {
       const { zone, warnings } = await readName();
-      await ask("POST", "/v1/zones?wait=all", { name: zone, ...(offer.isAccepted && { delegate: true }), ...(file ? { file } : { template, name_servers: isAsked ? servers.split(/[\s,]+/).filter(Boolean) : [] }) });
+      const path = "/v1/zones?wait=all";
+      const body = { name: zone, ...(offer.isAccepted && { delegate: true }), ...(file ? { file } : { template, name_servers: isAsked ? servers.split(/[\s,]+/).filter(Boolean) : [] }) };
+      const reply = await read<Changed>(await send("POST", path, body));
+      // A zone file should have had the addresses, so its warnings stay.
+      announce(file || !may("update", zone) ? reply : await withoutAddressWarnings(zone, reply), path, body);
       warned.value = { warnings };
       open("zones", zone);
     });
@@ -62,7 +68,7 @@ export function NewZone({ onClose, initialName = "" }: { onClose: () => void; in
   const nameField = (
     <label>
       {t.zones.name}
-      <input value={name} placeholder={(!isSecondary && inFile?.display_name) || "example.com"} autofocus autocapitalize="none" required={!file || isSecondary} onInput={(event) => setName(event.currentTarget.value)} />
+      <input value={name} placeholder={(!isSecondary && inFile?.display_name) || "example.com"} autofocus {...VERBATIM} required={!file || isSecondary} onInput={(event) => setName(event.currentTarget.value)} />
     </label>
   );
   return (
@@ -90,13 +96,13 @@ export function NewZone({ onClose, initialName = "" }: { onClose: () => void; in
         {isAsked && (
           <label>
             {t.zones.servers}
-            <textarea rows={2} value={servers} placeholder={"ns1.example.com\nns2.example.com"} autocapitalize="none" spellcheck={false} onInput={(event) => setTyped(event.currentTarget.value)} />
+            <textarea rows={2} value={servers} placeholder={"ns1.example.com\nns2.example.com"} {...VERBATIM} onInput={(event) => setTyped(event.currentTarget.value)} />
             {!usual.chosen && <small class="dim">{t.zones.serversHelp}</small>}
           </label>
         )}
         <label>
           {t.zones.file}
-          <textarea rows={file ? 10 : 3} value={file} placeholder={t.zones.fileHint} onInput={(event) => setFile(event.currentTarget.value)} />
+          <textarea rows={file ? 10 : 3} value={file} placeholder={t.zones.fileHint} {...VERBATIM} onInput={(event) => setFile(event.currentTarget.value)} />
         </label>
         {inFile?.has_remarks && <small class="dim">{t.imports.remarks}</small>}
         <input type="file" aria-label={t.zones.chooseFile} onChange={(event) => take(event.currentTarget.files?.[0])} />

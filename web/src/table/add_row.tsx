@@ -2,7 +2,7 @@
 // its own, and the fields are free for the next record at once. An entry that the node refuses
 // comes back as another row, to be corrected or discarded.
 import { batch, signal } from "@preact/signals";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { sentence } from "../api";
 import {
   acceptInput,
@@ -26,17 +26,18 @@ import {
   track,
 } from "../drafts";
 import { Problems, problemsOf } from "../parts/loading";
+import { VERBATIM } from "../parts/verbatim";
 import { Warnings } from "../parts/warnings";
 import { fieldsOf, type ReadSet, readRecords, shownName, shownValue } from "../reading";
 import { TYPES } from "../record_types";
 import { texts } from "../texts/records";
 import { DraftProblems, PtrOffer } from "./advice";
 import { sentences } from "./editing";
-import { VERBATIM } from "./editor";
-import { pastedValues } from "./editor_form";
+import { isTxtRecord, pastedValues } from "./editor_form";
+import { dataOf, type Entry, leadingFields, linesFor, splitData } from "./entry";
+import { NextStep } from "./next_step";
 import type { Scope } from "./rows";
 
-type Entry = { name: string; type: string; value: string; ttl: string };
 /** `isSubmitted` is false for the text in the add row itself. */
 type Typed = { kind: "entry"; scope: Scope; entry: Entry; isSubmitted: boolean };
 type EntryInput = Input & { form: Typed };
@@ -53,7 +54,7 @@ function inputOf(id: string, scope: Scope, entry: Entry, isSubmitted: boolean): 
   return {
     id,
     label: texts.add.label(shownName(scope.zone)),
-    text: [entry.name || "@", entry.ttl, entry.type, entry.value].filter(Boolean).join(" "),
+    text: [entry.name || "@", entry.ttl, entry.type, dataOf(entry)].filter(Boolean).join(" "),
     href: location.hash,
     form: { kind: "entry", scope, entry, isSubmitted },
   };
@@ -96,8 +97,8 @@ export function sideEffects({ place, seen, update }: Edit): string[] {
 
 async function read(input: EntryInput): Promise<Outcome | undefined> {
   const { scope, entry } = input.form;
-  const { name, type, ttl, value } = entry;
-  const values = [{ text: value }];
+  const { name, type, ttl } = entry;
+  const values = [{ text: dataOf(entry) }];
   const reading = await readRecords(scope.zone, { name, type, ttl, values, view: scope.view });
   const data = reading.values[0]?.data;
   if (reading.problems.length || !reading.name || data === undefined) {
@@ -146,18 +147,6 @@ beforePublish(() =>
   ),
 );
 
-/** Returns a line for each of the `values`. Without a name, they may be whole records already. */
-function linesFor({ name, ttl, type }: Entry, values: string[]): string {
-  const hasType = (line: string) =>
-    line
-      .split(/[\s,;]+/)
-      .slice(1, 4)
-      .some((word) => TYPES.includes(word));
-  const start = [name.trim() || "@", ttl.replaceAll(" ", ""), type].filter(Boolean).join(" ");
-  const areRecords = !name.trim() && values.some(hasType);
-  return values.map((value) => (areRecords ? value : `${start} ${value}`)).join("\n");
-}
-
 type FormProps = {
   entry: Entry;
   label: string;
@@ -172,7 +161,7 @@ type FormProps = {
 
 function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) {
   const labels = texts.add;
-  const field = (name: keyof Entry) => ({
+  const field = (name: "name" | "type" | "value" | "ttl") => ({
     name,
     value: entry[name],
     "aria-label": labels[name],
@@ -181,11 +170,23 @@ function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) 
   const onSubmit = (event: SubmitEvent) => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    const next = handlers.onSubmit() ? "name" : "value";
+    if (!handlers.onSubmit()) {
+      const fields = [...form.querySelectorAll<HTMLInputElement>(".parts input")];
+      fields.find(({ value }) => !value.trim())?.focus();
+      return;
+    }
     // The next key may come before the fields are drawn again.
-    if (next === "name") for (const input of form.querySelectorAll("input")) input.value = "";
+    for (const input of form.querySelectorAll("input")) input.value = "";
     form.closest(".adding")?.querySelector<HTMLElement>("[name=name]")?.focus();
-    if (next === "value") form.querySelector<HTMLElement>("[name=value]")?.focus();
+  };
+  const parts = leadingFields(entry.type);
+  const leading = parts.map((_, part) => entry.leading?.[part] ?? "");
+  // Whole record data, such as "10 mail", fills all fields, whichever of them it is entered in.
+  const onData = (toChange: (text: string) => Partial<Entry>) => (event: InputEvent) => {
+    const { value, form } = event.target as HTMLInputElement;
+    const split = event.isComposing ? undefined : splitData(entry.type, value);
+    onChange(split ?? toChange(value));
+    if (split) form?.querySelector<HTMLElement>("[name=value]")?.focus();
   };
   // Text with a blank in it is more than a name.
   const onPaste = (event: ClipboardEvent) => {
@@ -194,16 +195,19 @@ function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) 
     event.preventDefault();
     handlers.onPasteLines(text);
   };
-  // The input would join several lines into one value.
+  // The input would join several lines into one value, and a whole record would lose its name.
   const onPasteValue = (event: ClipboardEvent) => {
     const text = event.clipboardData?.getData("text") ?? "";
-    if (pastedValues(text).length < 2) return;
+    const bringsName = !entry.name.trim() && isTxtRecord(text);
+    if (pastedValues(text).length < 2 && !bringsName) return;
     event.preventDefault();
     const { value, selectionStart, selectionEnd } = event.target as HTMLInputElement;
     const whole = value.slice(0, selectionStart ?? 0) + text + value.slice(selectionEnd ?? 0);
     handlers.onPasteValues(pastedValues(whole));
   };
-  const hint = fieldsOf(entry.type).map((each) => each.hint);
+  const hint = fieldsOf(entry.type)
+    .slice(parts.length)
+    .map((each) => each.hint);
   return (
     <form
       class={handlers.onDiscard ? "record-entry refused" : "record-entry add"}
@@ -216,12 +220,27 @@ function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) 
           <option key={type}>{type}</option>
         ))}
       </select>
-      <input
-        {...VERBATIM}
-        {...field("value")}
-        placeholder={labels.valueHint(hint.join(" "))}
-        onPaste={onPasteValue}
-      />
+      <div class="parts">
+        {parts.map(({ label, kind }, part) => (
+          <input
+            key={label}
+            {...VERBATIM}
+            value={leading[part]}
+            aria-label={labels.part(label)}
+            placeholder={label}
+            inputMode={kind === "number" ? "numeric" : "text"}
+            onInput={onData((text) => ({ leading: leading.with(part, text) }))}
+            onPaste={onPasteValue}
+          />
+        ))}
+        <input
+          {...VERBATIM}
+          {...field("value")}
+          placeholder={labels.valueHint(hint.join(" "))}
+          onInput={onData((value) => ({ value }))}
+          onPaste={onPasteValue}
+        />
+      </div>
       <input {...VERBATIM} {...field("ttl")} placeholder={labels.ttlHint} />
       <div class="buttons">
         <button type="submit" class={handlers.onDiscard ? "" : "main"}>
@@ -238,6 +257,9 @@ function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) 
   );
 }
 
+/** Returns the start of a long value, such as a DKIM key, which would fill a phone's screen. */
+const abridge = (value: string): string => value.replace(/^(.{50}).{2,}/u, "$1…");
+
 function Notice({ outcome: { place, reading, isNew, effects } }: { outcome: Outcome }) {
   const draft = draftAt(place);
   const isPending = Boolean(draft);
@@ -245,7 +267,7 @@ function Notice({ outcome: { place, reading, isNew, effects } }: { outcome: Outc
   // The record may have been published, discarded or edited since.
   if (draft ? !served(draft.after).includes(data) : isNew) return null;
   const notes = isPending ? effects.map((detail) => ({ detail })) : [];
-  const record = `${shownName(place.name)} ${place.type} ${reading.values[0]?.display}`;
+  const record = `${shownName(place.name)} ${place.type} ${abridge(reading.values[0]?.display ?? "")}`;
   return (
     <>
       <p class="dim">{isPending ? texts.add.added(record) : texts.add.exists(record)}</p>
@@ -258,12 +280,14 @@ function Notice({ outcome: { place, reading, isNew, effects } }: { outcome: Outc
 
 type Props = {
   scope: Scope;
+  /** Changes whenever the zone does. */
+  version: string;
   /** Called with the key of the row that has got a record. */
   onAdded: (key: string) => void;
   onPasteLines: (text: string) => void;
 };
 
-export function AddRow({ scope, onAdded, onPasteLines }: Props) {
+export function AddRow({ scope, version, onAdded, onPasteLines }: Props) {
   const id = JSON.stringify(["add row", scope.zone, scope.view]);
   const [outcome, setOutcome] = useState<Outcome>();
   // The type stays for the next record. On its own it is nothing that the tray has to list.
@@ -280,7 +304,7 @@ export function AddRow({ scope, onAdded, onPasteLines }: Props) {
     const entry = { ...entryAt(id), ...update };
     lastType.current = entry.type;
     setType(entry.type);
-    if (entry.name || entry.value || entry.ttl) keepInput(inputOf(id, scope, entry, false));
+    if (entry.name || dataOf(entry) || entry.ttl) keepInput(inputOf(id, scope, entry, false));
     else discardInput(id);
   };
   /** Submits the entry of the input `from`, if it has a value. */
@@ -307,8 +331,26 @@ export function AddRow({ scope, onAdded, onPasteLines }: Props) {
   const refused = waitingEntries().filter(
     ({ form }) => form.scope.zone === scope.zone && form.scope.view === scope.view,
   );
+  const box = useRef<HTMLDivElement>(null);
+  const enterAddress = (name: string) => {
+    change({ name, type: "A" });
+    box.current?.querySelector<HTMLElement>("[name=value]")?.focus();
+  };
+  // On a phone, the zone's header scrolls away to leave room for the records.
+  const hasRefused = refused.length > 0;
+  useLayoutEffect(() => {
+    if (hasRefused) box.current?.scrollIntoView();
+  }, [hasRefused]);
   return (
-    <div class="adding">
+    <div class="adding" ref={box}>
+      {!scope.view && (
+        <NextStep
+          zone={scope.zone}
+          version={version}
+          isBusy={Boolean(entryAt(id).value)}
+          onEnter={enterAddress}
+        />
+      )}
       <EntryForm
         entry={entryAt(id)}
         label={texts.add.form}

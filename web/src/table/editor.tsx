@@ -15,6 +15,7 @@ import {
   WHOLE_NAME,
 } from "../drafts";
 import { Problems, useLoad } from "../parts/loading";
+import { VERBATIM } from "../parts/verbatim";
 import { Warnings } from "../parts/warnings";
 import { fieldsOf, type Note, shownValue } from "../reading";
 import { SINGLE } from "../records";
@@ -46,9 +47,6 @@ type Props = {
   isNameHidden: boolean;
   onClose: () => void;
 };
-
-/** Attributes of inputs whose text phones must not correct. */
-export const VERBATIM = { autocapitalize: "none", autocomplete: "off", spellcheck: false } as const;
 
 export function Editor(props: Props) {
   const { row, table, onClose } = props;

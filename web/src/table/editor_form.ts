@@ -65,11 +65,22 @@ export function lacksValue(form: Form, values: (Value | null)[]): boolean {
   return !values.some(Boolean) || form.values.some(({ original }, at) => original && !values[at]);
 }
 
-/** Returns the values in pasted text, one per line. Parentheses join lines, as in a zone file. */
+/** Returns whether `text` begins as a TXT record in a zone file does, with a name and the type. */
+export const isTxtRecord = (text: string): boolean =>
+  /^\s*\S+\s+(\d+\s+)?(IN\s+)?TXT\s+[("]/.test(text);
+
+/** Returns whether `lines` are a single value: data in parentheses, or a wrapped DKIM key. */
+function isOneValue([first = "", ...others]: string[]): boolean {
+  if (first.startsWith("(")) return true;
+  if (isTxtRecord(first)) return others.every((line) => /^[")]/.test(line));
+  return /^"?v=DKIM1/.test(first) && !others.some((line) => /^"?v=\w/.test(line));
+}
+
+/** Returns the values in pasted text: one per line, unless the lines belong together. */
 export function pastedValues(text: string): string[] {
   const lines = text
     .split(/[\r\n]+/)
     .map((line) => line.trim())
     .filter(Boolean);
-  return lines[0]?.startsWith("(") ? [lines.join(" ")] : lines;
+  return isOneValue(lines) ? [lines.join(" ")] : lines;
 }

@@ -11,6 +11,7 @@ import {
 } from "../drafts";
 import { Dialog } from "../parts/dialog";
 import { Problems, useLoad } from "../parts/loading";
+import { VERBATIM } from "../parts/verbatim";
 import { Warnings } from "../parts/warnings";
 import { type Note, type ReadLines, readLines, shownName } from "../reading";
 import { t } from "../texts";
@@ -134,7 +135,7 @@ export function PasteDialog({ scope, onClose }: { scope: Scope; onClose: () => v
           <textarea
             rows={6}
             autofocus
-            spellcheck={false}
+            {...VERBATIM}
             placeholder={texts.paste.hint}
             value={text}
             onInput={(event) => keepPastedText(scope, event.currentTarget.value)}

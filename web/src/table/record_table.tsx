@@ -4,6 +4,7 @@ import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
 import { may, type Problem } from "../api";
 import { inputAt, keyOf, WHOLE_NAME } from "../drafts";
 import { Empty, Problems, problemsOf } from "../parts/loading";
+import { VERBATIM } from "../parts/verbatim";
 import { shownName } from "../reading";
 import { link } from "../route";
 import { t } from "../texts";
@@ -114,6 +115,7 @@ export function RecordTable({ zone, view, version, filter, isSigned, isSecondary
     <>
       <div class="tools record-tools">
         <input
+          {...VERBATIM}
           type="search"
           aria-label={texts.filter}
           placeholder={texts.filter}
@@ -155,6 +157,7 @@ export function RecordTable({ zone, view, version, filter, isSigned, isSecondary
         {mayAdd && (
           <AddRow
             scope={scope}
+            version={version}
             onAdded={(key) => setCursor({ key, takesFocus: false })}
             onPasteLines={pasteLines}
           />

@@ -16,11 +16,11 @@ import {
 import { Dialog } from "../parts/dialog";
 import { Problems, useAction } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
+import { VERBATIM } from "../parts/verbatim";
 import { readRecords, shownName } from "../reading";
 import { t } from "../texts";
 import { texts } from "../texts/records";
 import { shortName, titleOf } from "./actions";
-import { VERBATIM } from "./editor";
 import { inputIdOf } from "./editor_form";
 import type { Row } from "./rows";
 

@@ -1,7 +1,7 @@
 // The labels of the fields of record data. The node splits and joins the data, in this order.
 import type { FieldKinds } from "../field_kinds";
 
-export type Field = { label: string; hint: string; size?: "short" | "long" };
+export type Field = { label: string; hint: string; kind?: Kind; size?: "short" | "long" };
 
 type Kind = FieldKinds[keyof FieldKinds][number];
 type Labels<Kinds> = { [Part in keyof Kinds]: Field & { kind: Kinds[Part] } };

@@ -32,6 +32,7 @@ export const texts = {
     type: "Type of the new record",
     value: "Value of the new record",
     valueHint: (example: string) => (example.trim() ? `Value: ${example}` : "Value"),
+    part: (label: string) => `${label} of the new record`,
     ttl: "Time to live",
     ttlHint: "TTL",
     submit: "Add record",
@@ -42,6 +43,10 @@ export const texts = {
     label: (zone: string) => `New record in ${zone}`,
     added: (record: string) => `Added ${record} to the pending changes.`,
     exists: (record: string) => `${record} exists already.`,
+  },
+  nextStep: {
+    needsAddress: (server: string) => `Next step: the name server ${server} needs an address.`,
+    enter: "Enter its address",
   },
   effects: {
     ttl: (title: string, from: number, to: number) =>
