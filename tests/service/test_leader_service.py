@@ -135,6 +135,17 @@ def test_a_change_that_was_overtaken_is_prepared_again_even_if_all_is_as_it_was(
     assert len(node.rdatas("pool.plain.test", "A")) == 2
 
 
+def test_an_overtaken_plan_that_then_finds_no_leader_is_refused_only_temporarily(node):
+    async def plan():
+        await node.apply(PutKey("k", "other"))  # The lock was lost with the leader.
+        node.replica.access.outage = NotServedError("NO QUORUM.")
+        return Edits((PutKey("k", "mine"),), (KeyIs("k", None),))
+
+    answer = asyncio.run(node.store.change_as_planned(ME, [Resource("key", b"k")], plan))
+    assert answer.is_temporary
+    assert node.store.shared_snapshot().value("k") == "other"
+
+
 @pytest.mark.parametrize("zone", ["plain.test", "signed.test"])
 def test_a_plan_that_is_out_of_date_before_it_is_prepared_is_made_again(node, zone):
     seen = []

@@ -15,6 +15,7 @@ from msgspec import structs
 from dns_node.cluster.operations.command import Applied, Command, Outcome, Rejected
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.evaluate import evaluate
+from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.diagnostics.errors import InputError
@@ -45,6 +46,14 @@ _TOO_MANY_CONFLICTS: Final = Refused.because(
 
 _Result = TypeVar("_Result")
 _Prepared = Command | Answer | Edits
+
+
+def not_made(error: Exception) -> Refused:
+    """Return the refusal for a change that did not reach the log because of *error*."""
+    if isinstance(error, NotServedError):
+        text = f"{error.why} The change was not made. {error.hint}"
+        return Refused.because(Code.UNAVAILABLE, text)
+    return Refused.because(Code.UNAVAILABLE, str(error))
 
 
 class Store(Protocol):
@@ -128,8 +137,14 @@ class LockedChanges:
         change, end_s = _Change(actor, source, options, operation_id), None
         while True:
             change.may_have_raced = False
-            async with AsyncExitStack() as locks:
-                answer = await self._attempt(change, locks, frozenset(resources))
+            try:
+                async with AsyncExitStack() as locks:
+                    answer = await self._attempt(change, locks, frozenset(resources))
+            except NotServedError as error:
+                if change.operation_id == operation_id:
+                    raise
+                # The outcome under the first id belongs to an attempt that was overtaken.
+                return not_made(error)
             if not change.may_have_raced or not isinstance(answer, Refused):
                 return answer
             end_s = end_s or self._seconds() + self._timeout_s()

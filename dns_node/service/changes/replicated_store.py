@@ -65,7 +65,7 @@ from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.leader_messages import Delegated, Denied, Submission
 from dns_node.service.changes.leader_service import LeaderService
 from dns_node.service.changes.lock_table import LockTable
-from dns_node.service.changes.locked_changes import LockedChanges, Plan
+from dns_node.service.changes.locked_changes import LockedChanges, Plan, not_made
 from dns_node.service.changes.operation_ids import resolve_id
 from dns_node.service.changes.pending_upgrade import name_members, needed_schema_of
 from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext, is_small
@@ -134,14 +134,6 @@ class FindKnown(Protocol):
 
 async def _no_known_domains(apexes: Collection[WireName], *, is_needed: bool) -> Known:
     return {}
-
-
-def _not_made(error: Exception) -> Refused:
-    """Return the refusal for a change that did not reach the log because of *error*."""
-    if isinstance(error, NotServedError):
-        text = f"{error.why} The change was not made. {error.hint}"
-        return Refused.because(Code.UNAVAILABLE, text)
-    return Refused.because(Code.UNAVAILABLE, str(error))
 
 
 class ReplicatedStore:
@@ -255,7 +247,7 @@ class ReplicatedStore:
             await self._require_cluster()
             await self.catch_up()
         except StoreError as error:
-            return _not_made(error)
+            return not_made(error)
         return None
 
     async def verify_reads(self, actor: Actor) -> None:
@@ -381,7 +373,7 @@ class ReplicatedStore:
             if not isinstance(found := resolve_id(self.shared_snapshot(), operation_id), bytes):
                 return answer_to(answer_of(found, operation_id))
         if not error.may_have_effect:
-            return _not_made(error)
+            return not_made(error)
         return Unknown(operation_id, f"{error.why} {OUTCOME_UNKNOWN_HINT}")
 
     def _may_submit(self, request: Edits | Update, options: Options) -> bool:
@@ -472,7 +464,7 @@ class ReplicatedStore:
         try:
             answer = await deciding
         except (StoreError, BadSignatureError) as error:
-            return _not_made(error)
+            return not_made(error)
         except InputError as error:
             if any(map(needed_schema_of, error.problems)):
                 error.problems = self._name_members(error.problems)
