@@ -131,7 +131,10 @@ class ChainOfTrust:
 
     def may_speak_for(self, zone: WireName, name: WireName) -> bool:
         """Return whether the records of *zone* count for *name*, which is at or below it. They
-        don't if that would bypass a closer trust anchor."""
+        don't if that would bypass a closer trust anchor, positive or negative."""
+        negative = self.state.negative_anchors.closest(name, self.now_s)
+        if negative is not None and len(negative) > len(zone):
+            return False
         anchor = self.state.anchors.closest(name)
         return anchor is None or len(anchor) <= len(zone)
 

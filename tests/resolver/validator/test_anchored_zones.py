@@ -22,6 +22,16 @@ def test_negative_trust_anchors_make_insecure_with_the_error_that_says_so():
     assert world.security("www.sub.example.") is Security.SECURE
 
 
+@pytest.mark.parametrize("is_expired", [False, True])
+def test_a_negative_anchor_within_a_signed_zone_holds_for_its_own_names_only(is_expired):
+    world = tree(negative_anchors=(b"\3www\7example\0",))
+    if is_expired:
+        world.now_s += 10 * 365 * 86400
+    assert world.security("www.example.") is Security.INSECURE
+    assert world.security("missing.www.example.") is Security.INSECURE
+    assert world.security("nx.example.") is (Security.BOGUS if is_expired else Security.SECURE)
+
+
 def test_below_a_negative_anchor_nothing_is_asked_of_the_zones_above():
     """Else a private suffix would fail wherever the root servers can't be reached."""
     world = tree(negative_anchors=(b"\2un\7example\0",))

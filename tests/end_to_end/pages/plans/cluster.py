@@ -54,6 +54,7 @@ PLANS = {
             "ctl ACCOUNT show anna": "ctl ACCOUNT add anna operator",
         },
         after={
+            "ctl NTA add": "soon answers 192.0.2.1 www.badsig.example",
             "ctl ALLOW add": "soon answers 192.0.2.1 www.bad.example",
         },
     ),

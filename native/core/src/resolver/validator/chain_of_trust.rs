@@ -69,13 +69,24 @@ impl<'a, 'f> ChainOfTrust<'a, 'f> {
         hint: Option<&[u8]>,
     ) -> Result<Rc<ZoneStatus>> {
         let Some(signer) = signer else { return self.enclosing(name, hint).await };
+        if self.has_closer_negative_anchor(signer, name) {
+            return self.enclosing(name, hint).await;
+        }
         require(self.may_speak_for(signer, name))?;
         self.status_of(signer, None).await
     }
 
     /// The records of *zone* don't count for a *name* that has a closer trust anchor.
     fn may_speak_for(&self, zone: &[u8], name: &[u8]) -> bool {
+        if self.has_closer_negative_anchor(zone, name) {
+            return false;
+        }
         self.state.anchors.borrow().closest(name).is_none_or(|anchor| anchor.len() <= zone.len())
+    }
+
+    fn has_closer_negative_anchor(&self, zone: &[u8], name: &[u8]) -> bool {
+        let negative = self.state.anchors.borrow().closest_negative(name, self.now_s);
+        negative.is_some_and(|negative| negative.len() > zone.len())
     }
 
     /// Return the known status of *zone*.
