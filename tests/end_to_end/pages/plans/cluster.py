@@ -71,7 +71,7 @@ PLANS = {
         needs=(*INTERNET, "venv"),
         before={
             "./dns-node -n 0": "go_to_a_clone",
-            "rm -rf": "exit_in_all_terminals",
+            "rm -r": "exit_in_all_terminals",
             # As with the Debian package, the reader has to correct the addresses.
             "ctl ADD: test.example": """
                 install_the_service 127.0.0.1
@@ -85,7 +85,7 @@ PLANS = {
             "kill -9": "wait_for_terminals 'ALARM.*node 2'",
             "$ dig @127.0.0.1 -p 10063": "soon has_address 10063 www.example.net 192.0.2.8",
             "$ ctl -n 0 STATUS": "has_address 10073 www.example.net 192.0.2.8",
-            "rm -rf": "rmdir data",
+            "rm -r": "rmdir data",
             "mkdir -p /etc/dns-node": "come_back",
         },
         own_words={

@@ -6,19 +6,20 @@ PLANS = {
     "home.md": Plan(
         needs=INTERNET,
         before={
-            "./dns-node --data-dir": "go_to_a_clone; mock_the_defaults_of_setup",
+            "./dns-node -n": "go_to_a_clone; mock_the_defaults_of_setup",
             "rm -r": "exit_in_all_terminals",
             '  "data_dir"': "join_a_home_network; install_the_service 192.168.1.2",
         },
         after={
-            "./dns-node --data-dir": "wait_for_terminals Ready",
+            "./dns-node -n": "wait_for_terminals Ready",
+            "rm -r": "rmdir data",
             "$ systemctl restart": """
                 ctl LOGIN | grep https://192.168.1.2:8443/
                 soon answers 192.168.1.2 github.com
             """,
         },
         files={'  "data_dir"': "/etc/dns-node/dns-config.json"},
-        own_words={"./dns-node --data-dir": "in_a_terminal ./dns-node --data-dir"},
+        own_words={"./dns-node -n": "in_a_terminal ./dns-node -n"},
     ),
     "dhcp.md": Plan(left_out=dict.fromkeys(("dhcp-range", "ctl ROUTE"), "test_home.py has it")),
     "moving-resolvers.md": Plan(

@@ -19,13 +19,14 @@ ctl DNSSEC example.com | sed -En "s/.* IN DS (\S+) (\S+) (\S+) (\S+)/$anchor/p" 
 PLANS = {
     "zones.md": Plan(
         needs=INTERNET,
-        before={"./dns-node --data-dir": "go_to_a_clone", "rm -r": "exit_in_all_terminals"},
+        before={"./dns-node -n": "go_to_a_clone", "rm -r": "exit_in_all_terminals"},
         after={
-            "./dns-node --data-dir": "wait_for_terminals Ready",
+            "./dns-node -n": "wait_for_terminals Ready",
+            "rm -r": "rmdir data",
             "$ ctl UNDO": "has_address 10053 www.example.org 192.0.2.7",
         },
         own_words={
-            "./dns-node --data-dir": "in_a_terminal ./dns-node --data-dir",
+            "./dns-node -n": "in_a_terminal ./dns-node -n",
             "UNDO 15": "UNDO $(ctl STATUS | sed -n 's/^revision: //p')",
         },
     ),
