@@ -123,6 +123,9 @@ def test_a_hot_name_is_asked_for_again_before_it_ends_and_nobody_waits_for_that(
     assert seen(question, ask(odd, node.port, question)) == question
     odd.change(plan.COUNTED, delay_s=0.6)
     end_s = time.monotonic() + 5.8  # its TTL is 5 s
+    # Until the node has learnt the new delay, it takes its queries for lost and repeats them.
+    for number in range(3):
+        ask(odd, node.port, Expected(f"delay{number}.counted.south."))
     while time.monotonic() < end_s:
         began_s = time.monotonic()
         reply = ask(odd, node.port, question)
