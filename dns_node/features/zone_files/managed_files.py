@@ -60,6 +60,7 @@ class ManagedFiles:
 
     *files* are the files from the configuration and the command line, which `reload` reads.
     *reread()* reloads the configuration and returns messages for the user, or raises InputError.
+    *data_dir* overrides the data directory in the *settings*, as ``--data-dir`` does.
     """
 
     def __init__(
@@ -70,7 +71,9 @@ class ManagedFiles:
         alarms: Alarms,
         files: Sequence[ZoneFile] = (),
         reread: Callable[[], Sequence[str]] = lambda: (),
+        data_dir: str | None = None,
     ):
+        self._data_dir = Path(data_dir or settings().node(node_id).data_dir)
         self._node_id, self._store, self._settings = node_id, store, settings
         self._alarms, self._reread = alarms, reread
         self.files = tuple(files)
@@ -147,11 +150,10 @@ class ManagedFiles:
             )
         if forbidden:
             return LoadReport(answers=(Refused(Code.FORBIDDEN, forbidden),))
-        data_dir = Path(self._settings().node(self._node_id).data_dir)
         # Keep the temporary path out of the history.
         options = structs.replace(options, reason=options.reason or "zone file")
         # The store tracks files by path, so each zone has a fixed upload path.
-        path = data_dir / upload_path(origin)
+        path = self._data_dir / upload_path(origin)
         if path in self._uploads:
             what = f"another file for {name_text(origin)} is being loaded here; try again."
             return LoadReport(problems=(Problem("", what),))
@@ -292,7 +294,7 @@ class ManagedFiles:
         machine = self._store.open_machine()
         if self._loader is None or self._loaded_from is not machine:
             self._loaded_from = machine
-            readings = FileReadings(Path(settings.node(self._node_id).data_dir) / FILE_NAME)
+            readings = FileReadings(self._data_dir / FILE_NAME)
             self._loader = Loader(
                 self._node_id, machine.writer.reader, self._discard, readings, self._template
             )

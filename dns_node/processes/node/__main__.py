@@ -154,6 +154,7 @@ class NodeProcess:
             self._api.alarms,
             node.zone_files,
             self._reload_settings,
+            node.data_dir,
         )
         self._scheduler = Scheduler(reactor)
         self._features = Features(

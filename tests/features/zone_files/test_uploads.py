@@ -69,6 +69,21 @@ class UploadTest(FileCase):
 
         return Deferred.fromCoroutine(story())
 
+    def test_an_upload_uses_the_given_data_directory_and_replaces_one_made_elsewhere(self):
+        async def story() -> None:
+            await deferLater(reactor, 0)
+            await self.send(zone_text(3))
+            self.uploads.rmdir()
+            node, other = self.node, self.folder / "other"
+            self.files = ManagedFiles(
+                "0", node.store, lambda: node.settings, node.alarms, data_dir=str(other)
+            )
+            report = await self.send(zone_text(2))
+            assert isinstance(report.answers[0], Done) and not report.problems, report
+            assert (other / "uploads").exists() and not self.uploads.exists()
+
+        return Deferred.fromCoroutine(story())
+
     def test_a_zone_that_a_server_sends_is_its_own(self):
         async def story() -> None:
             await deferLater(reactor, 0)
