@@ -27,7 +27,7 @@ PLANS = {
         },
         own_words={
             "./dns-node -n": "in_a_terminal ./dns-node -n",
-            "UNDO 15": "UNDO $(ctl STATUS | sed -n 's/^revision: //p')",
+            "UNDO 16": "UNDO $(ctl STATUS | sed -n 's/^revision: //p')",
         },
     ),
     "zone-files.md": Plan(
