@@ -8,6 +8,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.settings import EDITED_BY_ROW
+from dns_node.config.block_lists import parse_allowed_name
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import DEVICES
@@ -69,6 +70,10 @@ def revert_setting(snapshot: LmdbSnapshot, row: HistoryRow, name: str) -> str | 
             _follow_renamings(snapshot, row, source, references)
         if is_untouched and not is_row(diffs[0].key) and before == _parse(change.before):
             return whole.before
+        # Any change of a list may drop its expired entries, so they must not cause a conflict.
+        unexpired = [_without_expired(name, each, row.at_ms / 1000) for each in (before, after)]
+        if _unordered(unexpired[0]) != _unordered(unexpired[1]):
+            before, after = unexpired
         merged = _revert_list(name, before, after, now, earlier)
     except _ConflictError as error:
         raise _refusal(name, ", ".join(error.args)) from None
@@ -90,6 +95,25 @@ def is_reverted(snapshot: LmdbSnapshot, row: HistoryRow, name: str) -> bool:
     except InputError:
         return False
     return True
+
+
+def _without_expired(key: str, value: Any, at_s: float) -> Any:
+    """Return the JSON *value* of *key* without the blocked and allowed names expired by *at_s*."""
+    if isinstance(value, dict):
+        return {inner: _without_expired(inner, each, at_s) for inner, each in value.items()}
+    if not isinstance(value, list):
+        return value
+    if key.endswith(("allowed_names", "blocked_names")):
+        return [each for each in value if not _has_expired(str(each), at_s)]
+    return [_without_expired(key, each, at_s) for each in value]
+
+
+def _has_expired(entry: str, at_s: float) -> bool:
+    try:
+        _, until_s = parse_allowed_name(entry)
+    except ValueError:
+        return False
+    return until_s <= at_s
 
 
 def _references(name: str, source: str, entries: list[Any]) -> Iterator[_Reference]:

@@ -33,6 +33,9 @@ RARE_SEQUENCES = {
     "an overridden exception is shown where another one removes the block": """
         service add tablet video; name allow everybody *.video.example - -;
         name block kids video.example - -; name allow kids www.video.example - keep-own-rules""",
+    "an entry that had ended before a change does not hinder its UNDO": """
+        name block tablet video.example 10 -; wait 60; name block tablet ads.example - -; undo 1;
+        name block tablet chat.example - -; undo 2""",
     "UNDO follows a renamed device": """
         name block tablet ads.example - -; remove_name 0 all; rename tablet; undo 2; undo 2""",
     "UNDO follows renamings in a view's devices and in local names": """
