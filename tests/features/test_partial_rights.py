@@ -8,6 +8,13 @@ from contextlib import closing
 
 import pytest
 
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.cluster.operations.zones import DropZone, RestoreZone
+from dns_node.service.access.rules import known_rules
+from dns_node.service.access.zone_access import access_name
+from dns_node.service.changes.request import Actor
+from dns_node.service.changes.rights import authorize
+from dns_node.wire.names import parse_name
 from tests.features.request_lines import POWERDNS, LineNode, send
 from tests.features.test_preconditions import (
     COMMENT,
@@ -36,6 +43,7 @@ REFUSED = [
     ("read on a.test", f"PUT {DELEGATION} {{}}"),
     ("update on a.test types DS", f"PUT {DELEGATION} {{}}"),
     ("update on a.test types NS", f"PUT {DELEGATION} {{}}"),
+    ("update on a.test types DS", 'PUT /v1/zones/www.a.test/delegation {"managed": false}'),
     ("update names other.a.test", "DELETE /v1/views/lan/records?zone=a.test"),
     ("update types AAAA", "DELETE /v1/pools/none.a.test"),
     ("read on b.test", f"GET {POWERDNS}/statistics"),
@@ -70,6 +78,12 @@ HIDDEN = [
     ("read on a.test, private.test", "GET /v1/views", "lan"),
     ("read on b.test", "GET /v1/session", '"reads_all":true'),
     ("read, create on a.test", 'POST /v1/read/zone {"name": "a.test"}', '"exists":true'),
+    ("settings", "GET /v1/setting-topics", "hook.example"),
+    ("members", "GET /v1/backups", " export"),
+    ("read on a.test", "DELETE /v1/zones/a.test?force=true&dry_run=true", "10.0.0.1"),
+    ("read on b.test", 'PUT /v1/settings/default_ttl_s?dry_run=true {"value": 60}', "777"),
+    ("update names www.a.test", "GET /external-dns/records", "10.0.0.1"),
+    ("resolver", "GET /v1/setup", '"clients":['),
     ("accounts", f"GET {KEYS}", "ns2"),
     ("read, update on private.test", f"GET {POWERDNS}/zones", "private.test"),
     ("read on a.test", f"GET {POWERDNS}/search-data?q=*", "10.0.0.1"),
@@ -91,6 +105,7 @@ def node(tmp_path_factory):
         made.run(COMMENT, EDIT_IN_VIEW, DELEGATE, KEY, GRANT, SIGN, metadata("X-NOTE", "remark"))
         made.run("ADD: private.test TXT x", "VIEW set lan zones add private.test")
         made.run(f'POST {POWERDNS}/zones {{"name": "copy.test.", {SECONDARY}}}')
+        made.run("SETTINGS alarms.webhook https://hook.example/", "SETTINGS default_ttl_s 777")
         yield made
 
 
@@ -107,3 +122,26 @@ def test_a_reply_lacks_a_detail_without_the_right(node, denied, line, detail):
     assert detail in send(node.boss, line).octets.decode()
     reply = send(Program(node, f"deny {denied}", "allow all"), line)
     assert reply.status == 200 and detail not in reply.octets.decode()
+
+
+def test_deleting_a_zone_gives_no_right_to_the_access_list_of_another(node):
+    tenant = Actor("http", "tenant", known_rules(("allow all on private.test",)))
+    for zone, is_refused in (("private.test", False), ("a.test", True)):
+        removal = PutSetting(access_name(parse_name(zone)), None)
+        operations = DropZone(parse_name("private.test")), removal
+        rights = authorize(node.store.shared_snapshot(), tenant, operations, 0, is_forced=False)
+        assert bool(rights.problems) == is_refused
+
+
+def test_a_tenant_restores_only_the_access_list_that_its_zone_had(tmp_path, monkeypatch):
+    tenant = Actor("http", "tenant", known_rules(("allow all on a.test",)))
+    apex = parse_name("a.test")
+    with closing(LineNode(tmp_path, monkeypatch)) as node:
+        node.run(GRANT)
+        restore = RestoreZone(apex, node.store.shared_snapshot().zone(apex).zone_id)
+        stored = node.store.shared_snapshot().setting(access_name(apex))
+        node.run("DROP a.test force")
+        for value in (stored, '{"transfer_from":["0.0.0.0/0"]}'):
+            operations = restore, PutSetting(access_name(apex), value)
+            rights = authorize(node.store.shared_snapshot(), tenant, operations, 0, is_forced=False)
+            assert bool(rights.problems) == (value != stored)

@@ -11,10 +11,33 @@ from contextlib import closing
 import pytest
 
 from dns_node.cluster.operations.command import Applied, Rejected
+from dns_node.cluster.operations.conditions import find_unmet
 from dns_node.cluster.operations.evaluate import evaluate
+from dns_node.cluster.operations.note_keys import zone_key
+from dns_node.cluster.operations.records import Remove
+from dns_node.cluster.operations.undo import is_undone
+from dns_node.dns.dnssec.validity import SigningTime
+from dns_node.features.certificates.state import write_secret
+from dns_node.features.dnssec.bootstrap_signals import plan_signals
+from dns_node.features.dnssec.delegation_steps import plan_delegation
+from dns_node.features.dnssec.key_steps import plan_new_waits
+from dns_node.features.records.disabled_records import DisabledRRset, add_disabled
+from dns_node.features.records.imported_notes import plan_notes
+from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
+from dns_node.service.changes.request import Edits, principal_actor
+from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.wire.names import parse_name
+from dns_node.wire.rrtypes import A
+from tests.features.aliases.conftest import Leader
+from tests.features.pools.test_view_members import run_task as publish_pools
 from tests.features.request_lines import POWERDNS, UPDATER, LineNode
+from tests.features.transfers.test_secondary_zone_changes import BASE, LISTED, take
+from tests.interfaces.fake_node import ME
 from tests.interfaces.programs import rrset
+from tests.service.background import run_tasks
+from tests.service.signed_node import DAY_S
 
+APEX = parse_name("a.test")
 ZONE = f"{POWERDNS}/zones/a.test."
 WWW = {"name": "www.a.test", "type": "A"}
 FILE = "@ 60 SOA ns.example.net. h 1 1 1 1 1\n@ 60 NS ns.example.net.\n"
@@ -76,6 +99,8 @@ CASES = [
     case("new key", 'CREATE /v1/keys/k {"value": "1"}', "KV SET k 2"),
     # Conditions that the client states.
     case("if revision", 'PUT /v1/keys/k?if_revision=$last {"value": "1"}', EDIT),
+    case("new list", f"CREATE {LIST}", f"PUT {LIST}",
+         ['SETTINGS recursion.policy.block_lists ["b.test"]']),
     case("if setting", only_if("setting", name="transfers.rules", value=[]), TRANSFERS),
     case("if records", only_if("records", **WWW, records=["10.0.0.1"]), EDIT),
     case("if comment", only_if("records", **WWW, records=["10.0.0.1"], comment=""), COMMENT),
@@ -119,17 +144,20 @@ CASES = [
     case("undo in view", "UNDO $last", OTHER_IN_VIEW, [EDIT_IN_VIEW]),
     case("undo key", "UNDO $last", "KV SET k 2", ["KV SET k 1"]),
     case("undo setting", "UNDO $last", "SETTINGS default_ttl_s 88", ["SETTINGS default_ttl_s 77"]),
-    case("undo entry", "UNDO $last", "ROUTE add b.corp 192.0.2.2", ["ROUTE add a.corp 192.0.2.1"]),
+    case("undo entry", "UNDO $last", "BLOCK add b.example", ["BLOCK add a.example"]),
     case("undo creation", "UNDO $last", "ADD: b.test A 10.0.0.1", [NEW_ZONE]),
     case("undo deletion", "UNDO $last", "ADD: a.test TXT new", [DROP]),
     case("restore", "POST /v1/zones/a.test/restore", "ADD: a.test TXT new", [DROP]),
     case("roll back deletion", "UNDO a.test $earlier", "ADD: a.test TXT new", [DROP]),
+    case("roll back replacement", "UNDO a.test $earlier force", "ADD: a.test TXT new",
+         [f"PUT /v1/zones/a.test/file?force=true {FILE}"]),
     case("roll back view", "UNDO a.test $earlier", OTHER_IN_VIEW, [EDIT_IN_VIEW]),
     # Delegations, and what follows them.
     case("split, parent", DELEGATE, "ADD: db.lab.a.test A 10.0.0.7"),
     case("split, new child", DELEGATE, CHILD),
     case("split, child", DELEGATE, "ADD: lab.a.test NS ns2.example.net.", [CHILD]),
     case("split, zone between", "DELEGATE x.lab.a.test", CHILD),
+    case("split, released", DELEGATE, RELEASE, [DELEGATE, "ADD: lab.a.test NS ns2.example.net."]),
     case("split, views", DELEGATE, "VIEW set lan zones add a.test"),
     case("split, comment", "DELEGATE www.a.test", "COMMENT www.a.test A new", [COMMENT]),
     case("split, account", DELEGATE, OTHER_RIGHTS, [KEY]),
@@ -204,3 +232,124 @@ def test_an_unrelated_change_is_no_conflict(node, line):
     command = delay(node, node.attempt, line)
     node.run(NEW_ZONE, "SETTINGS default_ttl_s 77")
     assert not is_rejected(node, command)
+
+
+def test_renewed_signatures_do_not_bring_back_old_records(node):
+    node.run(SIGN)
+    node.now_s += 60 * DAY_S
+    renewer = node.tasks[0]
+    command = delay(node, run_tasks, node, renewer)
+    node.run(EDIT)
+    assert is_rejected(node, command)
+
+
+def test_the_addresses_of_an_old_alias_target_are_not_published(tmp_path, monkeypatch, no_threads):
+    with closing(Leader(tmp_path, monkeypatch)) as leader:
+        leader.do("ADD: shop.example ALIAS lb.test.")
+        command = delay(leader, run_tasks, leader, leader.aliases)
+        leader.do("REPLACE: shop.example ALIAS new.test.")
+        assert is_rejected(leader, command)
+
+
+@pytest.mark.parametrize("rival", ["SETTINGS transfers.secondaries []", "ZONE add example.com"])
+def test_a_first_transfer_is_rejected_if_it_is_no_longer_wanted(node, tmp_path, rival):
+    node.run(f"SETTINGS transfers.secondaries {LISTED}")
+    command = delay(node, take, SecondaryZoneWriter(node), tmp_path / "zone", BASE)
+    node.run(rival)
+    assert is_rejected(node, command)
+
+
+@pytest.mark.parametrize("rival", [COMMENT, DROP])
+def test_an_overtaken_import_of_disabled_records_is_rejected(node, rival):
+    rrsets = [DisabledRRset("www.a.test.", "A", 60, ("10.0.0.9",))]
+    command = delay(node, asyncio.run, add_disabled(node, ME, APEX, rrsets))
+    node.run(rival)
+    assert is_rejected(node, command)
+
+
+def test_a_stated_serial_must_still_be_current(node):
+    serial = node.store.shared_snapshot().zone(APEX).serial
+    command = delay(node, node.attempt, only_if("serial", zone="a.test", serial=serial))
+    node.run(EDIT)
+    assert is_rejected(node, command)
+
+
+def new_waits(snapshot, keys, now):
+    return plan_new_waits(snapshot, APEX, keys, SigningTime.at(now.ms - 9000 * DAY_S), None)
+
+
+def found_ds(snapshot, keys, now):
+    records = frozenset({bytes(36)})
+    return plan_delegation(snapshot, APEX, keys, now, ParentDs(records, records, 60))
+
+
+def signals(snapshot, keys, now):
+    return plan_signals(snapshot, APEX, {}, keys, now)
+
+
+def imported_notes(snapshot, keys, now):
+    return plan_notes(snapshot, {zone_key(APEX): '{"account": "x"}'}, is_replacing=False)[0]
+
+
+@pytest.mark.parametrize(("plan", "rival"), [
+    (new_waits, "DNSSEC a.test lifetime 1y"), (found_ds, "DNSSEC a.test lifetime 1y"),
+    (signals, EDIT), (imported_notes, metadata("X-ONE", "1")),
+])  # fmt: skip
+def test_the_plan_of_a_task_holds_only_until_its_inputs_change(node, plan, rival):
+    node.run(SIGN)
+    node.wait(DAY_S)
+    edits = plan(node.store.shared_snapshot(), node.store.keys(), node.store.signing_time())
+    assert not find_unmet(node.store.shared_snapshot(), edits.preconditions)
+    node.run(rival)
+    assert find_unmet(node.store.shared_snapshot(), edits.preconditions)
+
+
+@pytest.mark.parametrize("line", ["DNSSEC a.test nsec3", "DNSSEC a.test resign"])
+def test_signing_does_not_bring_back_an_older_state_of_the_keys(node, line):
+    node.run(SIGN)
+    node.wait(DAY_S)
+    command = delay(node, node.attempt, line)
+    edits = found_ds(node.store.shared_snapshot(), node.store.keys(), node.store.signing_time())
+    asyncio.run(node.store.change(ME, edits))
+    assert is_rejected(node, command)
+
+
+def test_a_pool_that_was_removed_publishes_no_addresses(node):
+    node.run("POOL add p.a.test 192.0.2.1")
+    asyncio.run(node.apply(Remove(parse_name("p.a.test"), A)))
+    command = delay(node, publish_pools, node)
+    node.run("POOL remove p.a.test")
+    assert is_rejected(node, command)
+
+
+@pytest.mark.parametrize("line", [EDIT, EDIT_IN_VIEW, NEW_ZONE])
+def test_a_revision_counts_as_undone_only_after_its_undo(node, line):
+    node.run(line)
+    revision = node.store.shared_snapshot().revision()
+    assert not is_undone(node.store.shared_snapshot(), revision)
+    node.run("UNDO $last")
+    assert is_undone(node.store.shared_snapshot(), revision)
+
+
+def test_undo_does_not_delete_a_new_zone_whose_records_were_replaced(node):
+    node.run(NEW_ZONE, "REPLACE: b.test TXT other")
+    assert node.attempt("UNDO $earlier") is not None
+
+
+def test_a_principal_loses_its_rights_with_the_account_that_grants_them(node):
+    node.run("ACCOUNT add machines allow update principals *@A.TEST")
+    grantors = {"machines": node.store.shared_snapshot().account("machines")}
+    machine = principal_actor("host/www.a.test@A.TEST", grantors, UPDATER)
+    edits = Edits((Remove(parse_name("www.a.test"), A, zone=APEX),))
+    command = delay(node, asyncio.run, node.store.change(machine, edits))
+    node.run("ACCOUNT remove machines")
+    assert is_rejected(node, command)
+
+
+def test_the_state_of_the_certificate_does_not_replace_a_newer_one(node):
+    snapshot = node.store.shared_snapshot()
+    key = node.store.keys()[snapshot.keyring().members]
+    older, newer = (write_secret(snapshot, "state", text, key) for text in (b"older", b"newer"))
+    command = delay(node, asyncio.run, node.store.change(ME, older))
+    asyncio.run(node.store.change(ME, newer))
+    assert is_rejected(node, command)

@@ -2,6 +2,7 @@
 
 import asyncio
 
+import dns.rrset
 import dns.update
 import pytest
 from twisted.internet.defer import ensureDeferred
@@ -17,7 +18,17 @@ from dns_node.service.changes.operation_ids import UPDATE_PERIOD_MS
 from dns_node.service.changes.request import Edits, Undo, actor_of
 from dns_node.service.changes.update_message import read_update
 from dns_node.store.layout import STORE_SCHEMA
-from dns_node.wire.codes import FORMERR, NOERROR, NOTZONE, REFUSED, UPDATE, YXDOMAIN
+from dns_node.wire.codes import (
+    FORMERR,
+    NOERROR,
+    NOTZONE,
+    NXDOMAIN,
+    NXRRSET,
+    REFUSED,
+    UPDATE,
+    YXDOMAIN,
+    YXRRSET,
+)
 from dns_node.wire.messages import BULK_LIMITS, Message, Question, Record, compose, parse
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import SOA, TXT, A
@@ -309,3 +320,54 @@ def test_replacements_of_records_that_are_not_there_yet_do_not_add_up(node):
     for each in edits:
         asyncio.run(node.store.change(ME, each))
     assert len(shown(node, "pc.example.com")) == 1
+
+
+@pytest.mark.parametrize(("prerequisite", "rcode"), [
+    (("present", "www"), NOERROR), (("present", "new"), NXDOMAIN),
+    (("absent", "new"), NOERROR), (("absent", "www"), YXDOMAIN),
+    (("present", "www", "A"), NOERROR), (("present", "www", "TXT"), NXRRSET),
+    (("absent", "www", "TXT"), NOERROR), (("absent", "www", "A"), YXRRSET),
+    (("present", "www", "A", "0.0.0.0"), NOERROR), (("present", "www", "A", "192.0.2.1"), NXRRSET),
+])  # fmt: skip
+def test_rfc2136_3_2_an_update_is_made_only_if_its_prerequisite_holds(node, prerequisite, rcode):
+    assert change(node, prerequisite, ("add", "pc", 60, "TXT", "x")) == rcode
+    assert bool(shown(node, "pc.example.com")) == (rcode == NOERROR)
+
+
+@pytest.mark.parametrize(("section", "rrclass", "ttl_s"), [
+    ("prerequisite", "CH", 0), ("prerequisite", "ANY", 0), ("prerequisite", "IN", 60),
+    ("update", "CH", 60), ("update", "ANY", 0), ("update", "NONE", 60),
+])  # fmt: skip
+def test_rfc2136_data_with_the_wrong_class_or_ttl_is_a_format_error(node, section, rrclass, ttl_s):
+    message = dns.update.UpdateMessage("example.com")
+    record = dns.rrset.from_text("www.example.com.", ttl_s, rrclass, "TXT", "x")
+    getattr(message, section).append(record)
+    assert send(node, message.to_wire()) == FORMERR
+
+
+def test_rfc2136_3_4_2_4_only_the_last_name_server_survives_its_deletion(node):
+    assert ask(session_at(node), "REPLACE: example.com 60 NS a.example.").exit_status == 0
+    assert change(node, ("add", "@", 60, "NS", "b.example.")) == NOERROR
+    for server in ("a.example.", "b.example."):
+        assert change(node, ("delete", "@", "NS", server)) == NOERROR
+        assert shown(node, "example.com") == ["example.com. 60 IN NS b.example."]
+
+
+@pytest.mark.parametrize(("lines", "rival"), [
+    ([("absent", "pc"), ("add", "pc", 60, "HINFO", "a b")], ("add", "pc", 60, "HINFO", "c d")),
+    ([("present", "old"), ("add", "pc", 60, "TXT", "x")], ("delete", "old")),
+])  # fmt: skip
+def test_a_prerequisite_on_a_name_also_covers_rare_types(node, lines, rival):
+    assert change(node, ("add", "old", 60, "HINFO", "a b")) == NOERROR
+    message = dns.update.UpdateMessage("example.com")
+    for method, *arguments in lines:
+        getattr(message, method)(*arguments)
+    edits = read_update(node.store.shared_snapshot(), parse(message.to_wire(), BULK_LIMITS))
+    assert change(node, rival) == NOERROR
+    assert isinstance(asyncio.run(node.store.change(ME, edits)), Refused)
+
+
+def test_rfc2136_3_4_2_2_an_address_beside_a_cname_is_ignored(node):
+    assert change(node, ("add", "pc", 60, "CNAME", "www")) == NOERROR
+    assert change(node, ("add", "pc", 60, "A", "192.0.2.2")) == NOERROR
+    assert values(node, "pc.example.com", A) is None

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from twisted.internet.defer import Deferred
 
-from dns_node.cluster.operations.overlays import InView
+from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.session import Session
@@ -254,3 +254,18 @@ def test_ptr_records_may_move_to_other_addresses(console):
     removals = [Remove(each.owner, PTR) for each in old]
     assert change(console, *removals).code is Code.NEEDS_FORCE
     assert isinstance(change(console, *removals, *new), Done)
+
+
+def test_a_small_removal_does_not_excuse_a_large_one_in_the_same_change(console):
+    fill(console, 3)
+    assert isinstance(change(console, Add(owner(1), A, 60, addresses(300))), Done)
+    assert change(console, Remove(owner(0), A), Remove(owner(1), A)).code is Code.NEEDS_FORCE
+    assert isinstance(change(console, Remove(owner(1), A, addresses(1))), Done)
+
+
+def test_hiding_most_of_a_zone_from_a_view_needs_force(console):
+    fill(console, 2)
+    assert isinstance(change(console, Add(owner(1), A, 60, addresses(300))), Done)
+    assert ask(console, "VIEW add lan 10.0.0.0/8").exit_status == 0
+    assert isinstance(change(console, Hide("lan", owner(0), A)), Done)
+    assert change(console, Hide("lan", owner(1), A)).code is Code.NEEDS_FORCE

@@ -8,10 +8,20 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.diagnostics.errors import WireError
-from dns_node.wire.codes import BADKEY, BADSIG, BADTIME, BADTRUNC, NOTAUTH, QR
+from dns_node.wire.codes import BADKEY, BADSIG, BADTIME, BADTRUNC, FORMERR, NOTAUTH, QR
 from dns_node.wire.messages import Message, Question, Record, compose, parse
 from dns_node.wire.names import parse_name
-from dns_node.wire.tsig import ALGORITHMS, FUDGE_S, TsigError, TsigKey, check, sign
+from dns_node.wire.tsig import (
+    ALGORITHMS,
+    FUDGE_S,
+    Tsig,
+    TsigError,
+    TsigKey,
+    append_tsig,
+    check,
+    find_tsig,
+    sign,
+)
 
 NOW_S = 1_800_000_000
 KEY = TsigKey(parse_name("feed."), parse_name("hmac-sha256."), b"sixteen octets and more of them!")
@@ -85,3 +95,18 @@ def test_rfc8945_5_3_1_a_transfer_may_leave_messages_between_unsigned():
     options = {"earlier_mac": mac, "is_continuation": True}
     assert error_of(first) == 0 and error_of(signed, **options) == 0
     assert error_of(signed, **options, unsigned=between) == BADSIG
+
+
+@pytest.mark.parametrize("size", [0, 15, 33])
+def test_rfc8945_5_2_2_1_a_mac_of_an_impossible_size_is_a_format_error(size):
+    key = TsigKey(b"\1k\0", b"\x0bhmac-sha256\0", b"secret")
+    mac = (key.compute_mac(b"message") + b"\0")[:size]
+    with pytest.raises(WireError) as refusal:
+        key.check_mac(b"message", mac)
+    assert refusal.value.rcode == FORMERR
+
+
+def test_all_fields_of_a_record_survive_composing_and_parsing():
+    record = Tsig(b"\1k\0", b"\x08gss-tsig\0", 2**40 + 1, 300, bytes(300), 513, 274, b"other")
+    assert find_tsig(append_tsig(bytes(12), record)) == record
+    assert record.account_key is None

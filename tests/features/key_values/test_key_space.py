@@ -152,3 +152,10 @@ def test_checking_the_room_does_not_read_the_notes_of_other_zones(node):
             return count_calls(lambda: check_quota(change))
 
     assert cost_beside(400) >= cost_beside(2000)
+
+
+@pytest.mark.parametrize(("actor", "key"), [(APP, "app/k"), (GREEDY, "powerdns new.a.example.")])
+def test_the_second_half_is_closed_to_an_account_without_a_free_share(node, actor, key):
+    asyncio.run(node.apply(*(PutKey(f"app/{n}", LONG) for n in range(55))))
+    assert not is_done(node, actor, PutKey(key, LONG))
+    assert others_have_room(node)

@@ -169,3 +169,9 @@ def test_the_log_names_the_zone_of_a_request_that_failed(node, router, caplog):
     fields = "action=rawsave&domain=bad.test&hostname=da1.test"
     assert ask(router, token, f"{ADMIN}?{fields}")[0] == 400
     assert "domain=bad.test&hostname=da1.test" in caplog.messages[-1]
+
+
+def test_a_panel_learns_only_of_the_zones_that_it_may_create(node, router):
+    token = account(node, "allow create, update, apex, drop on a.test")
+    assert ask(router, token, f"{ADMIN}?action=exists&domain=a.test")[0] == 200
+    assert ask(router, token, f"{ADMIN}?action=exists&domain=b.test")[0] == 403

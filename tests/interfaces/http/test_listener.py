@@ -193,6 +193,15 @@ def test_the_events_end_with_the_time_of_the_rule_that_allows_them(served, clock
     assert following.received() == b"" and b"event: stats" in other.received()
 
 
+def test_the_reader_of_one_zone_gets_neither_alarms_nor_statistics(served, clock, client):
+    tenant = type(client)(client.node, "allow read on a.test", name="tenant")
+    wire = Wire(served, clock, OWN)
+    asked = f"GET /v1/events HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {tenant.token}"
+    wire.send(f"{asked}\r\n\r\n".encode())
+    events = [line for line in wire.received().splitlines() if line.startswith(b"event:")]
+    assert events == [b"event: alive"]
+
+
 def test_who_is_busy_with_a_large_event_hears_the_next_ones_too(served, clock, client):
     following, silent = follow(served, clock, client), follow(served, clock, client)
     for wire in (following, silent):

@@ -16,6 +16,8 @@ PUBLIC = {
     "hub.shop.com. TXT": negative(rcode=3),
     "plain.com. A": positive("plain.com. 9 A 8.8.8.8"),
     "plain.com. AAAA": negative(),
+    "empty.com. A": negative(),
+    "empty.com. AAAA": negative(),
     "mapped.com. AAAA": positive("mapped.com. 9 AAAA ::ffff:8.8.8.8 | 2620:fe::9"),
     "filtered.com. AAAA": positive("filtered.com. 9 AAAA 2620:fe::9"),
     "rebound.com. A": positive("rebound.com. 9 A 10.0.0.1 | 8.8.8.8"),
@@ -26,12 +28,13 @@ ALTERED = [
 ]  # fmt: skip
 MADE_UP = [
     "printer. A", "printer. MX", "other.lan. A", "files.a.lan. A", "localhost. A", "a.invalid. A",
-    "plain.com. ANY", "blocked.com. A", "replaced.com. A",
+    "empty.com. ANY", "blocked.com. A", "replaced.com. A",
 ]  # fmt: skip
 
 
 def status_of(asked, security):
-    """Return the status of the answer to *asked*, if all public data has *security*."""
+    """Return the status of the answer to *asked*, if all public answers have *security*.
+    Their RRsets are insecure, so no RRset of the result may be secure."""
     rules = zone_of(
         "redirected.com 9 CNAME plain.com.", "blocked.com 9 CNAME .", "replaced.com 9 A 8.8.4.4"
     )
@@ -41,7 +44,9 @@ def status_of(asked, security):
         without_aaaa=frozenset({parse_name("filtered.com")}),
     )
     outcomes = {key: replace(each, security=security) for key, each in PUBLIC.items()}
-    return play(policy, asked, outcomes)[0].outcome.security
+    outcome = play(policy, asked, outcomes)[0].outcome
+    assert all(each.security is Security.INSECURE for each in outcome.answer + outcome.authority)
+    return outcome.security
 
 
 @pytest.mark.parametrize("security", Security)

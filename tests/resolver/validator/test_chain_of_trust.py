@@ -125,3 +125,13 @@ def test_the_proof_of_an_insecure_delegation_beside_an_alias_is_remembered():
         other = world.said(question("alias.example.", "A"))
         other = msgspec.structs.replace(other, authority=proofs, is_open=True)
         assert world.validate(other).authority == ()
+
+
+@pytest.mark.parametrize(
+    ("apex", "security"), [("x.un.example.", Security.INSECURE), ("x.example.", Security.BOGUS)]
+)
+def test_an_unanswered_ds_query_is_harmless_only_below_an_unsigned_zone(apex, security):
+    world = tree()
+    world.zones.append(SignedZone(apex, "www A 192.0.2.1"))
+    world.lies[question(apex, "DS")] = None
+    assert world.security(f"www.{apex}") is security
