@@ -108,9 +108,12 @@ def layers_of_sender(facts: Facts, sender: world.Sender, now_s: float) -> list[s
 def layers_of_owner(facts: Facts, owner: str) -> list[str]:
     """Return *owner* after the layers below it. A device is taken to be at its usual address."""
     view = value_of(facts, owner, "view")
+    known = {each.value: each.owner for each in facts if each.kind == "identifier"}
     for each in select(facts, owner, "identifier"):
         if each.value != world.ID:
-            view = view or _view_at(facts, each.value.replace(world.MAC, world.MAC_ADDRESS))
+            address = each.value.replace(world.MAC, world.MAC_ADDRESS)
+            listing = value_of(facts, known.get(address, owner), "view")
+            view = view or listing or _view_at(facts, address)
     return list(dict.fromkeys(filter(None, (EVERYBODY, view, owner))))
 
 

@@ -93,6 +93,8 @@ def name(home: Household, kind: str, owner: str, domain: str, minutes: str, keep
     if (kind, owner, minutes, keep) == ("block", EVERYBODY, "-", "-"):
         for other in home.owners():
             old |= select(_entries_of(home, other, domain), other, "allow")
+    if not added and all(each.kind == kind for each in old):
+        old = set()  # A longer entry covers the new one, so the command changes nothing.
     reply = home.change(f"{kind.upper()} add {domain} {words}", added, old)
     if kind == "allow":
         _check_lifted_are_named(home, new, reply)
