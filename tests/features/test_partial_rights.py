@@ -4,12 +4,16 @@ Each case takes one right from an administrator. The request must then be refuse
 lack one detail.
 """
 
+import gzip
+import json
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
+from dns_node.dns.zone.owner import Secondary
 from dns_node.service.access.rules import known_rules
 from dns_node.service.access.zone_access import access_name
 from dns_node.service.changes.request import Actor
@@ -26,6 +30,7 @@ from tests.features.test_preconditions import (
     SIGN,
     WWW,
     ZONE,
+    import_zone,
     metadata,
     only_if,
 )
@@ -145,3 +150,21 @@ def test_a_tenant_restores_only_the_access_list_that_its_zone_had(tmp_path, monk
             operations = restore, PutSetting(access_name(apex), value)
             rights = authorize(node.store.shared_snapshot(), tenant, operations, 0, is_forced=False)
             assert bool(rights.problems) == (value != stored)
+
+
+def test_only_a_reader_of_the_catalog_sees_its_name_at_a_member_zone(node):
+    import_zone(node, Secondary(parse_name("catalog.test"), b"x"))
+    path = f"{POWERDNS}/zones/example.com."
+    assert node.boss.ask("GET", path)[1]["catalog"] == "catalog.test."
+    reply = Program(node, "deny read on catalog.test", "allow all").raw("GET", path)
+    assert reply.status == 200 and b"catalog.test" not in reply.octets
+
+
+def test_only_an_administrator_sees_the_commands_that_restore_a_backup(node):
+    fixture = Path(__file__).parent / "backups/fixtures/store-schema-11.backup.gz"
+    folder = Path(node.launch.node.data_dir) / "backups"
+    folder.mkdir(exist_ok=True)
+    (folder / "0-20260101T000000Z.backup").write_bytes(gzip.decompress(fixture.read_bytes()))
+    for program, is_shown in ((node.boss, True), (Program(node, "allow read"), False)):
+        (backup,) = json.loads(send(program, "GET /v1/backups").octets)["backups"]
+        assert bool(backup.get("commands")) == is_shown

@@ -6,24 +6,37 @@ change. In each case, the rival changes one of the things that the request has r
 
 import asyncio
 import json
-from contextlib import closing
+from contextlib import closing, suppress
+from types import SimpleNamespace
 
 import pytest
+from twisted.internet.task import Clock
 
 from dns_node.cluster.operations.command import Applied, Rejected
 from dns_node.cluster.operations.conditions import find_unmet
 from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.note_keys import zone_key
-from dns_node.cluster.operations.records import Remove
+from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.undo import is_undone
+from dns_node.cluster.operations.zone_files import Import, hand_over
+from dns_node.config.nodes import ZoneFile
+from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec.validity import SigningTime
+from dns_node.dns.zone.owner import RELEASED, Panel, Secondary, compose_owner
+from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.certificates.state import write_secret
 from dns_node.features.dnssec.bootstrap_signals import plan_signals
 from dns_node.features.dnssec.delegation_steps import plan_delegation
 from dns_node.features.dnssec.key_steps import plan_new_waits
 from dns_node.features.records.disabled_records import DisabledRRset, add_disabled
 from dns_node.features.records.imported_notes import plan_notes
+from dns_node.features.serving.cookie_secrets import CookieSecretManager
+from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
+from dns_node.features.transfers.view_serials import ViewSerials
+from dns_node.features.zone_files.load_run import ZonePush
+from dns_node.features.zone_files.loader import Loader
+from dns_node.integrations.directadmin.comparison import PanelComparison
 from dns_node.service.changes.request import Edits, principal_actor
 from dns_node.service.signing.parent_ds import ParentDs
 from dns_node.wire.names import parse_name
@@ -31,11 +44,12 @@ from dns_node.wire.rrtypes import A
 from tests.features.aliases.conftest import Leader
 from tests.features.pools.test_view_members import run_task as publish_pools
 from tests.features.request_lines import POWERDNS, UPDATER, LineNode
+from tests.features.transfers.test_secondary_zone_changes import APEX as COPIED
 from tests.features.transfers.test_secondary_zone_changes import BASE, LISTED, take
-from tests.interfaces.fake_node import ME
+from tests.interfaces.fake_node import ME, FakeNode
 from tests.interfaces.programs import rrset
 from tests.service.background import run_tasks
-from tests.service.signed_node import DAY_S
+from tests.service.signed_node import DAY_S, SignedNode
 
 APEX = parse_name("a.test")
 ZONE = f"{POWERDNS}/zones/a.test."
@@ -352,4 +366,101 @@ def test_the_state_of_the_certificate_does_not_replace_a_newer_one(node):
     older, newer = (write_secret(snapshot, "state", text, key) for text in (b"older", b"newer"))
     command = delay(node, asyncio.run, node.store.change(ME, older))
     asyncio.run(node.store.change(ME, newer))
+    assert is_rejected(node, command)
+
+
+def test_a_late_rollover_does_not_bring_back_a_revoked_cookie_secret(node):
+    keys = SimpleNamespace(keys=node.store.keys())
+    cookies = CookieSecretManager("0", node.store, keys, lambda _: None, lambda: True, lambda: 30)
+    assert asyncio.run(cookies.step())
+    node.now_s += DAY_S
+    command = delay(node, asyncio.run, cookies.roll(is_at_once=False))
+    asyncio.run(cookies.roll(is_at_once=True))
+    assert is_rejected(node, command)
+
+
+def test_the_catalog_is_not_written_into_an_ordinary_zone(tmp_path, monkeypatch):
+    with closing(SignedNode(tmp_path, monkeypatch, transfers={"catalog": "b.test"})) as node:
+        node.do(NEW_ZONE)
+        node.do("ADD: a.test TXT a")
+        before = node.nodes("b.test")
+        run_tasks(node, CatalogUpdater(node))
+        assert node.nodes("b.test") == before and node.alarms.listed()
+
+
+def test_a_new_serial_for_views_does_not_bring_back_an_old_soa_record(node):
+    node.run(EDIT_IN_VIEW, "VIEW set lan networks add 172.16.0.0/12")
+    serials = ViewSerials(node, SimpleNamespace(may_transfer=lambda: True))
+    command = delay(node, try_once, serials.look())
+    node.run(EDIT)
+    assert is_rejected(node, command)
+
+
+def try_once(work):
+    """Run the coroutine *work*, which raises an error if its command is lost."""
+    with suppress(StoreError):
+        asyncio.run(work)
+
+
+def import_zone(node, owner, mode="copy"):
+    """Store example.com as a zone of *owner*."""
+    source = SourceKey("", compose_owner(owner), COPIED)
+    asyncio.run(node.apply(Import(source, mode, BASE, (), b"")))
+
+
+@pytest.mark.parametrize("step", [SecondaryZoneWriter.give, SecondaryZoneWriter.remove])
+def test_a_secondary_zone_that_a_catalog_took_over_is_not_released_or_removed(node, step):
+    import_zone(node, Secondary())
+    work = step(SecondaryZoneWriter(node), {COPIED: (Secondary(), RELEASED)})
+    command = delay(node, try_once, work)
+    asyncio.run(node.apply(hand_over(COPIED, Secondary(parse_name("catalog.test"), b"x"))))
+    assert is_rejected(node, command)
+
+
+def test_a_late_deletion_spares_a_secondary_zone_that_was_created_again(node):
+    node.run(f"SETTINGS transfers.secondaries {LISTED}")
+    import_zone(node, Secondary())
+    command = delay(node, node.attempt, f"DELETE {POWERDNS}/zones/example.com.")
+    asyncio.run(SecondaryZoneWriter(node).remove({COPIED: (Secondary(), RELEASED)}))
+    import_zone(node, Secondary())
+    assert is_rejected(node, command)
+
+
+@pytest.mark.parametrize("is_moved", [False, True])
+def test_a_zone_that_directadmin_changes_or_moves_is_not_removed(tmp_path, is_moved):
+    async def list_domains(server, password):
+        return frozenset({APEX})
+
+    server = {"hostname": "da.test", "account": "panel", "url": "https://da.test"}
+    server |= {"username": "admin", "password": "secret"}
+    settings = {"directadmin": {"servers": [server]}, "limits": {"mass_delete_percent": 100}}
+    with closing(FakeNode(tmp_path, **settings)) as node:
+        import_zone(node, Panel("panel", "da.test"), "replace")
+        clock = Clock()
+        comparison = PanelComparison(clock, node, lambda: True, list_domains)
+        for _ in range(2):
+            run_tasks(node, comparison)
+            clock.advance(DAY_S)
+        command = delay(node, run_tasks, node, comparison)
+        if is_moved:
+            import_zone(node, Panel("panel", "other.test"), "replace")
+        else:
+            asyncio.run(node.apply(Add(COPIED, A, 60, (bytes(4),))))
+        assert is_rejected(node, command)
+
+
+@pytest.mark.parametrize("zone", ["a.test", "example.com"])
+def test_a_pushed_zone_file_does_not_replace_a_later_version(node, tmp_path, zone):
+    async def propose(edits):
+        return await node.store.change(ME, edits)
+
+    path = tmp_path / "pushed.zone"
+    path.write_text(f"$ORIGIN {zone}.\n{FILE}")
+    header = node.store.shared_snapshot().zone(parse_name(zone))
+    push = ZonePush(Panel("panel", "da.test"), header and (header.zone_id, header.serial))
+    loader = Loader("0", node.machine.writer.reader)
+    work = loader.load([ZoneFile(str(path), None)], None, "replace", propose, sending=push)
+    command = delay(node, asyncio.run, work)
+    node.run(EDIT)
+    import_zone(node, push.owner, "replace")
     assert is_rejected(node, command)

@@ -9,13 +9,16 @@ from twisted.internet.defer import Deferred
 
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
+from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.session import Session
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.mass_removal import Loss, check_mass_removal
-from dns_node.service.changes.request import Edits, Options
+from dns_node.service.changes.request import Edits, Options, Undo
 from dns_node.wire.names import parse_name
+from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import ANY, CNAME, PTR, TXT, A
+from tests.features.transfers.test_secondary_zone_changes import APEX, BASE
 from tests.features.zone_files.file_case import FileCase, zone_text
 from tests.interfaces.fake_node import ME, ask, dialog
 
@@ -269,3 +272,15 @@ def test_hiding_most_of_a_zone_from_a_view_needs_force(console):
     assert ask(console, "VIEW add lan 10.0.0.0/8").exit_status == 0
     assert isinstance(change(console, Hide("lan", owner(0), A)), Done)
     assert change(console, Hide("lan", owner(1), A)).code is Code.NEEDS_FORCE
+
+
+@pytest.mark.parametrize(("kept", "is_done"), [(190, True), (10, False)])
+def test_undoing_the_replacement_of_a_zone_loses_only_the_difference(console, kept, is_done):
+    fill(console, kept)
+    rows = [(APEX, tuple(rrset for _, rrset in BASE))]
+    rows += [(owner(n), (RRset(A, 60, addresses(1, n)),)) for n in range(200)]
+    assert isinstance(change(console, StageRows.of(b"file", rows)), Done)
+    replaced = change(console, PublishRows(b"file", APEX, "replace", b"", "0", "/file"))
+    answer = asyncio.run(console.talk.api.store.change(ME, Undo(replaced.revision)))
+    assert isinstance(answer, Done) == is_done
+    assert is_done or answer.code is Code.NEEDS_FORCE

@@ -8,8 +8,12 @@ from functools import partial
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
+from dns_node.cluster.operations.conditions import find_unmet
 from dns_node.cluster.operations.keyring import renew_keyring
+from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.records import Add, Remove
+from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal
+from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.dnssec.signing import pair_of
@@ -19,7 +23,7 @@ from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.changes import large_signing, large_zones, zone_signing
 from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Actor, Edits, Options, Undo
+from dns_node.service.changes.request import Actor, Edits, LargeZone, Options, Undo
 from dns_node.service.signing.signing_messages import Signed
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
@@ -350,3 +354,27 @@ def test_the_console_follows_the_progress_and_a_dry_run_signs_nothing(large):
     assert len(large.replica.commands) == before
     assert ask(console, "DNSSEC example.com nsec3").exit_status == 0
     assert 0 < console.talk.progress.done <= console.talk.progress.total
+
+
+@pytest.mark.parametrize("rival", ["records", "keys", "new zone"])
+def test_staged_rows_can_be_published_only_while_zone_and_keys_are_unchanged(large, rival):
+    if rival == "new zone":
+        done(large, DropZone(APEX))
+    stage(large, [(APEX, (SOA_RRSET, NS_RRSET))])
+    store, secret = large.store, secret_name(APEX)
+    with store.snapshot() as snapshot:
+        zone_id = snapshot.stage(b"file").zone_id
+        zone = LargeZone(APEX, zone_id, 1, None, snapshot.secret(secret), "", is_followed=False)
+        remainder = large_zones.find_remainder(
+            snapshot, zone, b"file", snapshot.revision(), store.keys(), store.signing_time()
+        )
+        assert not find_unmet(snapshot, remainder.conditions)
+    if rival == "keys":
+        ring, keys = first_keyring()
+        other = seal(b"other keys", secret, keys[ring.voters], bytes(NONCE_SIZE_OCTETS))
+        asyncio.run(large.apply(PutSecret(secret, other)))
+    elif rival == "records":
+        done(large, Remove(name("x"), A))
+    else:
+        asyncio.run(large.apply(PublishRows(b"file", APEX, "new", b"", "0", "/file")))
+    assert find_unmet(store.shared_snapshot(), remainder.conditions)

@@ -12,9 +12,10 @@ from dns_node.cluster.operations.records import Add
 from dns_node.config.nodes import ZoneFile
 from dns_node.features.aliases.hooks import find_inputs
 from dns_node.features.zone_files.loader import STAGED_NAMES_MIN, Loader
+from dns_node.service.access.rules import known_rules
 from dns_node.service.changes import zone_signing
 from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Update
+from dns_node.service.changes.request import Actor, Undo, Update
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import ALIAS, TXT, A
 from tests.features.aliases.conftest import WWW, ZONE
@@ -182,3 +183,14 @@ def test_other_changes_of_the_zone_need_no_derivation(shop):
     edits = Add(parse_name(ZONE), A, 60, (bytes(4),)), Add(parse_name(WWW), TXT, 60, (b"\1x",))
     with shop.store.snapshot() as snapshot:
         assert not find_inputs(snapshot).are_changed_by(edits)
+
+
+def test_undo_restores_no_addresses_that_the_account_may_not_write(leader):
+    actor = Actor("http", rules=known_rules(("deny update types A", "allow all")))
+    leader.do(f"ADD: {WWW} A 192.0.2.1")
+    leader.do(f"ADD: {WWW} ALIAS lb.test.")
+    revision = leader.last_revision()
+    leader.refresh()
+    answer = asyncio.run(leader.store.change(actor, Undo(revision)))
+    assert isinstance(answer, Done), answer
+    assert leader.served() == leader.marks() == []

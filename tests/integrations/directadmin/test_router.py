@@ -8,7 +8,10 @@ import pytest
 from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.cluster.operations.command import NotTaken
+from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.replication.leader_calls import NotServedError
+from dns_node.dns.zone.owner import Panel, compose_owner
+from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.accounts.accounts import SECRET_OCTETS, make_account
 from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
 from dns_node.features.zone_files.managed_files import ManagedFiles
@@ -16,6 +19,7 @@ from dns_node.integrations.directadmin import router as module
 from dns_node.integrations.directadmin.router import PanelRouter
 from dns_node.interfaces.http.router import HttpRequest
 from dns_node.service.access.rules import TEMPLATES
+from tests.features.transfers.test_secondary_zone_changes import APEX, BASE
 from tests.interfaces.fake_node import ME, FakeNode, made, router_of, session_at
 
 TEST, ADMIN = "/CMD_API_LOGIN_TEST", "/CMD_API_DNS_ADMIN"
@@ -175,3 +179,18 @@ def test_a_panel_learns_only_of_the_zones_that_it_may_create(node, router):
     token = account(node, "allow create, update, apex, drop on a.test")
     assert ask(router, token, f"{ADMIN}?action=exists&domain=a.test")[0] == 200
     assert ask(router, token, f"{ADMIN}?action=exists&domain=b.test")[0] == 403
+
+
+def test_a_repeated_deletion_spares_a_zone_that_was_sent_meanwhile(node, router, monkeypatch):
+    async def send_zone(seconds):
+        node.replica.is_lost = False
+        source = SourceKey("", compose_owner(Panel("panel", "da.test")), APEX)
+        await node.apply(Import(source, "replace", BASE, (), b""))
+
+    token = account(node)
+    monkeypatch.setattr(module, "_pause", send_zone)
+    node.replica.is_lost = True
+    assert (
+        ask(router, token, f"{ADMIN}?action=delete&domain=example.com&hostname=da.test")[0] != 200
+    )
+    assert node.count_zones() == 1

@@ -4,7 +4,9 @@ import msgspec
 import pytest
 
 from dns_node.resolver.question import Security
+from dns_node.resolver.validator.chain_of_trust import RENEW_AFTER_S
 from dns_node.resolver.validator.claim import Claim
+from dns_node.wire.edns_codes import RRSIGS_MISSING
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, DS, A
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
@@ -135,3 +137,30 @@ def test_an_unanswered_ds_query_is_harmless_only_below_an_unsigned_zone(apex, se
     world.zones.append(SignedZone(apex, "www A 192.0.2.1"))
     world.lies[question(apex, "DS")] = None
     assert world.security(f"www.{apex}") is security
+
+
+def test_a_new_unsigned_delegation_is_found_before_its_denial_expires():
+    child = UnsignedZone("un.example.", "www A 192.0.2.1")
+    world = World(SignedZone("example."), child)
+    assert world.security("www.un.example.") is Security.BOGUS
+    world.zones[0] = SignedZone("example.", children=(child,))
+    world.now_s += RENEW_AFTER_S + 1
+    assert world.security("www.un.example.") is Security.INSECURE
+
+
+def test_a_denial_of_the_ds_that_only_the_child_signed_counts_as_unsigned():
+    world = tree()
+    denial = world.said(question("sub.example.", "TXT"))
+    asked = question("sub.example.", "DS")
+    world.lies[asked] = msgspec.structs.replace(denial, question=asked)
+    validated = world.ask("www.sub.example.")
+    assert (validated.security, validated.errors[0].code) == (Security.BOGUS, RRSIGS_MISSING)
+
+
+@pytest.mark.parametrize("other", [("example.", "DNSKEY"), ("sub.example.", "SOA")])
+def test_the_keys_of_a_zone_are_found_behind_other_records(other):
+    world = tree()
+    claim = world.said(question("sub.example.", "DNSKEY"))
+    answer = world.said(question(*other)).answer + claim.answer
+    world.lies[claim.question] = msgspec.structs.replace(claim, answer=answer)
+    assert world.security("www.sub.example.") is Security.SECURE

@@ -5,7 +5,8 @@ import pytest
 
 from dns_node.resolver.question import OwnedRRset, Security
 from dns_node.resolver.validator.claim import Claim
-from dns_node.wire.edns_codes import NSEC_MISSING
+from dns_node.resolver.validator.proofs import collect
+from dns_node.wire.edns_codes import NSEC_MISSING, UNSUPPORTED_NSEC3_ITERATIONS_VALUE
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import CNAME, DS, NSEC3, A
@@ -78,3 +79,18 @@ def test_a_ds_from_a_wildcard_is_none():
     asked = question("sub.example.", DS)
     world.lies[asked] = Claim(asked, 0, (moved,), (), example.zone_name)
     assert world.security("www.sub.example.") is Security.BOGUS
+
+
+def test_the_closest_encloser_of_an_expansion_is_the_parent_of_the_wildcard():
+    zone = SignedZone("example.", "*.w A 192.0.2.1")
+    qname = parse_name("a.b.w.example.")
+    proofs = collect(zone.zone_name, zone.claim(qname, A).authority)
+    proof = proofs.wildcard(qname, parse_name("*.w.example."), World(zone).budget)
+    assert proof.encloser == parse_name("w.example.")
+
+
+def test_rfc9276_3_2_an_expansion_with_too_many_iterations_is_insecure_and_says_why():
+    zone = SignedZone("example.", "*.w A 192.0.2.1", denial="nsec3", iterations=151)
+    validated = World(zone).ask("x.w.example.")
+    assert validated.security is Security.INSECURE
+    assert [each.code for each in validated.errors] == [UNSUPPORTED_NSEC3_ITERATIONS_VALUE]
