@@ -90,11 +90,11 @@ def name(home: Household, kind: str, owner: str, domain: str, minutes: str, keep
     """Block or allow a name."""
     new, words = _timed(home, Fact(owner, kind, domain), minutes, keep)
     added, old = _put_on_top(new, _entries_of(home, owner, domain))
-    if (kind, owner, minutes, keep) == ("block", EVERYBODY, "-", "-"):
+    if added <= old and all(each.kind == kind for each in old):
+        added = old = set()  # The name is listed for long enough, so nothing may change.
+    elif (kind, owner, minutes, keep) == ("block", EVERYBODY, "-", "-"):
         for other in home.owners():
             old |= select(_entries_of(home, other, domain), other, "allow")
-    if not added and all(each.kind == kind for each in old):
-        old = set()  # A longer entry covers the new one, so the command changes nothing.
     reply = home.change(f"{kind.upper()} add {domain} {words}", added, old)
     if kind == "allow":
         _check_lifted_are_named(home, new, reply)
