@@ -16,6 +16,7 @@ pytestmark = MARKS
         "upgrading.md",
         "upgrading-before-1.0.md",
         "development/releasing.md",
+        "development/mutation.md",
         "development/simulation.md",
     ),
 )

@@ -186,6 +186,10 @@ PLANS = {
             "./scripts/": Check("they need the package index, and take minutes", "check_script"),
         },
     ),
+    "development/mutation.md": Plan(
+        before={"./scripts/mutate >": "go_to_a_checkout"},
+        checked={"./scripts/mutate": Check("it needs the package index", "check_script")},
+    ),
     "development/simulation.md": Plan(
         before={"scripts/simulate": "go_to_a_checkout"},
         own_words={"--seeds 10000": "--seeds 2", "--seeds 1000": "--seeds 1"},
