@@ -338,9 +338,20 @@ def earlier(model, age):
     return model.history[-int(age)]
 
 
+def _with_present_views(model, entered):
+    """Return the earlier state *entered*, with its private zones under the views' present names."""
+    names = {model.entered[key]: key.view for key in keys_of(model.entered, "view")}
+    renamed = {key.view: names.get(entered[key], key.view) for key in keys_of(entered, "view")}
+    return {
+        key._replace(view=renamed.get(key.view, key.view)) if key.kind == "private" else key: value
+        for key, value in entered.items()
+    }
+
+
 @step(6, AGES, ("console", "console", ADMIN, *ACCOUNTS))
 def undo(model, age, sender):
-    revision, before, after = earlier(model, age)
+    revision, *states = earlier(model, age)
+    before, after = (_with_present_views(model, each) for each in states)
     changed = {key for key in before.keys() | after.keys() if before.get(key) != after.get(key)}
     last = model.pool_answers[model.cluster.revision()]
     _either(model, sender, f"UNDO {revision}", f"POST /v1/history/{revision}/undo")

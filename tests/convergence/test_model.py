@@ -52,6 +52,9 @@ BLOCKING_TOUR = """
 """The same for the steps about blocking, devices and local names."""
 
 RARE_SEQUENCES = {
+    "UNDO takes a private zone from a view that was renamed since": """
+        toggle_private shop.example office; toggle_private shop.example guests;
+        rename_view guests; undo 2 admin""",
     "a delegated zone of a signed parent keeps its own copy of the grants": """
         sign firm.example combined; memo www.lab.firm.example -; grant firm.example 192.0.2.53;
         delegate lab.firm.example; undo 1 console; delegate lab.firm.example;
