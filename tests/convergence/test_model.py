@@ -52,6 +52,9 @@ BLOCKING_TOUR = """
 """The same for the steps about blocking, devices and local names."""
 
 RARE_SEQUENCES = {
+    "UNDO of a renaming also moves the records that the view has got since": """
+        memo www.firm.example guests; rename_view guests; memo www.shop.example guests;
+        memo db.firm.example guests; undo 3 console""",
     "UNDO takes a private zone from a view that was renamed since": """
         toggle_private shop.example office; toggle_private shop.example guests;
         rename_view guests; undo 2 admin""",

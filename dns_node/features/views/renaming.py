@@ -38,12 +38,15 @@ def move_renamed_views(change: PendingChange) -> Edits:
     to the new names. Raises InputError if the data can't be moved."""
     snapshot, edits = change.snapshot, change.edits
     names = find_renamed(snapshot, edits.operations)
-    # The UNDO of a renaming has the operations already.
-    if not names or any(isinstance(each, PutInOverlay) for each in edits.operations):
+    if not names:
         return edits
     zones = {apex: header for apex, header in snapshot.zones() if header.overlays}
     moves = [each for zone in zones.items() for each in _move_zone(snapshot, *zone, names)]
     notes = [each for apex, _ in snapshot.zones() for each in _move_notes(snapshot, apex, names)]
+    # The UNDO of a renaming already moves all data except what was added since.
+    moves = list(_without_written(moves, edits))
+    keys = {each.key for each in edits.operations if isinstance(each, PutKey | DeleteKey)}
+    notes = [each for each in notes if each.key not in keys]
     if not moves and not notes:
         return edits
     if problems := list(_find_conflicts(zones, names, change.settings)):
@@ -65,6 +68,24 @@ def move_renamed_views(change: PendingChange) -> Edits:
         reason=edits.reason or reason,
         loss=NO_LOSS if is_only_renaming else edits.loss,
     )
+
+
+def _without_written(moves: list[PutInOverlay], edits: Edits) -> Iterator[PutInOverlay]:
+    """Yield *moves* without the RRsets that *edits* write themselves."""
+    written = {
+        (each.apex, each.overlay, owner, rrtype)
+        for each in edits.operations
+        if isinstance(each, PutInOverlay)
+        for owner, rrtype, _ in each.rrsets
+    }
+    for move in moves:
+        rrsets = tuple(
+            (owner, rrtype, rrset)
+            for owner, rrtype, rrset in move.rrsets
+            if (move.apex, move.overlay, owner, rrtype) not in written
+        )
+        if rrsets:
+            yield structs.replace(move, rrsets=rrsets)
 
 
 def _move_zone(
