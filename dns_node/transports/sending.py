@@ -5,6 +5,7 @@ This is only for the query path.  It relies on members of Twisted's `tcp.Connect
 `writeSomeData` and `doWrite`.
 """
 
+import socket
 from typing import Any
 
 from twisted.internet.tcp import Connection
@@ -34,3 +35,10 @@ def write_now(transport: Any, octets: bytes) -> None:
         transport.write(octets)
         if not (transport.disconnecting or transport.producerPaused):
             transport.doWrite()  # This moves the octets into `dataBuffer`.
+
+
+def acknowledge_now(transport: Any) -> None:
+    """Send a delayed ACK at once. The kernel would wait 40 ms for data to carry it, and a peer with
+    Nagle's algorithm holds its next small write back until then."""
+    if hasattr(transport, "getHandle"):
+        transport.getHandle().setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)

@@ -18,7 +18,7 @@ from dns_node.transports.framing import frame, take_message
 from dns_node.transports.proxy import ProxyHeaderError, read_header
 from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.relaying import RelayedReply
-from dns_node.transports.sending import has_unsent, write_now
+from dns_node.transports.sending import acknowledge_now, has_unsent, write_now
 from dns_node.transports.server_name import find_device_id
 from dns_node.transports.tcp_fast_path import WAITING_PER_READ_MAX, TcpFastPath
 from dns_node.wire.health_probe import is_probe
@@ -238,6 +238,8 @@ class TcpConnection(Protocol):
         elif self._is_input_ended:
             self.finish()
         else:
+            if not done:  # Some clients write a query in two parts, such as length and message.
+                acknowledge_now(self.transport)
             self._pause_reading(False)
 
     def _answer_batch(self, began_s: float) -> tuple[int, bool]:

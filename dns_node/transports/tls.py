@@ -280,7 +280,7 @@ class TlsConnection(Protocol):
 
 _DELEGATED: Final = {
     "dataBuffer", "getHost", "getPeer", "producerPaused", "registerProducer", "unregisterProducer",
-    "setTcpNoDelay",
+    "getHandle", "setTcpNoDelay",
 }  # fmt: skip
 """The attributes that are delegated to the TCP transport. Others are not, since they could send
 data unencrypted."""

@@ -13,7 +13,6 @@ gets more connections, and further queries wait in a backlog for the first one t
 """
 
 import contextlib
-import socket
 import ssl
 from collections.abc import Callable
 from functools import cached_property
@@ -26,7 +25,7 @@ from dns_node.resolver.upstreams.faults import OverloadError, QueryError
 from dns_node.resolver.upstreams.message import is_reply
 from dns_node.resolver.upstreams.tls_client import TlsClient, make_context
 from dns_node.transports.framing import frame, take_message
-from dns_node.transports.sending import write_now
+from dns_node.transports.sending import acknowledge_now, write_now
 from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP, Transport
 
 if TYPE_CHECKING:
@@ -75,8 +74,7 @@ CONNECT_S: Final = 5.0
 """Connect timeout when queries are retried over a new connection."""
 
 ACK_DELAY_S: Final = 0.003
-"""Longest delay of an ACK while more replies are due. The kernel would wait 40 ms for a query to
-carry the ACK, and a server with Nagle's algorithm holds its other replies back until then."""
+"""Longest delay of an ACK while more replies are due; see `acknowledge_now`."""
 
 NEAR_MISSES_MAX: Final = 16
 """Number of unsolicited messages after which a connection is closed."""
@@ -253,8 +251,8 @@ class _Connection(Protocol):
             self._ack_timer.start(ACK_DELAY_S)
 
     def _acknowledge(self) -> None:
-        if self.waiting and hasattr(self.transport, "getHandle"):
-            self.transport.getHandle().setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
+        if self.waiting:
+            acknowledge_now(self.transport)
 
     def _decrypt(self, tls: TlsClient, octets: bytes) -> None:
         plaintext, to_send = tls.receive(octets)
