@@ -12,7 +12,7 @@ from dns_node.store.rows import Member
 UNKNOWN = PeerRefusal(
     "unknown",
     "the key belongs to no member; a new node, or one whose data directory was emptied, must join "
-    "with --join HOST:PORT and a token (JOIN-TOKEN on a voter makes one)",
+    "with --join HOST:PORT and a token (MEMBER add on a voter makes one)",
 )
 OTHER_FOUNDING = PeerRefusal(
     "founding",
@@ -21,7 +21,7 @@ OTHER_FOUNDING = PeerRefusal(
 )
 BAD_TOKEN = PeerRefusal(
     "token",
-    "the token is unknown, used up or expired; make another with JOIN-TOKEN on a voter",
+    "the token is unknown, used up or expired; make another with MEMBER add on a voter",
 )
 
 
