@@ -9,6 +9,7 @@ from contextlib import suppress
 
 import dns.flags
 
+from dns_node.features.dnssec.rollovers import ROLLOVER_S
 from tests.end_to_end.dns_client import values
 from tests.end_to_end.waiting import eventually
 from tests.end_to_end.year.ledger import Episode, Ledger
@@ -141,13 +142,32 @@ class Year:
         due_s = self._next_step_s(before["step"])
         stride_s = min(due_s or WAITING_STRIDE_S, longest_s, STRIDE_S)
         self.leap(stride_s)
-        self.world.order("REPLACE:", f"day.{APEX}", "300", "TXT", f'"{self.world.passed_s}"')
-        if stride_s >= due_s:
-            with suppress(AssertionError):  # The step may have to wait for a server.
-                eventually(lambda: self.world.signing()["since_ms"] != before["since_ms"], STEP_S)
+        self._change_zone()
+        if stride_s >= due_s and not self._await_step(before["since_ms"]):
+            self._reach_next_check()
+            if self._await_step(before["since_ms"]):
+                self.ledger.events["steps at the second check"] += 1
         self.settle()
         if step := self.world.signing()["step"]:
             self.tell(step)
+
+    def _change_zone(self) -> None:
+        self.world.order("REPLACE:", f"day.{APEX}", "300", "TXT", f'"{self.world.passed_s}"')
+
+    def _await_step(self, since_ms: int | None) -> bool:
+        """Return whether a step follows the one at *since_ms*. It may have to wait for a server."""
+        with suppress(AssertionError):
+            return eventually(lambda: self.world.signing()["since_ms"] != since_ms, STEP_S)
+        return False
+
+    def _reach_next_check(self) -> None:
+        """Let time pass until the leader checks the zone again. Right after a leap, it takes no
+        step, because the other nodes seem to have been silent. These leaps are too short for that.
+        """
+        for _ in range(2):
+            self.world.let_pass(int(ROLLOVER_S / 2))
+            self._change_zone()
+            eventually(self.world.is_in_sync, RECOVERY_S, "all servers to have the same serial")
 
     def _next_step_s(self, step: str | None) -> int:
         """Return the time until the cluster says that it takes the next step, or 0 if the step is
