@@ -84,7 +84,7 @@ class PutMember(LogOperation, frozen=True, tag="member"):
             if token is None:
                 draft.refuse(
                     f"node {member.node}: the join token is unknown, used up or expired; make "
-                    "another with MEMBER add."
+                    "another with JOIN-TOKEN."
                 )
                 return
             if why := token_role_mismatch(token, member.role, "" if known is None else known.role):

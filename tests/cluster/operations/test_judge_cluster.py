@@ -51,6 +51,14 @@ def test_a_join_token_admits_one_member_before_it_ends(store):
     assert store.do(DropMember("3")) == Applied(4, False, (), ("not there: member 3",))
 
 
+def test_the_outcome_for_an_unknown_join_token_is_stored_as_released(store):
+    """Members of different releases compare outcomes, so this text is part of the format."""
+    refused = store.do(PutMember(Member("3", "key-3", "learner", ""), b"t" * 32))
+    assert refused.reasons == (
+        "node 3: the join token is unknown, used up or expired; make another with JOIN-TOKEN.",
+    )
+
+
 def test_a_token_for_edges_admits_any_number_of_them_until_it_is_revoked(store):
     store.do(FormCluster("c-1", MEMBERS))
     token = b"e" * 32
