@@ -36,7 +36,8 @@ SHELLS = {
     "resolver/feeds": "*",
     "resolver/pipeline": "*",
     "transfers": "certificate client",
-    "store": "audit backup_file cut_file garbage generation geo_copy growing_map lmdb_snapshot "
+    "store": "audit audit_process backup_file checksums cut_file "
+    "garbage generation geo_copy growing_map lmdb_snapshot "
     "outcomes private_files reader reseed rewind schema shared_store space tallies transaction "
     "write_buffer writer",
     "cluster/replication": "applier cluster_log executor journal journal_disk leader_calls "

@@ -81,6 +81,15 @@ class StoreError(DnsNodeError):
     that it has."""
 
 
+class DamageError(StoreError):
+    """The store does not contain what was written to it. *what* describes the fault without quoting
+    data. *key* is the key of the affected row, if that is known."""
+
+    def __init__(self, what: str, key: bytes = b""):
+        super().__init__(f"this node's store is damaged: {what}.")
+        self.what, self.key = what, key
+
+
 def user_name(uid: int) -> str:
     """Return the name of a user of this machine, or ``uid 123`` if there is none."""
     try:

@@ -105,8 +105,8 @@ def _operations(transaction: WriteTransaction, horizon: int, max_rows: int) -> i
 def delete_range(transaction: WriteTransaction, table: str, prefix: bytes, max_rows: int) -> int:
     """Delete up to *max_rows* rows whose keys begin with *prefix*; return how many."""
     found: list[bytes] = []
-    for key, _ in transaction.rows_of(table, prefix):
-        if len(found) >= max_rows or not key.startswith(prefix):
+    for key, _ in transaction.rows_of(table, prefix, prefix):
+        if len(found) >= max_rows:
             break
         found.append(key)
     return _delete(transaction, table, found)

@@ -6,7 +6,7 @@ environment.
 
 import heapq
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import lru_cache
 from itertools import islice, takewhile
@@ -16,10 +16,11 @@ from typing import Any
 import lmdb
 from msgspec.structs import replace
 
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
-from dns_node.store import layout, rows
+from dns_node.store import checksums, layout, rows
+from dns_node.store.checksums import BAD_PAGE, Checksums, VerifiedCursor, VerifiedTransaction
 from dns_node.store.cut_file import FILE_NAME, is_cut
 from dns_node.store.entry_changes import by_setting, whole_change
 from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, EntryList, is_row, recall, remember
@@ -35,6 +36,18 @@ _TABLES_OF_EVERY_SCHEMA = (
     "stages", "retired", "dead", "secrets", "recorded",
 )  # fmt: skip
 TABLES = (*_TABLES_OF_EVERY_SCHEMA, "notes")
+CHECKSUM_TAGS = {
+    "history": b"a", "meta": b"b", "zones": b"c", "operations": b"d", "recorded": b"e", "kv": b"f",
+    "notes": b"g", "files": b"h", "members": b"i", "tokens": b"j", "secrets": b"k", "stages": b"l",
+    "retired": b"m", "dead": b"n", "names": b"o",
+}  # fmt: skip
+"""The tag of each table in the table `checksums`. Rows that change together are neighbours there,
+so that a commit writes few pages."""
+
+SUSPECT = "suspect"
+"""An empty file in a generation's directory. Any process that meets damage creates it, which makes
+the node audit the store."""
+
 _FIRST_ROWS = 8
 
 _parse_header = lru_cache(maxsize=1024)(layout.parse_zone)
@@ -58,6 +71,22 @@ def _texts(found: Iterator[tuple[bytes, bytes]], prefix: bytes) -> Iterator[tupl
         yield key[1:].decode(), value.decode()
 
 
+class DamageReport:
+    """Remembers the *first* damage that this process meets in the store at *path*."""
+
+    def __init__(self, path: Path):
+        self._path = path
+        self.first = ""
+
+    def report(self, what: str, key: bytes = b"") -> DamageError:
+        """Record the damage, create the file `SUSPECT`, and return the error to raise."""
+        if not self.first:
+            self.first = what
+            with suppress(OSError):
+                (self._path / SUSPECT).touch(FILE_MODE, exist_ok=False)
+        return DamageError(what, key)
+
+
 class Tables:
     """The open environment of one store generation, and the handles of its tables. Transactions
     begin through `map`."""
@@ -66,7 +95,9 @@ class Tables:
         """Open the environment at *path*: a directory or, with *is_file*, a file that nobody writes
         to and that therefore needs no lock.  Raises StoreError."""
         self.path = path
-        self.has_notes_table = False
+        self.damage = DamageReport(path)
+        self.has_all_tables = self._is_verified = False
+        self._checksums: Checksums | None = None
         self._opening = threading.Lock()
         try:
             self.environment = lmdb.open(
@@ -85,38 +116,74 @@ class Tables:
             )
             if may_write and not is_file and is_cut(self.environment, path / FILE_NAME):
                 self.environment.close()
-                raise StoreError(
-                    f"the store {path} is damaged: its file is truncated. Move the data directory "
-                    "away and let the node join again."
-                )
+                raise DamageError("its file is truncated")
             self.map = GrowingMap(self.environment, may_write=may_write)
             if may_write:
                 # Killed readers may have left the reader table full.
                 self.environment.reader_check()
+        except BAD_PAGE as error:
+            raise DamageError(str(error)) from error
         except lmdb.Error as error:
             raise StoreError(f"cannot open the store {path}: {error}.") from error
         try:
             for table in _TABLES_OF_EVERY_SCHEMA:
                 handle = self.environment.open_db(table.encode(), create=may_write)
                 setattr(self, table, handle)
-        except lmdb.Error as error:
+            self.open_later_tables(may_create=may_write)
+        except (*BAD_PAGE, lmdb.NotFoundError) as error:
             self.environment.close()
-            raise StoreError(f"{path} is not a store of this release: {error}.") from error
-        try:
-            self.open_notes_table(may_create=may_write)
+            raise DamageError(f"{path} lacks the tables of a store: {error}") from error
         except lmdb.Error as error:
             self.environment.close()
             raise StoreError(f"cannot open the store {path}: {error}.") from error
 
-    def open_notes_table(self, *, may_create: bool = False) -> None:
-        """Open the table `notes` if it exists, for transactions that begin afterwards.
+    def open_later_tables(self, *, may_create: bool = False) -> None:
+        """Open the tables `notes` and `checksums` if they exist, for later transactions.
 
-        A store from an older release lacks the table until a writer opens the store. Such a release
-        ignores the table, which stays empty until the schema is raised. Raises lmdb.Error.
+        A store from an older release lacks them until a writer opens the store. Such a release
+        ignores the tables, which stay empty until the schema is raised. Raises lmdb.Error.
         """
         with self._opening, self.map.read(), suppress(lmdb.NotFoundError):
+            if self.has_all_tables:
+                return
             self.notes = self.environment.open_db(b"notes", create=may_create)
-            self.has_notes_table = True
+            self.checksums = self.environment.open_db(checksums.TABLE.encode(), create=may_create)
+            tags = {getattr(self, table): tag for table, tag in CHECKSUM_TAGS.items()}
+            self._checksums = Checksums(self.checksums, tags, self.damage.report)
+            self.has_all_tables = True
+
+    def begin_verified(self, begin: Callable[[], Any]) -> Any:
+        """Return the transaction of *begin()*, which verifies its rows if the store has checksums.
+        Raises lmdb.Error and DamageError."""
+        is_verified = self._is_verified  # A store never loses its checksums.
+        transaction = begin()
+        try:
+            if is_verified or self._has_checksums(transaction):
+                self._is_verified = True
+                return self.verified(transaction)
+        except BaseException:
+            transaction.abort()
+            raise
+        return transaction
+
+    def _has_checksums(self, transaction: Any) -> bool:
+        """Look at both the schema and a checksum, so that one flipped bit can't end the checks."""
+        state = transaction.get(b"state", b"", self.meta)
+        if int.from_bytes(state[:2]) >= layout.CHECKSUMS_SINCE:
+            return True
+        return self.state_checksum(transaction) is not None
+
+    def state_checksum(self, transaction: Any) -> bytes | None:
+        """Return the checksum of the row that holds the schema, or None if it has none."""
+        if not self.has_all_tables:
+            return None
+        return transaction.get(CHECKSUM_TAGS["meta"] + b"state", None, self.checksums)
+
+    def verified(self, transaction: Any) -> VerifiedTransaction:
+        """Wrap the LMDB *transaction*, so that it verifies and maintains checksums."""
+        if self._checksums is None:
+            raise self.damage.report("its checksums are missing")
+        return VerifiedTransaction(transaction, self._checksums)
 
     def __getattr__(self, table: str) -> Any:
         raise AttributeError(table)
@@ -135,6 +202,11 @@ class LmdbSnapshot:
     def _get(self, key: bytes, table: Any) -> bytes | None:
         value: bytes | None = self._transaction.get(key, None, table)
         return value
+
+    @property
+    def has_checksums(self) -> bool:
+        """Whether this snapshot verifies each row that it reads, and raises DamageError."""
+        return hasattr(self._transaction, "checksums")
 
     def _cursor(self, table: Any) -> Any:
         return self._transaction.cursor(table)
@@ -225,9 +297,7 @@ class LmdbSnapshot:
         prefix = start = layout.zone_id_prefix(zone_id)
         if after is not None:
             start = layout.compose_name_key(zone_id, after) + b"\0"
-        for key, value in self._from(self._tables.names, start):
-            if key[:4] != prefix:
-                return
+        for key, value in self.rows_of("names", start, prefix):
             yield node_row.parse_owner_key(key[4:]), node_row.parse_node(value)
 
     def walk_differing(
@@ -236,9 +306,7 @@ class LmdbSnapshot:
         """Yield (owner, node) for each name of *zone_id* at or below *apex* whose RRsets are
         different or missing under *other_id*."""
         start, other = layout.compose_name_key(zone_id, apex), layout.zone_id_prefix(other_id)
-        for key, value in self._from(self._tables.names, start):
-            if not key.startswith(start):
-                return
+        for key, value in self.rows_of("names", start, start):
             if self._get(other + key[4:], self._tables.names) != value:
                 yield node_row.parse_owner_key(key[4:]), node_row.parse_node(value)
 
@@ -246,15 +314,10 @@ class LmdbSnapshot:
         """Yield (key, value) of every row of the zone, in canonical order, in lists of 1 to
         *at_once* rows."""
         prefix = layout.zone_id_prefix(zone_id)
-        cursor = self._cursor(self._tables.names)
-        rows = iter(cursor if cursor.set_range(prefix) else ())
-        # The lists grow, because the last one reads beyond the zone, and most zones are small.
+        rows = self.rows_of("names", prefix, prefix)
+        # The lists grow, because some callers need only the first rows.
         size = min(_FIRST_ROWS, at_once)
         while some := list(islice(rows, size)):
-            if some[-1][0][:4] != prefix:
-                if last := [row for row in some if row[0][:4] == prefix]:
-                    yield last
-                return
             yield some
             size = min(2 * size, at_once)
 
@@ -263,19 +326,23 @@ class LmdbSnapshot:
         prefix = start = layout.zone_id_prefix(zone_id)
         if after is not None:
             start = layout.compose_name_key(zone_id, after) + b"\0"
-        cursor = self._cursor(self._tables.names)
-        for key, value in cursor if cursor.set_range(start) else ():
-            if key[:4] != prefix:
-                return
+        for key, value in self.rows_of("names", start, prefix):
             yield key[4:], value
 
     def stored_row(self, zone_id: int, key: bytes) -> bytes | None:
         """Return the row with the owner key *key* as it is stored, None if there is none."""
         return self._get(layout.zone_id_prefix(zone_id) + key, self._tables.names)
 
-    def rows_of(self, table: str, start: bytes = b"") -> Iterator[tuple[bytes, bytes]]:
-        """Yield (key, value) of a table from *start* on; nothing may be written meanwhile."""
-        return self._from(getattr(self._tables, table), start)
+    def rows_of(
+        self, table: str, start: bytes = b"", prefix: bytes = b""
+    ) -> Iterator[tuple[bytes, bytes]]:
+        """Yield (key, value) of a table from *start* on, as long as the keys have *prefix*. Nothing
+        may be written meanwhile."""
+        cursor = self._cursor(getattr(self._tables, table))
+        if isinstance(cursor, VerifiedCursor):
+            return cursor.scan(start, prefix)
+        is_there = cursor.set_range(start) if start else cursor.first()
+        return takewhile(lambda row: row[0].startswith(prefix), cursor if is_there else ())
 
     def _from(self, table: Any, start: bytes = b"") -> Iterator[tuple[bytes, bytes]]:
         cursor = self._cursor(table)

@@ -9,6 +9,7 @@ import lmdb
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store import layout
+from dns_node.store.checksums import BAD_PAGE
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
 from dns_node.store.schema import check_schema
@@ -35,8 +36,10 @@ class LmdbReader(LmdbSnapshot):
     block resets it at the end.
     """
 
-    def __init__(self, data_directory: Path | str):
-        """Open the current generation read-only; raises StoreError when there is none yet."""
+    def __init__(self, data_directory: Path | str, *, verifies: bool = True):
+        """Open the current generation read-only; raises StoreError when there is none yet. If the
+        reader *verifies*, reading a damaged row raises DamageError."""
+        self._verifies = verifies
         self._data_directory = Path(data_directory)
         self._shared: Callable[[], Tables] | None = None
         self._transaction: Any = None
@@ -44,14 +47,14 @@ class LmdbReader(LmdbSnapshot):
         self.reopen()
 
     @classmethod
-    def over(cls, current_tables: Callable[[], Tables]) -> Self:
+    def over(cls, current_tables: Callable[[], Tables], *, verifies: bool = True) -> Self:
         """Return a reader that shares an LMDB environment that is already open, for use in the
         writer's process. LMDB allows a process to open an environment only once.
 
         *current_tables* is called at each `renew` to get the open tables.
         """
         reader = cls.__new__(cls)
-        reader._shared = current_tables
+        reader._shared, reader._verifies = current_tables, verifies
         reader._transaction = None
         reader._tables = current_tables()
         reader.renew()
@@ -80,10 +83,14 @@ class LmdbReader(LmdbSnapshot):
             self._transaction = None
         if self._shared is not None:
             self._tables = self._shared()
+        tables = self._tables
         try:
-            if not self._tables.has_notes_table:
-                self._tables.open_notes_table()  # The writer may have created it by now.
-            self._transaction = self._tables.map.read()
+            if not tables.has_all_tables:
+                tables.open_later_tables()  # The writer may have created them by now.
+            begin = tables.map.read
+            self._transaction = tables.begin_verified(begin) if self._verifies else begin()
+        except BAD_PAGE as error:
+            raise tables.damage.report(str(error)) from error
         except lmdb.Error as error:
             raise StoreError(f"cannot read the store {self._tables.path}: {error}.") from error
 

@@ -19,7 +19,7 @@ def reusable_octets(tables: Tables) -> int:
     environment = tables.environment
     try:
         with tables.map.read() as transaction:
-            stats = [transaction.stat(getattr(tables, table)) for table in TABLES]
+            stats = [transaction.stat(getattr(tables, table)) for table in (*TABLES, "checksums")]
             main = environment.stat()
             pages = environment.info()["last_pgno"] + 1 - META_PAGES
     except lmdb.Error as error:

@@ -17,6 +17,7 @@ from dns_node.dns.dnssec import nsec3
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, ZoneHeader
 from dns_node.store import layout, rows
+from dns_node.store.audit import Audit, zone_ids
 from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, Rows, is_row, remember, setting_of
 from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
@@ -51,8 +52,12 @@ class WriteTransaction(LmdbSnapshot):
         self._transaction: Any = buffer
         self._put = buffer.put
         if buffer.summary is None:
-            totals = parse_totals(self._get(TOTALS, self._tables.meta))
-            buffer.summary = Summary(super().meta(), totals, super().key_history())
+            try:
+                totals = parse_totals(self._get(TOTALS, self._tables.meta))
+                buffer.summary = Summary(super().meta(), totals, super().key_history())
+            except BaseException:
+                buffer.abort()
+                raise
         before = self._summary = buffer.summary
         self._meta, self._totals, self._key_history = before.meta, before.totals, before.key_history
         self._recorded, self._is_swept = before.recorded, before.is_swept
@@ -163,6 +168,17 @@ class WriteTransaction(LmdbSnapshot):
         self.put_settings(dict.fromkeys(lists))
         self._meta = replace(self._meta, schema=schema)
         self.put_settings(lists)
+        if schema >= layout.CHECKSUMS_SINCE and not self.has_checksums:
+            self._add_checksums()
+
+    def _add_checksums(self) -> None:
+        """Give every row a checksum, without vouching for zones that are damaged already."""
+        doubtful: set[int] = set()
+        for finding in Audit(self).zone_findings():
+            self._tables.damage.report(finding.text)
+            if finding.apex and (header := self.zone(finding.apex)):
+                doubtful.update(zone_ids(header))
+        self.buffer.add_checksums(set(map(layout.zone_id_prefix, doubtful)))
 
     def _move_notes(self, source: str, target: str) -> None:
         """Move all notes between two tables. Keys and values stay exactly as they are, because

@@ -1,15 +1,22 @@
 """A write-back cache for LMDB: each row is read at most once, and changes are written in key order
 at commit."""
 
+import errno
+import os
+import resource
+import shutil
 from collections import defaultdict
+from collections.abc import Set
 from typing import Any, Final
 
 import lmdb
 import msgspec
 
 from dns_node.diagnostics.errors import StoreError
+from dns_node.store.checksums import BAD_PAGE
+from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.key_history import KeyHistory
-from dns_node.store.lmdb_snapshot import Tables
+from dns_node.store.lmdb_snapshot import CHECKSUM_TAGS, Tables
 from dns_node.store.row_cache import ROW_OCTETS, RowCache
 from dns_node.store.rows import Meta
 from dns_node.store.zone_totals import ZoneTotals
@@ -17,8 +24,13 @@ from dns_node.store.zone_totals import ZoneTotals
 CACHE_OCTETS_MAX: Final = 1 << 20
 """Maximum size of the row cache; enough for a few thousand small changes."""
 
+FULL_OCTETS: Final = 1 << 20
+"""A disk with less free space than this counts as full."""
+CHECK_DISK: Final = "Check the disk and its file system; the kernel's log (dmesg) may say more."
+
 TableRows = list[tuple[Any, dict[bytes, bytes | None]]]
 """Rows to write, as (table handle, {key: value}) pairs; a value of None deletes the row."""
+_NO_SPACE: Final = tuple(map(os.strerror, (errno.ENOSPC, errno.EFBIG, errno.EDQUOT)))
 _NO_ROWS: Final[dict[bytes, bytes | None]] = {}
 
 
@@ -59,7 +71,7 @@ class WriteBuffer(RowCache):
     def begin(self) -> None:
         """Begin a transaction."""
         try:
-            self._transaction = self.tables.map.write()
+            self._transaction = self.tables.begin_verified(self.tables.map.write)
         except lmdb.Error as error:
             raise failure(self.tables, error) from error
 
@@ -85,8 +97,19 @@ class WriteBuffer(RowCache):
         self._write(table)
         self._known.pop(table, None)
         try:
-            with self._transaction.cursor(table) as cursor:
-                cursor.putmulti(rows)
+            self._transaction.cursor(table).putmulti(rows)
+        except lmdb.Error as error:
+            raise failure(self.tables, error) from error
+
+    def add_checksums(self, doubtful: Set[bytes]) -> None:
+        """Give every row a checksum, and verify rows from now on. The records whose zone id prefix
+        is *doubtful* get none that matches."""
+        self._flush()
+        verified = self._transaction = self.tables.verified(self._transaction)
+        try:
+            for table in CHECKSUM_TAGS:
+                prefixes = tuple(doubtful) if table == "names" else ()
+                verified.add_checksums(getattr(self.tables, table), prefixes)
         except lmdb.Error as error:
             raise failure(self.tables, error) from error
 
@@ -121,11 +144,21 @@ class WriteBuffer(RowCache):
             for table in tables:
                 for key, value in sorted(take(table, _NO_ROWS).items()):
                     if value is None:
-                        self._transaction.delete(key, b"", table)
+                        self._transaction.delete(key, db=table)
                     else:
-                        put(key, value, True, True, False, table)
+                        put(key, value, db=table)
         except lmdb.Error as error:
             raise failure(self.tables, error) from error
+
+
+def _is_full(tables: Tables) -> bool:
+    """Return whether the store's file can't grow, for lack of space or because of a limit."""
+    size_max, _ = resource.getrlimit(resource.RLIMIT_FSIZE)
+    try:
+        is_at_limit = 0 <= size_max <= (tables.path / FILE_NAME).stat().st_size
+        return is_at_limit or shutil.disk_usage(tables.path).free < FULL_OCTETS
+    except OSError:
+        return False
 
 
 def failure(tables: Tables, error: lmdb.Error) -> StoreError:
@@ -133,6 +166,8 @@ def failure(tables: Tables, error: lmdb.Error) -> StoreError:
     hint. If the map was full, the next transaction gets a larger one."""
     tables.map.note_failure(error)
     text = str(error)
+    if isinstance(error, BAD_PAGE):
+        return tables.damage.report(text)
     hint = "Free some space so that it can accept changes again."
     if isinstance(error, lmdb.MapFullError):
         what = "its address space is full"
@@ -140,13 +175,12 @@ def failure(tables: Tables, error: lmdb.Error) -> StoreError:
             "It reserves more and tries again; if this goes on, raise the limit of address space "
             "(ulimit -v, LimitAS=)."
         )
-    elif isinstance(error, lmdb.DiskError) or "No space" in text or "File too large" in text:
+    elif isinstance(error, lmdb.DiskError) or any(each in text for each in _NO_SPACE):
         what = "the disk is full"
-    elif "Input/output error" in text:
-        # LMDB reports this when the disk has taken only part of a write.
-        what = "the disk is full, or broken"
+    elif "Input/output error" in text and _is_full(tables):
+        what = "the disk is full"  # LMDB reports a partial write as an I/O error.
     else:
-        what = text
+        what, hint = text, CHECK_DISK
     return StoreError(
         f"cannot write the store {tables.path}: {what}. Nothing was changed; the node keeps "
         f"answering DNS queries. {hint}"

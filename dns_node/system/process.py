@@ -174,6 +174,11 @@ def _python_path() -> str:
     return os.pathsep.join([PACKAGE_ROOT, *filter(None, [os.environ.get("PYTHONPATH")])])
 
 
+def has_crashed(returncode: int) -> bool:
+    """Return whether a child was ended by a fault of its own, as opposed to being killed."""
+    return -returncode in (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGSEGV)
+
+
 def exit_reason(returncode: int) -> str:
     """Describe how a child exited: ``exit status 1`` or ``signal 9 (SIGKILL)``."""
     if returncode >= 0:

@@ -185,7 +185,8 @@ class Cursor:
             yield self._key, self.value()
             self.next()
 
-    iternext = __iter__
+    def iternext(self, values=True):
+        return iter(self) if values else (key for key, _ in self)
 
 
 class Environment:

@@ -4,9 +4,10 @@ Interfaces compose commands, the log replicates them, and applying a command pro
 
 The payload of a log entry is ``schema octet + msgpack([Command, …])``: independent commands from
 any nodes.  Each command is accepted or rejected as a whole; all are applied in one LMDB
-transaction.  In a large entry, everything after the schema octet is compressed.  This module is the
-only codec of the log.  An unknown schema or operation stops apply, while the node continues to
-serve DNS.  Each operation is implemented in its own class (see `operation`).
+transaction.  In a large entry, the commands are compressed.  From schema 12 on, the payload ends
+with its CRC-32.  This module is the only codec of the log.  An unknown schema or operation stops
+apply, while the node continues to serve DNS.  Each operation is implemented in its own class (see
+`operation`).
 
 The schema is cluster-wide (`RaiseSchema`).  A release that adds an operation, or a field whose
 non-default values have an effect, raises `STORE_SCHEMA` and sets the operation's `since`: every
@@ -49,7 +50,7 @@ from dns_node.cluster.operations.well_formed import (
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, PutSigned, RestoreZone
 from dns_node.dns.zone.record_template import ZoneTemplate
-from dns_node.store.layout import OLDEST_SCHEMA, STORE_SCHEMA
+from dns_node.store.layout import CHECKSUMS_SINCE, OLDEST_SCHEMA, STORE_SCHEMA
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS, SOA
 
@@ -62,6 +63,7 @@ _COMPRESSED = b"\xc1"
 _EXPANDED_OCTETS_MAX = 256 * ENTRY_SIZE_OCTETS_MAX
 """Maximum size after decompression.  It is far above any valid entry, and bounds the memory that a
 peer's data can use."""
+_CHECKSUM_OCTETS = 4
 OPERATION_ID_OCTETS = 16
 _INDEX_OCTETS = 6
 
@@ -226,7 +228,19 @@ def compose_entry(commands: Sequence[Command | msgspec.Raw], schema: int = STORE
     encoded = _encoder.encode(commands)
     if len(encoded) >= LARGE_ENTRY_OCTETS:
         encoded = _COMPRESSED + zlib.compress(encoded, 1)
-    return bytes((schema,)) + encoded
+    payload = bytes((schema,)) + encoded
+    return payload + _checksum(payload) if schema >= CHECKSUMS_SINCE else payload
+
+
+def _checksum(octets: bytes) -> bytes:
+    return zlib.crc32(octets).to_bytes(_CHECKSUM_OCTETS)
+
+
+def is_intact(payload: bytes) -> bool:
+    """Return False if the payload of a log entry has a checksum that it does not match."""
+    if not payload or not CHECKSUMS_SINCE <= payload[0] <= STORE_SCHEMA:
+        return True
+    return _checksum(payload[:-_CHECKSUM_OCTETS]) == payload[-_CHECKSUM_OCTETS:]
 
 
 def parse_entry(payload: bytes) -> tuple[Command, ...]:
@@ -235,7 +249,7 @@ def parse_entry(payload: bytes) -> tuple[Command, ...]:
     if not payload or not OLDEST_SCHEMA <= payload[0] <= STORE_SCHEMA:
         found = payload[0] if payload else "none"
         raise UnknownSchemaError(f"a log entry of schema {found}: {_READS}")
-    encoded = payload[1:]
+    encoded = payload[1:-_CHECKSUM_OCTETS] if payload[0] >= CHECKSUMS_SINCE else payload[1:]
     try:
         if encoded.startswith(_COMPRESSED):
             encoded = zlib.decompressobj().decompress(encoded[1:], _EXPANDED_OCTETS_MAX)

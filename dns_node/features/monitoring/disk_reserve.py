@@ -12,6 +12,7 @@ from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+from dns_node.store.write_buffer import FULL_OCTETS
 
 SHARE_MAX: Final = 10
 """The reserve is capped at a tenth of the file system, so that small file systems stay usable."""
@@ -20,8 +21,6 @@ CLEARED_AT: Final = 1.125
 """The alarm clears when free space reaches this multiple of the reserve, which prevents
 flapping."""
 
-FULL_OCTETS: Final = 1 << 20
-"""A failed write is not retried while less than this much space is free."""
 
 _log = logging.getLogger("dns_node.disk")
 

@@ -301,7 +301,7 @@ class Worker:
             if reader is None:
                 core = self._answering.native
                 fresh = (
-                    LmdbReader(self._data_directory)
+                    LmdbReader(self._data_directory, verifies=False)
                     if core is None
                     else NativeReader(core, self._data_directory)
                 )
