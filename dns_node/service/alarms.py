@@ -4,6 +4,7 @@ import errno
 import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum, IntEnum, auto
 from functools import cached_property
@@ -14,7 +15,7 @@ from msgspec import Struct
 
 from dns_node.cluster.event import Event
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
-from dns_node.diagnostics.errors import DnsNodeError, StoreError
+from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
 from dns_node.service.changes.answer import Refused, Unknown
 from dns_node.service.features import Features, Function, declare
 
@@ -287,7 +288,10 @@ class AlarmChecks:
 
     def run(self) -> dict[Subject, str]:
         """Return the texts of all alarms that the checks find, by subject."""
-        results: list[Mapping[Subject, str]] = [check() for _, check in self._checks]
+        results: list[Mapping[Subject, str]] = []
+        for _, check in self._checks:
+            with suppress(DamageError):  # It has an alarm of its own, and must not hide others.
+                results.append(check())
         return {subject: text for each in results for subject, text in each.items() if text}
 
     def may_begin(self) -> bool:

@@ -11,7 +11,7 @@ from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.ticker import Ticker, until_next
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.service.alarms import Alarms, Audience, Place, Subject, failure_of
 from dns_node.service.features import Features, Function, declare
 from dns_node.service.node import NodeApi
@@ -170,7 +170,10 @@ class TaskRunner:
         has_work = self.declared.has_work
         if self._delay_s or self._was_skipped or has_work is None:
             return True
-        return bool(has_work(self._method.__self__))
+        try:
+            return bool(has_work(self._method.__self__))
+        except DamageError:
+            return False
 
     def start(self) -> None:
         """Start a run, unless one is in progress or the task is backing off."""
@@ -281,5 +284,7 @@ class BackgroundTasks:
                 self._scheduler.ticker.wake()
 
     def _is_explained(self, error: Exception) -> bool:
-        # Replication that has stopped has an alarm of its own.
+        # Damage, and replication that has stopped, have alarms of their own.
+        if isinstance(error, DamageError):
+            return True
         return isinstance(error, StoreError) and bool(self._replica.failure)

@@ -9,7 +9,7 @@ from typing import Any, Final
 import lmdb
 from msgspec.structs import replace
 
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store import generation, layout
 from dns_node.store.garbage import delete_garbage
 from dns_node.store.growing_map import active_readers
@@ -40,6 +40,8 @@ class StoreWriter:
     def __init__(self, data_directory: Path | str):
         self._data_directory = Path(data_directory)
         self._is_writing = False
+        self.flushes = 0
+        """The number of finished steps that may have waited for the disk."""
         self._old: list[Tables] = []
         self._lent: list[LmdbReader] = []
         self._returned = threading.Condition()
@@ -49,12 +51,8 @@ class StoreWriter:
         if current is None:
             current = self._create()
         path = generation.generation_path(self._data_directory, current)
-        if not (path / "data.mdb").exists():
-            raise StoreError(
-                f"{generation.store_directory(self._data_directory)}/CURRENT names generation "
-                f"{current}, but {path} holds no store. Restore it, or move the data directory "
-                "away and let the node join again."
-            )
+        if not (path / "data.mdb").exists() or not (path / "data.mdb").stat().st_size:
+            raise DamageError(f"CURRENT names generation {current}, but {path} holds no store")
         self._tables = Tables(path, may_write=True)
         self._buffer = WriteBuffer(self._tables)
         check_schema(self._tables)
@@ -121,7 +119,11 @@ class StoreWriter:
         return transaction
 
     def _ended(self) -> None:
+        self.flushes += 1
         self._is_writing = False
+
+    def _count_flush(self) -> None:
+        self.flushes += 1
 
     def reader(self) -> LmdbReader:
         """Return a reader for this process (LMDB may be opened only once per process).  After
@@ -148,6 +150,7 @@ class StoreWriter:
         this may applied entries count as durably applied."""
         try:
             self._tables.environment.sync(True)
+            self.flushes += 1
         except lmdb.Error as error:
             raise failure(self._tables, error) from error
 
@@ -212,7 +215,10 @@ class StoreWriter:
         candidate = Tables(Path(copy), may_write=False)
         check_schema(candidate)
         candidate.close()
-        fresh = generation.adopt(self._data_directory, Path(copy))
+        if self._tables.damage.first:
+            generation.set_aside(self._data_directory)
+            self.flushes += 1
+        fresh = generation.adopt(self._data_directory, Path(copy), self._count_flush)
         old = self._tables
         self._tables = Tables(
             generation.generation_path(self._data_directory, fresh), may_write=True

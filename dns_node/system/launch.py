@@ -25,6 +25,10 @@ number of a file descriptor to read it from."""
 
 _URL_WITH_LOGIN = re.compile(r"://[^/]*@")
 
+EXIT_DAMAGED = 74
+"""Exit status of a node process that can't go on with its store. The next one tries a repair."""
+EXIT_REPAIRED = 76
+"""Exit status of a node process that has replaced an unusable store, and must start again."""
 EXIT_CONFIGURATION = 78
 """EX_CONFIG of sysexits(3): the node has reported the problem, and a restart can't help."""
 

@@ -23,6 +23,12 @@ class FollowExchange(Command, frozen=True, tag="exchange"):
     """Tells a worker that the process for transfers and dynamic updates was enabled or disabled."""
 
 
+class WithholdZones(Command, frozen=True, tag="withhold"):
+    """Answer SERVFAIL for exactly these damaged zones, whose *apexes* are in wire format."""
+
+    apexes: list[bytes]
+
+
 class ApplySettings(Command, frozen=True, tag="settings"):
     """Apply new `WorkerSettings`, given in the JSON form that the supervisor also gets."""
 
@@ -68,6 +74,7 @@ ToWorker = (
     | RunRequest
     | OpenGeneration
     | FollowExchange
+    | WithholdZones
     | ApplySettings
     | ChangeSettings
     | Stop

@@ -51,17 +51,20 @@ class Table:
 class Content:
     """The octets of one environment, and how to take back what is not durable."""
 
-    def __init__(self, tables: dict[bytes, Table] | None = None):
-        self.tables = tables or {}
+    def __init__(self, tables: dict[bytes, Table] | None = None, transactions: int = 0):
+        self.tables, self.transactions = tables or {}, transactions
         self.undurable: list[list[tuple[Table, bytes, bytes | None]]] = []
         self.kept: list[list[tuple[Table, bytes, bytes | None]]] = []
 
     def copy(self) -> "Content":
-        return Content({name: Table(dict(t.rows)) for name, t in self.tables.items()})
+        return Content(
+            {name: Table(dict(t.rows)) for name, t in self.tables.items()}, self.transactions
+        )
 
     def lose(self, transactions: int):
         """Take back the last *transactions* that are not durable."""
         for _ in range(min(transactions, len(self.undurable))):
+            self.transactions -= 1
             for table, key, old in reversed(self.undurable.pop()):
                 table.set(key, old)
 
@@ -84,7 +87,11 @@ class Transaction:
             self.abort()
 
     def id(self):
-        return self._environment.info()["last_txnid"]
+        return self._environment.info()["last_txnid"] + (self._environment.writer is self)
+
+    def drop(self, db, delete=True):
+        for key in list(self.view(db).rows):
+            self._set(db, key, None)
 
     def view(self, table: Table) -> Table:
         return self._copies.get(table, table)
@@ -185,6 +192,10 @@ class Cursor:
             yield self._key, self.value()
             self.next()
 
+    def putmulti(self, rows):
+        for key, value in rows:
+            self._transaction.put(key, value, db=self._db)
+
     def iternext(self, values=True):
         return iter(self) if values else (key for key, _ in self)
 
@@ -194,7 +205,6 @@ class Environment:
 
     def __init__(self, path: Path, disk, content: Content, is_synced: bool):
         self.path, self._disk, self.content, self._is_synced = path, disk, content, is_synced
-        self._transactions = 0
         self.writer: Transaction | None = None
 
     def open_db(self, name, create=True, **_):
@@ -211,7 +221,7 @@ class Environment:
         what = self.path.name
         self._disk.point(f"before a commit to {what}")
         self._disk.check_space()
-        self._transactions += 1
+        self.content.transactions += 1
         undo = []
         for table, key, value in writes:
             undo.append((table, key, table.rows.get(key)))
@@ -239,7 +249,7 @@ class Environment:
         return ""
 
     def info(self):
-        return {"last_txnid": self._transactions, "map_size": 1 << 40, "last_pgno": 1}
+        return {"last_txnid": self.content.transactions, "map_size": 1 << 40, "last_pgno": 1}
 
     def stat(self):
         return {"psize": 4096}

@@ -74,7 +74,7 @@ class DurableJournal(NamedTuple):
         reached = durable_row(self.content, b"meta", b"write-ahead")
         try:
             return _waiting(self.file.durable, reached).get(key)
-        except write_ahead.DamageError:
+        except write_ahead.WriteAheadDamageError:
             return None
 
 

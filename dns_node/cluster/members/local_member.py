@@ -4,11 +4,13 @@ import os
 import threading
 import uuid
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from twisted.internet.defer import Deferred, ensureDeferred, succeed
+from twisted.internet.threads import deferToThread
 from twisted.logger import Logger
 
 from dns_node.cluster.members.found_or_join import FoundOrJoin
@@ -28,7 +30,12 @@ from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.members.peer_links import LinkCallbacks, PeerLinks
 from dns_node.cluster.members.question_exchange import Answer, QuestionExchange
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
-from dns_node.cluster.members.snapshot import SnapshotReceiver, SnapshotSender
+from dns_node.cluster.members.snapshot import (
+    FILE_NAME,
+    DamagedSnapshotError,
+    SnapshotReceiver,
+    SnapshotSender,
+)
 from dns_node.cluster.members.snapshot_messages import SnapshotManifest
 from dns_node.cluster.members.statistics_exchange import StatisticsExchange
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
@@ -38,9 +45,14 @@ from dns_node.cluster.operations.rights import find_missing_right
 from dns_node.cluster.replication.cluster_log import ClusterLog
 from dns_node.cluster.replication.executor import Executor, ThreadExecutor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
+from dns_node.cluster.replication.journal_check import find_fatal_damage
+from dns_node.cluster.replication.journal_repair import JOURNAL
 from dns_node.cluster.replication.proposer import StoreQueries
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
+from dns_node.diagnostics.errors import DamageError, StoreError
+from dns_node.store.audit_process import AuditProcess
+from dns_node.store.generation import repair_pointer
 from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
 from dns_node.store.writer import StoreWriter
@@ -50,6 +62,9 @@ OLD_GENERATION_S = 30.0
 new store by then."""
 FOLLOW_S = 2.0
 """Maximum time for which applying entries pauses while the workers open a new store."""
+
+AVOID_S = 60.0
+"""Time for which a node that has sent a damaged snapshot is not asked again."""
 
 REJECTION_COUNTERS = (
     "bad_frames", "bad_octets", "handshakes_refused", "no_hello", "refused_",
@@ -102,6 +117,9 @@ class LocalMember:
         self._writer: StoreWriter | None = None
         """The store writer. It outlives the state machine, so that reads continue while replication
         is stopped."""
+        self.has_opened_store = False
+        self._avoided_s: dict[str, float] = {}
+        """When each voter of an older release has last sent a damaged snapshot."""
         self._forgetting: Any = None
         self._loss_listeners: list[Callable[[int, int], Awaitable[None]]] = []
         self._is_calm, self._is_mute = True, False
@@ -135,6 +153,7 @@ class LocalMember:
             last_index=lambda: self.replica.journal.last_index,
         )
         self.replica.followers.append(self.members.ticker)
+        self.replica.storage.changed.add_listener(self._check_membership)
         self._sender, self._receiver = self._transfers(snapshot_rate_octets_s)
         self.leading = self._leader_exchange()
         self.changes = MemberChanges(reactor, node, self.links, self.log, self.keys.voters_keys)
@@ -176,13 +195,46 @@ class LocalMember:
 
     # Starting and stopping
 
-    def open(self) -> None:
-        """Open journal and store without sending anything yet.  Raises StoreError."""
+    def open(self, *, has_crashed: bool = False) -> None:
+        """Open journal and store without sending anything yet. If the last process *has_crashed*,
+        the journal is suspected. Raises DamageError if the store is unusable, and StoreError."""
         try:
+            if repair_pointer(self._directory):
+                log.warn("the file store/CURRENT was damaged, and was written again")
+            if has_crashed:
+                with closing(self._open_machine(self._directory)) as machine:
+                    journal = self._directory / JOURNAL
+                    self.replica.journal_damage = find_fatal_damage(journal, machine.applied())
             self.replica.start()
+            self._read_membership()
+            # A node that was killed soon after it installed a snapshot left the old store behind.
+            self._store().writer.remove_old_generations()
         except BaseException:
+            self.replica.stop()
             self._close_store()
+            self.machine = None
             raise
+
+    def _read_membership(self) -> None:
+        """Read the rows that connections to other nodes depend on. Raises DamageError."""
+        with self._store().writer.reader() as snapshot:
+            for read in (snapshot.meta, snapshot.members, snapshot.tokens, snapshot.keyring):
+                read()
+
+    def _check_membership(self) -> None:
+        try:
+            if self._store().damage():
+                self._read_membership()
+        except DamageError as error:
+            self.replica.store_unusable.emit(error)
+
+    async def record_members(self) -> None:
+        """Copy the member table to ``node.json``, for `store_rescue`. Raises InputError."""
+        members = tuple(each for each in self.log.members().values() if each.role in VOTING)
+        known = tuple(each for each in self.identity.members if each.role in VOTING)
+        if members and self.identity.cluster_uuid and members != known:
+            everybody = tuple(self.log.members().values())
+            await deferToThread(self._record_cluster, self.identity.cluster_uuid, everybody)
 
     def start(self) -> "Deferred[None]":
         """Start participating in the cluster, and listen if other nodes may connect.
@@ -243,6 +295,10 @@ class LocalMember:
         """Return a phrase that describes the snapshot transfer to this node; '' if none runs."""
         progress = self._receiver.progress
         return "" if progress is None else progress.describe()
+
+    def snapshot_failure(self) -> str:
+        """Return why the last snapshot transfer to this node failed, or ''."""
+        return self._receiver.failure
 
     def missing_voters(self) -> dict[str, str]:
         """Return the voters that are not connected, and their raft addresses."""
@@ -317,7 +373,7 @@ class LocalMember:
                 missing_right=lambda command: find_missing_right(self._snapshot(), command),
                 cost_octets=lambda command, size: cost_octets(self._snapshot(), command, size),
             ),
-            on_behind=lambda leader: self._receiver.want(leader),
+            on_behind=self._want_snapshot,
             on_frame=self._framed,
             on_expel=lambda node, why: self.links.refuse(node, "misconduct", why),
         )
@@ -360,9 +416,10 @@ class LocalMember:
             self._directory / "snapshot-in",
             lambda node: self._open_channel("snapshot", node),
             # A store that has diverged from the leader's accepts a snapshot at any index.
-            lambda: 0 if self.replica.is_forked else self.replica.status().applied_index,
+            lambda: 0 if self.replica.is_forked else self._store().snapshot_index_min() - 1,
             lambda: self.members.cluster_uuid,
             self._install,
+            self._snapshot_failed,
         )
         return sender, receiver
 
@@ -426,8 +483,7 @@ class LocalMember:
         if self._writer is None or not self._writer.resume():
             self._close_store()
             self._writer = StoreWriter(directory)
-        # A node that was killed soon after it installed a snapshot left the previous store behind.
-        self._writer.remove_old_generations()
+            self.has_opened_store = True
         self.machine = StoreMachine(
             directory, lambda work: self._reactor.callLater(0, work), self._writer
         )
@@ -439,7 +495,8 @@ class LocalMember:
             writer.close()
 
     def _store(self) -> StoreMachine:
-        assert self.machine is not None
+        if self.machine is None:
+            raise StoreError("the store is closed.")
         return self.machine
 
     def _snapshot(self) -> LmdbReader:
@@ -465,8 +522,28 @@ class LocalMember:
     # Snapshots
 
     def _copy(self, directory: Path) -> tuple[int, int, str]:
-        self._store().writer.copy(directory)
+        tables = self._store().writer.tables
+        if not tables.damage.first:
+            for finding in AuditProcess(tables.path, copy_to=directory / FILE_NAME).wait():
+                tables.damage.report(finding.text)
+        if tables.damage.first:
+            raise StoreError(f"the store of node {self._node} is damaged")
         return describe_copy(directory)
+
+    def _want_snapshot(self, node: str) -> None:
+        """Fetch a snapshot from *node*, or from another voter if that node's is damaged."""
+        since_s = self._reactor.seconds() - AVOID_S
+        others = filter(self.replica.permissions.is_voter, self.links.peers())
+        for source in (node, *others):
+            if self._avoided_s.get(source, since_s) <= since_s:
+                self._receiver.want(source)
+                return
+        self.replica.monitor.note_failed_snapshot(node)
+
+    def _snapshot_failed(self, node: str, error: Exception) -> None:
+        self.replica.monitor.note_failed_snapshot(self.replica.monitor.source or node)
+        if isinstance(error, DamagedSnapshotError):
+            self._avoided_s[node] = self._reactor.seconds()
 
     def _voters_at(self, index: int) -> frozenset[str]:
         if self.replica.status().role == "stopped":
@@ -500,10 +577,14 @@ class LocalMember:
             return found
 
         await self.replica.install(swap_and_show, frozenset(manifest.voters))
-        self._forgetting = self._reactor.callLater(OLD_GENERATION_S, self._forget_old, machine)
+        if self._forgetting is not None and self._forgetting.active():
+            self._forgetting.cancel()
+        self._forgetting = self._reactor.callLater(OLD_GENERATION_S, self._forget_old)
 
-    def _forget_old(self, machine: StoreMachine) -> None:
-        if self.machine is machine and self.replica.is_formed:
+    def _forget_old(self) -> None:
+        if not self.replica.is_formed:
+            self._forgetting = self._reactor.callLater(OLD_GENERATION_S, self._forget_old)
+        else:
             # Remove it in a thread, because that takes time, and not while another snapshot is
             # being installed.
-            self.replica.applier.run(machine.writer.remove_old_generations)
+            self.replica.applier.run(self._store().writer.remove_old_generations)

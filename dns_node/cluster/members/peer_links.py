@@ -131,6 +131,10 @@ class PeerLinks:
         port = listen(self.reactor, self._listen, _ConnectionFactory(self), self.key)
         return port.addCallback(self._listening)
 
+    def start_timers(self) -> None:
+        """Start only the timers, for a node that dials but does not listen."""
+        self._ticking.start()
+
     @property
     def is_listening(self) -> bool:
         """Whether the port is open."""

@@ -10,6 +10,7 @@ import hashlib
 import os
 import shutil
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -36,6 +37,7 @@ from dns_node.cluster.members.snapshot_messages import (
 )
 from dns_node.cluster.members.snapshot_progress import SnapshotProgress, describe_size
 from dns_node.diagnostics.errors import StoreError, WireError
+from dns_node.store.audit_process import AuditProcess
 from dns_node.store.private_files import make_directory, sync_directory, write_file
 
 FILE_NAME = "data.mdb"
@@ -51,6 +53,10 @@ INSTALL_TIMEOUT_S = 300.0
 TRY_AGAIN_S = 1.0
 
 log = Logger(namespace="dns_node.members.snapshot")
+
+
+class DamagedSnapshotError(StoreError):
+    """A node of an older release has sent a copy of its damaged store."""
 
 
 class SendingRate:
@@ -84,8 +90,8 @@ class _Copy:
 class SnapshotSender:
     """Serves snapshots to channels of kind ``snapshot``.
 
-    *copy* writes a copy of the store into an empty directory and returns its (index, term, cluster
-    uuid); it runs in a thread. *voters_at(index)* returns the voters at that index.
+    *copy* writes an audited copy of the store into an empty directory and returns its (index, term,
+    cluster uuid); it runs in a thread. *voters_at(index)* returns the voters at that index.
     *may_have(channel)* returns whether the peer is currently a member, since only members may
     receive the store. *pin()* prevents log compaction past the current applied index, and returns a
     function that releases the pin. Copies are written to *directory*, which the constructor
@@ -129,7 +135,7 @@ class SnapshotSender:
             channel.abort()
             return
         try:
-            copy = await self._find(fetch.snapshot_id, channel)
+            copy = await self._find(fetch, channel)
         except (StoreError, OSError) as error:
             log.error("no snapshot for node {node}: {error}", node=channel.peer.node, error=error)
             await channel.send(compose_snapshot_message(NoSnapshot(str(error))))
@@ -186,15 +192,21 @@ class SnapshotSender:
                 await deferLater(self._reactor, wait_s)
         return wire_octets
 
-    async def _find(self, snapshot_id: str, channel: SideChannel) -> _Copy:
+    async def _find(self, fetch: Fetch, channel: SideChannel) -> _Copy:
         await self._making.acquire()
         try:
             self._check_right(channel)
-            copy = self._copies.get(snapshot_id)
+            self._make_room(fetch.index_min)
+            usable = {
+                key: each
+                for key, each in self._copies.items()
+                if each.manifest.index >= fetch.index_min
+            }
+            copy = usable.get(fetch.snapshot_id)
             if copy is None and self._copies:
                 # At the limit of copies, reuse an old one: the log entries after it are retained.
                 newest = max(self._copies.values(), key=lambda each: each.made_at_s)
-                is_fresh = self._reactor.seconds() - newest.made_at_s < FRESH_S
+                is_fresh = bool(usable) and self._reactor.seconds() - newest.made_at_s < FRESH_S
                 copy = newest if is_fresh or len(self._copies) >= COPIES_MAX else None
             if copy is None:
                 copy = await self._make(self._new_id())
@@ -202,6 +214,16 @@ class SnapshotSender:
         finally:
             self._making.release()
         return copy
+
+    def _make_room(self, index_min: int) -> None:
+        """At the limit of copies, delete one that is unused and ends before *index_min*."""
+        for copy in list(self._copies.values()):
+            if (
+                len(self._copies) >= COPIES_MAX
+                and not copy.users
+                and copy.manifest.index < index_min
+            ):
+                self._remove(copy)
 
     def _check_right(self, channel: SideChannel) -> None:
         if not self._may_have(channel):
@@ -220,7 +242,7 @@ class SnapshotSender:
             await self._in_thread(shutil.rmtree, directory, True)
             raise
         manifest = SnapshotManifest(
-            snapshot_id, index, term, cluster_uuid, voters, size_octets, sha256
+            snapshot_id, index, term, cluster_uuid, voters, size_octets, sha256, is_audited=True
         )
         copy = _Copy(directory, manifest, self._reactor.seconds(), unpin)
         self._copies[snapshot_id] = copy
@@ -271,7 +293,8 @@ class SnapshotReceiver:
     *open_channel(node)* opens a side connection of kind ``snapshot``.  *applied_index* and
     *cluster_uuid* describe the store here; an older snapshot, or one from another cluster, is
     refused.  *install(directory, manifest)* gets the directory that contains ``data.mdb`` (which it
-    may move away) and returns when the node continues from it.
+    may move away) and returns when the node continues from it. *on_failure(node, error)* is called
+    when a transfer has failed.
     """
 
     def __init__(
@@ -282,7 +305,11 @@ class SnapshotReceiver:
         applied_index: Callable[[], int],
         cluster_uuid: Callable[[], str],
         install: Callable[[Path, SnapshotManifest], Awaitable[None]],
+        on_failure: Callable[[str, Exception], None] = lambda node, error: None,
     ) -> None:
+        self._on_failure = on_failure
+        self.failure = ""
+        """Why the last transfer failed; '' after a success."""
         self._reactor = reactor
         self._directory = directory
         self._open_channel = open_channel
@@ -311,20 +338,26 @@ class SnapshotReceiver:
             channel = await self._open_channel(node)
             try:
                 manifest = await self._pull(channel, progress)
+                if not manifest.is_audited:
+                    await self._in_thread(_audit_partial, self._directory)
                 await self._install(self._partial, manifest)
                 await self._in_thread(shutil.rmtree, self._directory, True)
-                await channel.send(compose_snapshot_message(Installed()))
+                with suppress(ChannelClosedError):
+                    await channel.send(compose_snapshot_message(Installed()))
                 channel.close()
             except BaseException:
                 channel.abort()
                 raise
         except (ChannelClosedError, WireError, StoreError, OSError) as error:
             log.warn("snapshot transfer from node {node} failed: {why}", node=node, why=error)
+            self.failure = f"node {node}: {error}"
+            self._on_failure(node, error)
             return False
         finally:
             progress.stop()
             self.progress = None
             self._tried_at_s = self._reactor.seconds()
+        self.failure = ""
         log.info(
             "installed a snapshot of node {node}: entry {index}, {size} octets",
             node=node, index=manifest.index, size=manifest.size_octets,
@@ -339,7 +372,8 @@ class SnapshotReceiver:
         known, size_octets = await self._in_thread(_read_partial, self._directory)
         offset = size_octets - size_octets % CHUNK_OCTETS if known is not None else 0
         snapshot_id = known.snapshot_id if known else ""
-        await channel.send(compose_snapshot_message(Fetch(snapshot_id, offset, (ZLIB,))))
+        fetch = Fetch(snapshot_id, offset, (ZLIB,), self._applied_index() + 1)
+        await channel.send(compose_snapshot_message(fetch))
         answer = parse_snapshot_message(await channel.receive(COPY_TIMEOUT_S))
         free_octets = await self._in_thread(_free_octets, self._directory)
         manifest = check_manifest(
@@ -391,6 +425,12 @@ def _read_partial(directory: Path) -> tuple[SnapshotManifest | None, int]:
     except (OSError, WireError):
         return None, 0
     return (manifest, size_octets) if isinstance(manifest, SnapshotManifest) else (None, 0)
+
+
+def _audit_partial(directory: Path) -> None:
+    if findings := AuditProcess(directory / "partial" / FILE_NAME).wait():
+        shutil.rmtree(directory, ignore_errors=True)
+        raise DamagedSnapshotError(f"its store is damaged ({findings[0].text})")
 
 
 def _free_octets(directory: Path) -> int:

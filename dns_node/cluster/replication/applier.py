@@ -11,10 +11,12 @@ from dataclasses import dataclass
 from typing import Any, Protocol, TypeVar
 
 from dns_node.cluster.operations.codec import parse_payload
-from dns_node.cluster.operations.command import Outcome
+from dns_node.cluster.operations.command import Outcome, is_intact
 from dns_node.cluster.replication.executor import Executor
 from dns_node.cluster.replication.journal import Journal
+from dns_node.cluster.replication.journal_disk import JournalDamageError
 from dns_node.cluster.replication.raft_messages import LogEntry
+from dns_node.diagnostics.errors import DamageError
 from dns_node.store.transaction import WriteTransaction
 
 GROUP_OCTETS = 1 << 20
@@ -30,8 +32,8 @@ _Result = TypeVar("_Result")
 
 
 class StateMachine(Protocol):
-    """The Raft state machine: the replica's interface to the store. All methods except
-    `find_outcome` and `members` run in the store thread, and raise StoreError on disk failure."""
+    """The Raft state machine: the replica's interface to the store. Unless stated otherwise, the
+    methods run in the store thread, and raise StoreError on disk failure."""
 
     concerns_cluster: bool
     """Whether the entries applied last have changed members or settings."""
@@ -78,6 +80,14 @@ class StateMachine(Protocol):
         """Return {node: (fingerprint, role)} (called in the reactor)."""
         ...
 
+    def damage(self) -> str:
+        """Return the damage that was found in the store, or '' (called in the reactor)."""
+        ...
+
+    def flushes(self) -> int:
+        """Return a number that grows while a long job makes progress (called in the reactor)."""
+        ...
+
     def close(self) -> None:
         """Close the store."""
         ...
@@ -121,6 +131,8 @@ class Applier:
         self._on_applied, self._on_failure = on_applied, on_failure
         self._lock = threading.Lock()
         self._is_running = self._is_failed = self._is_syncing = self._is_collecting = False
+        self.has_met_damage = False
+        """Whether the next entry needs a damaged row. That stops the store, but not the log."""
         self._has_garbage = True
         self._handed: list[LogEntry] = []
         """Entries passed in memory by the reactor, in order, ending at the target index."""
@@ -129,6 +141,8 @@ class Applier:
         self._target = self._index
         # Used in the reactor:
         self._is_installing = False
+        self.is_paused = False
+        """Set this to keep the store at its present entry."""
         self.applied_index = self.durable_index = self._index
         self.applied_term = self._term
         self.revision = machine.revision()
@@ -138,12 +152,21 @@ class Applier:
         """Whether all applied entries are durable and no garbage is left to collect."""
         return self.durable_index >= self.applied_index and not self._has_garbage
 
+    @property
+    def is_applying(self) -> bool:
+        """Whether the store is on its way to a later entry."""
+        return self.applied_index < self._target
+
+    def retry_after_damage(self) -> None:
+        """Apply entries again, because the store is no longer damaged."""
+        self.has_met_damage = False
+
     def advance(self, index: int) -> None:
         """Apply up to *index*, which is committed and durable in the journal."""
         if self._is_installing:
             return  # The journal may still hold the log that the snapshot replaces.
         with self._lock:
-            if index <= self._target or self._is_failed:
+            if index <= self._target or self._is_failed or self.is_paused or self.has_met_damage:
                 return
             self._hand_over(index)
             self._target = index
@@ -241,10 +264,18 @@ class Applier:
             if not entries or entries[0][1] != self._index + 1:
                 entries = self._journal.read(self._index + 1, target, GROUP_OCTETS)
             group = [(index, term, parse_payload(command)) for command, index, term in entries]
+            for index, _, payload in group:
+                if payload and not is_intact(payload):
+                    raise JournalDamageError(f"entry {index} does not match its checksum")
             outcomes = self._machine.apply(group)
             self._index, self._term = group[-1][0], group[-1][1]
             revision = self._machine.revision()
             digests = tuple(self._machine.digests())
+        except DamageError:
+            with self._lock:
+                self.has_met_damage, self._is_running = True, False
+                self._target, self._handed = self._index, []
+            return
         except Exception as error:  # Stop at any exception: skipping an entry is never allowed.
             self._fail(error)
             return

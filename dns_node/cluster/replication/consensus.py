@@ -9,6 +9,7 @@ from collections import deque
 from collections.abc import Callable, Set
 from pathlib import Path
 
+from dns_node.cluster.replication.disk_watch import SLOW_S, STALL_S
 from dns_node.cluster.replication.guard import (
     Campaign,
     Deliver,
@@ -27,7 +28,15 @@ from dns_node.cluster.replication.raft import (
     SLACK_S_MAX,
     RaftCore,
 )
-from dns_node.cluster.replication.raft_messages import ALIVE, Ack, RaftMessage
+from dns_node.cluster.replication.raft_messages import (
+    ALIVE,
+    Ack,
+    AppendEntries,
+    Quiet,
+    RaftMessage,
+    RequestPreVote,
+    TimeoutNow,
+)
 from dns_node.cluster.replication.round_trips import RoundTrips
 
 QUORUM_CONTACT_S = 1.0
@@ -79,6 +88,10 @@ class Consensus:
         self.guard = Guard(ELECTION_MIN_S, round_trips.latest_s, node)
         self.round_trip_s = 0.0
         """The round trip to a majority, or to the leader if that is longer, without queues."""
+        self.is_log_stalled = False
+        """Set this while the journal's disk hangs, so that entries don't pile up in memory."""
+        self._vote_began_s: float | None = None
+        """Since when the term or the vote has been waiting for the disk."""
         self.core: RaftCore | None = None
         self._up: dict[str, bool] = {}
         self._outbox: deque[tuple[int, int, str, RaftMessage]] = deque()
@@ -129,6 +142,10 @@ class Consensus:
 
     def receive(self, node: str, envelope_term: int, message: RaftMessage) -> None:
         """Handle a message that *node* sent while its term was *envelope_term*."""
+        if self.is_log_stalled and isinstance(message, AppendEntries):
+            message = Quiet(message.term, message.commit_index)
+        if isinstance(message, RequestPreVote) and self._vote_delay_s():
+            return  # An election is still under way.
         if self.core is not None:
             facts = self.core.facts()
             self._do(self.guard.receive(node, envelope_term, message, facts, self.journal))
@@ -170,6 +187,9 @@ class Consensus:
         # Without other voters, the core counts its own copy as the majority at once.
         if core.is_voter and not facts.voters and not self.journal.is_durable:
             return
+        if (delay_s := self._vote_delay_s()) and facts.voters:
+            # The others may take just as long to record their votes.
+            core.postpone_election(ELECTION_MIN_S + min(2 * delay_s, STALL_S))
         if core.take_election_timeout():
             self._do(self.guard.begin_pre_vote(facts, self.journal, self._without_pre_vote()))
         core.tick()
@@ -177,6 +197,22 @@ class Consensus:
             self._change_ended(LEADER_CHANGED)
         if self.journal.violation:
             self._on_stop(self.journal.violation)
+
+    def _vote_delay_s(self) -> float:
+        """Return how long a slow disk has been writing the term or the vote; 0 if it is not."""
+        if self.journal.is_term_durable:
+            self._vote_began_s = None
+            return 0.0
+        if self._vote_began_s is None:
+            self._vote_began_s = self._seconds()
+        delay_s = self._seconds() - self._vote_began_s
+        return delay_s if delay_s >= SLOW_S else 0.0
+
+    def step_down(self, successor: str) -> None:
+        """Stop leading at once, and tell *successor* to stand for election."""
+        if self.core is not None and self.core.is_leader:
+            self._send(successor, TimeoutNow(self.core.term))
+            self.core.step_down()
 
     def may_propose(self, within_s: float) -> bool:
         """Return whether this node leads and has heard from a majority within *within_s*."""

@@ -2,6 +2,7 @@
 
 import queue
 import threading
+import time
 from collections import deque
 from collections.abc import Callable
 from typing import Protocol
@@ -18,6 +19,10 @@ class Executor(Protocol):
         """Run the jobs submitted so far, then end; later jobs are dropped."""
         ...
 
+    def processor_s(self) -> float:
+        """Return the processor time that the jobs have used in a thread of their own."""
+        ...
+
 
 class ThreadExecutor:
     """Runs the jobs in one thread, which calls *on_start* first."""
@@ -28,6 +33,8 @@ class ThreadExecutor:
         self._is_stopped = False
         self._thread = threading.Thread(target=self._run, name=name, daemon=True)
         self._thread.start()
+        assert self._thread.ident is not None
+        self._clock = time.pthread_getcpuclockid(self._thread.ident)
 
     def submit(self, job: Callable[[], None]) -> None:
         """Run *job* in the thread."""
@@ -42,6 +49,13 @@ class ThreadExecutor:
         self._jobs.put(None)
         if threading.current_thread() is not self._thread:
             self._thread.join()
+
+    def processor_s(self) -> float:
+        """Return the processor time of the thread, or 0 if it is unknown."""
+        try:
+            return time.clock_gettime(self._clock)
+        except OSError:  # The thread has ended, or a sandbox hides its clock.
+            return 0.0
 
     def _run(self) -> None:
         self._on_start()
@@ -70,6 +84,10 @@ class SynchronousExecutor:
                 self._jobs.popleft()()
         finally:
             self._is_running = False
+
+    def processor_s(self) -> float:
+        """Return 0, since there is no thread."""
+        return 0.0
 
     def stop(self) -> None:
         """Drop later jobs."""

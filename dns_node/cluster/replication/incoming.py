@@ -2,8 +2,11 @@
 
 from collections.abc import Callable
 
+from msgspec.structs import replace
+
 from dns_node.cluster.operations.codec import CodecError
 from dns_node.cluster.operations.evaluate import describe_value_fault
+from dns_node.cluster.replication import storage_health
 from dns_node.cluster.replication.deadline_clock import DeadlineClock
 from dns_node.cluster.replication.memory import have_diverged, parse_reminder
 from dns_node.cluster.replication.participants import Participants
@@ -18,6 +21,7 @@ from dns_node.cluster.replication.raft_messages import (
     RequestVote,
     TimeoutNow,
     decompress_body,
+    is_entry_intact,
     parse_envelope,
     parse_message,
 )
@@ -106,7 +110,7 @@ class Incoming:
             if fault := describe_value_fault(error):
                 raise CodecError(f"invalid values in a {envelope.kind} frame ({fault})") from error
             raise
-        return envelope.kind == "memory"  # It may forbid this node to stand for election.
+        return envelope.kind in ("memory", storage_health.KIND)  # They may affect who leads.
 
     def _hear(self, node: str, envelope: Envelope) -> None:
         """Record the applied index and clock that *node* reports in every frame."""
@@ -116,6 +120,8 @@ class Incoming:
         parts.progress.clocks.hear(node, envelope.clock_ms, round_trip_s)
         if envelope.table is not None and node == leadership.other:
             parts.progress.learn(node, envelope.table)
+        if parts.journal.gap is not None and envelope.term:
+            parts.journal.gap.terms.setdefault(node, envelope.term)
         mark = envelope.applied_term, envelope.applied
         if self._permissions.is_voter(node):
             parts.memory.hear(node, envelope.term, mark, self._seconds())
@@ -137,6 +143,12 @@ class Incoming:
             # contacts it.  A learner may have been a voter, and follows again once the others reach
             # its term.
             return False
+        if isinstance(message, AppendEntries) and not all(map(is_entry_intact, message.entries)):
+            raise CodecError("a log entry that does not match its checksum")
+        if (gap := journal.gap) is not None:
+            others = journal.voters() - {consensus.node}
+            if not gap.admits(message, envelope.term, others):
+                return False
         if isinstance(message, RequestVote | TimeoutNow):
             memory, now_s = self._parts.memory, self._seconds()
             message = memory.limit(message, journal, term, journal.voters(), now_s)
@@ -157,13 +169,20 @@ class Incoming:
             case "roster":
                 self._permissions.take_roster(node, body, envelope.applied_term)
             case "memory":
-                if parts.memory.take_reminder(node, parse_reminder(body), parts.journal):
+                parts.reports.repeat_storage(node)  # The peer may have been closed for a while.
+                reminder = parse_reminder(body)
+                if parts.journal.gap is not None:  # The loss is known, and is not a rollback.
+                    reminder = replace(reminder, term=0, index=0)
+                if parts.memory.take_reminder(node, reminder, parts.journal):
                     parts.reports.remind_all()
             case "status":
                 parts.reports.take(node, body)
                 parts.reports.broadcast_progress()
                 parts.progress.check_waits()
                 parts.reports.ask()
+            case storage_health.KIND:
+                report = storage_health.parse_report(body)
+                parts.progress.storage.note(node, report, self._seconds())
             case "forward":
                 self._proposer.on_forward(node, body)
             case "refusal":

@@ -18,13 +18,14 @@ from twisted.logger import Logger
 from dns_node.cluster.operations.codec import MEMBERSHIP_TYPE, NO_OP, change_voters
 from dns_node.cluster.replication.executor import Executor
 from dns_node.cluster.replication.journal_disk import (
-    AWAY,
     DropBefore,
     DropFrom,
+    JournalDamageError,
     JournalDisk,
     JournalWrite,
     PutMeta,
 )
+from dns_node.cluster.replication.log_gap import LogGap
 from dns_node.cluster.replication.memory import Remembered
 from dns_node.cluster.replication.raft_messages import LogEntry
 from dns_node.diagnostics.errors import StoreError
@@ -74,6 +75,13 @@ class Journal:
         self._undurable: deque[tuple[int, int]] = deque()  # (sequence, index) of queued entries
         self._waiting: tuple[int, Callable[[], None]] | None = None
         self._disk = JournalDisk(path)
+        try:
+            self._load()
+        except BaseException:
+            self._disk.close()
+            raise
+
+    def _load(self) -> None:
         self.is_new = self._disk.is_new
         self._term: int
         self._vote: str | None
@@ -92,6 +100,11 @@ class Journal:
         lazily, like the commit index."""
         self._marks_written = self.marks
         self.placeholder_index: int = self._disk.get(b"placeholder") or 0
+        end = self._disk.get(b"gap")
+        self.gap = None if end is None else LogGap(tuple(end) or None)
+        """Set while the log lacks entries that it has lost to damage (`journal_repair`)."""
+        self.are_voters_guessed = bool(self._disk.get(b"guessed voters"))
+        """Whether a repair has taken `base_voters` from the member table, which may lag."""
         self._scan()
 
     def _scan(self) -> None:
@@ -106,8 +119,7 @@ class Journal:
             if not self._sizes:
                 self.first_index, self.last_index = index, index - 1
             if index != self.last_index + 1:
-                why = f"it has no entry {self.last_index + 1}"
-                raise StoreError(f"the journal is damaged: {why}. {AWAY}")
+                raise JournalDamageError(f"it has no entry {self.last_index + 1}")
             self._note(index, term, size_octets, change)
         self._recent: list[LogEntry] = []
         self._recent_first = self.last_index + 1
@@ -266,7 +278,7 @@ class Journal:
 
     def onOneSecondTimer(self) -> None:  # noqa: N802
         """Queue a write if the commit index or `marks` has changed since the last write."""
-        if self.has_unwritten:
+        if self.has_unwritten and not self._queue:
             self._enqueue(PutMeta(b"commit", self._commit_index))
 
     def _destroy(self) -> None:
@@ -285,6 +297,21 @@ class Journal:
         """Set the voters before the first entry (when a cluster is formed or joined)."""
         self.base_voters = voters
         self._enqueue(PutMeta(b"voters", sorted(voters)))
+
+    def correct_base_voters(self, voters: frozenset[str], *, is_certain: bool) -> None:
+        """Improve on the guessed voters before the first entry."""
+        self.set_base_voters(voters)
+        self.are_voters_guessed = not is_certain
+        self._enqueue(PutMeta(b"guessed voters", not is_certain))
+
+    def close_gap(self) -> None:
+        """Record that the log has regained the entries that it had lost."""
+        self.gap = None
+        self._enqueue(PutMeta(b"gap", None))
+
+    def flushes(self) -> int:
+        """Return a number that grows while a long write makes progress."""
+        return self._disk.flushes
 
     def trim(self, base_index: int) -> None:
         """Compact the log by dropping its oldest entries, so that it starts at *base_index* - 1. At
@@ -364,8 +391,10 @@ class Journal:
         try:
             if not self._is_failed:
                 self._disk.settle()
+        except JournalDamageError:
+            pass  # It is repaired when it is opened again.
         except StoreError as error:
-            log.warn("{error}. Nothing is lost, but older releases can't open it.", error=error)
+            log.warn("{error} Nothing is lost, but older releases can't open it.", error=error)
         self._disk.close()
 
     # Cache and disk

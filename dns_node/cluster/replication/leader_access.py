@@ -74,7 +74,7 @@ class LeaderAccess:
     def find_route(self) -> Route | None:
         """Return the leader's id and term, or None if no leader can be reached."""
         parts, route = self._find_parts(), self._proposer.route
-        if parts is None or route is None or self._proposer.stopped:
+        if parts is None or route is None or self._proposer.stopped or self._proposer.paused:
             return None
         is_heard = route[0] == self.node or parts.progress.is_heard(route[0], REACH_S)
         return route if is_heard else None
@@ -97,9 +97,8 @@ class LeaderAccess:
         parts = self._find_parts()
         if parts is None or (core := parts.consensus.core) is None:
             return False
-        return (core.leader(), core.term) == (leader, term) and parts.memory.may_campaign(
-            parts.journal
-        )
+        is_whole = parts.journal.gap is None and parts.memory.may_campaign(parts.journal)
+        return is_whole and (core.leader(), core.term) == (leader, term)
 
     def find_outage(self, refusal: str, *, is_overdue: bool) -> NotServedError | None:
         """Return an error that explains why no leader answers a call. Return None if the call is

@@ -18,7 +18,7 @@ from twisted.logger import Logger
 
 from dns_node.cluster.operations.codec import NOT_MSGPACK, CodecError
 from dns_node.cluster.replication.raft_messages import Number
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import DamageError, StoreError
 
 CALL, REPLY = "call", "reply"
 """Frame kinds for a call and its reply."""
@@ -285,6 +285,8 @@ class LeaderCalls:
         except NotServedError as error:
             why = error.why.removesuffix(".").encode()
             reply = _Reply(call.number, "unknown" if error.may_have_effect else "declined", why)
+        except DamageError:
+            reply = _Reply(call.number, "unknown", b"its store is damaged")
         except NOT_MSGPACK:
             reply = _Reply(call.number, "declined", b"the call is malformed")
         except Exception:

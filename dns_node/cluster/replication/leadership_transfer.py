@@ -4,6 +4,8 @@ The target can only win the election with the complete log, so the leader append
 transfer.
 """
 
+from collections.abc import Container
+
 from dns_node.cluster.replication.raft import RaftCore
 
 LAG_ENTRIES_MAX = 256
@@ -20,10 +22,17 @@ class LeadershipTransfer:
         """The target voter, which is sent TimeoutNow once it has the complete log."""
         self._term, self._until_s = 0, float("-inf")
 
-    def begin(self, core: RaftCore, node: str | None, now_s: float) -> bool:
+    def begin(
+        self, core: RaftCore, node: str | None, now_s: float, unfit: Container[str] = ()
+    ) -> bool:
         """Start a transfer to *node* (None: the most up-to-date voter). Return False if this node
-        is not the leader, or if the target is not a connected and nearly up-to-date voter."""
-        lags = {each: lag for each, lag in core.find_lags().items() if node in (None, each)}
+        is not the leader, or if the target is not a connected and nearly up-to-date voter. The
+        nodes in *unfit* are never chosen."""
+        lags = {
+            each: lag
+            for each, lag in core.find_lags().items()
+            if node in (None, each) and each not in unfit
+        }
         target = min(sorted(lags), key=lags.__getitem__, default=None)
         if target is None or lags[target] > LAG_ENTRIES_MAX:
             return False

@@ -5,6 +5,8 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from operator import itemgetter
 
+from msgspec.structs import replace
+
 from dns_node.cluster.replication.cluster_time import Clocks
 from dns_node.cluster.replication.log_compaction import (
     LIVE_S,
@@ -14,6 +16,7 @@ from dns_node.cluster.replication.log_compaction import (
     find_checkpoint,
     find_visible,
 )
+from dns_node.cluster.replication.storage_health import StorageHealth
 from dns_node.dns.dnssec.validity import SigningTime
 
 TABLE_EVERY_S = 0.1
@@ -51,6 +54,7 @@ class ProgressTracker:
         ''."""
         self.low_on_disk: set[str] = set()
         """Other members whose disk is nearly full."""
+        self.storage = StorageHealth()
         self._others: dict[str, Progress] = {}
         self._began_s = seconds()
         self.version = 0
@@ -177,14 +181,14 @@ class ProgressTracker:
     def is_any_behind(self, nodes: Iterable[str]) -> bool:
         """Return whether any of *nodes* lags behind this node's applied index or has unknown
         progress."""
-        known = (self._others.get(node) for node in nodes)
+        known = (self._others.get(node) for node in nodes if not self.storage.of(node).is_stuck)
         return any(each is None or each.applied_index < self.own_applied for each in known)
 
     def check_waits(self) -> None:
         """End the waits that are satisfied or have timed out."""
         if not self._waits:
             return
-        now_s, progress = self._seconds(), self.all()
+        now_s, progress = self._seconds(), self._worth_waiting_for()
         ended: list[tuple[Visible, list[_Wait]]] = []
         for (index, mode), waits in list(self._waits.items()):
             count = len(waits)
@@ -207,7 +211,7 @@ class ProgressTracker:
         index, now_s = max(index for index, _ in self._waits), self._seconds()
         return index, [
             member.node
-            for member in self.all()
+            for member in self._worth_waiting_for()
             if member.node != self.node
             and member.applied_index < index
             and now_s - member.heard_s <= LIVE_S
@@ -221,7 +225,7 @@ class ProgressTracker:
     def voters_applied(self) -> list[int]:
         """Return the applied indexes of the live voters."""
         now_s = self._seconds()
-        live = (member for member in self.all() if now_s - member.heard_s <= LIVE_S)
+        live = (each for each in self._worth_waiting_for() if now_s - each.heard_s <= LIVE_S)
         return [member.applied_index for member in live if member.role == "voter"]
 
     def is_heard(self, node: str, within_s: float) -> bool:
@@ -232,7 +236,7 @@ class ProgressTracker:
 
     def find_successors(self) -> list[str]:
         """Return the other voters that could take over as leader, the most up-to-date first. They
-        must be live and have enough disk space."""
+        must be live, and have a reliable disk with enough space."""
         now_s = self._seconds()
         fit = [
             member
@@ -240,9 +244,19 @@ class ProgressTracker:
             if member.role == "voter"
             and member.node != self.node
             and member.node not in self.low_on_disk
+            and self.storage.is_reliable(member.node, now_s)
             and now_s - member.heard_s <= LIVE_S
         ]
         return [each.node for each in sorted(fit, key=lambda s: -s.applied_index)]
+
+    def _worth_waiting_for(self) -> list[Progress]:
+        """Like `all`, but other members whose storage is stuck count as unreachable."""
+        return [
+            replace(each, heard_s=float("-inf"))
+            if self.storage.of(each.node).is_stuck and each.node != self.node
+            else each
+            for each in self.all()
+        ]
 
     def _put(self, node: str, applied: int, durable: int, heard_s: float) -> None:
         role = self.members.get(node, "")

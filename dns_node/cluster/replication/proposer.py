@@ -162,6 +162,8 @@ class Proposer:
         self._cut_off_ticks = 0
         self.stopped = ""
         """The reason why this node can't accept any change now, or ''."""
+        self.paused = ""
+        """The reason why this node can't apply changes, and so accepts no new ones, or ''."""
         self.reserve = ""
         """The reason why only essential cluster commands are accepted (low disk space), or ''."""
 
@@ -177,8 +179,8 @@ class Proposer:
         searched for an earlier outcome.
         """
         octets = compose_command(command)
-        if self.stopped:
-            return succeed(NotTaken((f"{self.stopped} The change was not made.",)))
+        if why := self.stopped or self.paused:
+            return succeed(NotTaken((f"{why} The change was not made.",)))
         if why := self.rejection_reason(command):
             return succeed(NotTaken((why,)))
         outcome = None if is_new else self._find_outcome(command.operation_id)
@@ -214,7 +216,7 @@ class Proposer:
 
     def find_obstacle(self) -> str:
         """Return a sentence explaining why even a small change would be refused now, or ''."""
-        return self.stopped or self.reserve or self._overload_reason("", 0)
+        return self.stopped or self.paused or self.reserve or self._overload_reason("", 0)
 
     def _why_not(self, command: Command, size_octets: int) -> str:
         """Return a sentence explaining why *command* is refused, or ''."""
@@ -311,12 +313,16 @@ class Proposer:
 
     def should_fail_fast(self) -> bool:
         """Return whether this node has been without a leader or a majority for so long that a
-        client should not wait for one."""
+        client should not wait for one. The same applies while the node is `paused`."""
+        if self.paused:
+            return True
         return self._leaderless_duration_s() >= LEADERLESS_S or self._cut_off_ticks >= CUT_OFF_TICKS
 
     def explain(self, refusal: str) -> tuple[str, str]:
         """Return a sentence explaining why no leader answers, and a hint on what to do. *refusal*
         is the reason that the leader gave, if any."""
+        if self.paused:
+            return self.paused, "Try again, or ask another node."
         why, hint = self._reach().explain(self._leader, self._leaderless_duration_s(), refusal)
         return f"NOT LEADER YET: {why}", hint
 

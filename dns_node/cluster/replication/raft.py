@@ -9,16 +9,15 @@ why the version is pinned, and checked on import.
 
 Private attributes of `SyncObj` (``_SyncObj__NAME``):
 
-* read: ``raftCommitIndex``, ``raftCurrentTerm``, ``raftLastApplied``, ``raftLeader``, ``raftLog``,
-  ``raftState``;
-* read and written: ``raftElectionDeadline``;
+* read: ``raftCommitIndex``, ``raftCurrentTerm``, ``raftLastApplied``, ``raftLog``, ``raftState``;
+* read and written: ``raftElectionDeadline``, ``raftLeader``;
 * replaced with the classes of `core_tables`: ``otherNodes``, ``raftMatchIndex``, ``raftNextIndex``.
 
 Private methods of `SyncObj`:
 
 * overridden: ``setCurrentTerm``;
 * overridden and called: ``sendAppendEntries``;
-* called: ``doChangeCluster``.
+* called: ``doChangeCluster``, ``setState``.
 
 Methods of `Transport` that are meant for its subclasses: ``_onMessageReceived``,
 ``_onNodeConnected``, ``_onNodeDisconnected``, ``_onReadonlyNodeConnected``,
@@ -512,6 +511,13 @@ class RaftCore:
         # against the transfer target as soon as it saw the new term.
         self._restart_election_timer()
         return True
+
+    def step_down(self) -> None:
+        """Become a follower in the same term, as a leader does that has lost its majority."""
+        self._core._SyncObj__setState(core_module._RAFT_STATE.FOLLOWER)
+        self._core._SyncObj__raftLeader = None
+        self._restart_election_timer()
+        self._report()
 
     def _restart_election_timer(self) -> None:
         timeout_s = ELECTION_MIN_S + self._rng() * (ELECTION_MAX_S - ELECTION_MIN_S)

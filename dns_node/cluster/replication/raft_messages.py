@@ -9,7 +9,8 @@ from typing import Annotated, Any
 
 import msgspec
 
-from dns_node.cluster.operations.codec import NOT_MSGPACK, CodecError
+from dns_node.cluster.operations.codec import NOT_MSGPACK, CodecError, parse_payload
+from dns_node.cluster.operations.command import is_intact
 
 COMPRESSED_OCTETS_MIN = 4096
 EXPANDED_OCTETS_MAX = 1 << 20
@@ -135,6 +136,14 @@ _encoder = msgspec.msgpack.Encoder()
 _conditions = msgspec.msgpack.Decoder(HealthReport)
 _messages = msgspec.msgpack.Decoder(_Sent)
 _envelopes = msgspec.msgpack.Decoder(Envelope)
+
+
+def is_entry_intact(entry: LogEntry) -> bool:
+    """Return False if *entry* does not match the checksum that its proposer gave it."""
+    try:
+        return is_intact(parse_payload(entry[0]) or b"")
+    except CodecError:
+        return True  # A newer release may have written it. Applying it reports that.
 
 
 def compose_raft_frame(value: RaftMessage | Envelope | HealthReport) -> bytes:

@@ -25,11 +25,14 @@ from dns_node.cluster.replication.applier import (
 )
 from dns_node.cluster.replication.consensus import NOT_LEADING, QUORUM_CONTACT_S, Consensus
 from dns_node.cluster.replication.deadline_clock import DeadlineClock
+from dns_node.cluster.replication.disk_watch import DiskWatch
 from dns_node.cluster.replication.executor import Executor, ThreadExecutor
 from dns_node.cluster.replication.housekeeping import Housekeeping, ReplicaSettings
 from dns_node.cluster.replication.incoming import Incoming
 from dns_node.cluster.replication.journal import Journal
+from dns_node.cluster.replication.journal_disk import JournalDamageError
 from dns_node.cluster.replication.journal_reconciliation import reconcile_journal
+from dns_node.cluster.replication.journal_repair import JOURNAL, repair_journal
 from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.leadership import Leadership
 from dns_node.cluster.replication.log_compaction import REACH_S
@@ -54,8 +57,10 @@ from dns_node.cluster.replication.round_trips import RoundTrips
 from dns_node.cluster.replication.slice_window import SliceWindow
 from dns_node.cluster.replication.status import ReplicaStatus, describe
 from dns_node.cluster.replication.steps import Steps
+from dns_node.cluster.replication.storage_health import FIT
+from dns_node.cluster.replication.storage_monitor import StorageMonitor
 from dns_node.cluster.replication.ticker import Ticker, until_next
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import DamageError, StoreError
 
 TICK_S = 0.025
 HOUSEKEEPING_S = 0.1
@@ -75,8 +80,8 @@ class Replica:
     The links must call `peer_connected`, `peer_changed`, `peer_disconnected`, `frame_arriving` and
     `frame_received`. The replica calls these callbacks in the reactor:
 
-    - *on_behind(leader)*: this node needs a snapshot from *leader*. It is repeated about every
-      heartbeat until a snapshot is installed.
+    - *on_behind(node)*: this node needs a snapshot from *node*, because it is behind or its store
+      is damaged. It is repeated about every heartbeat until a snapshot is installed.
     - *on_frame(node, kind, body)*: a frame has arrived that *node* sent with `send`.
     - *on_expel(node, why)*: *node* has violated the protocol and must be disconnected.
     """
@@ -90,6 +95,7 @@ class Replica:
     reports: Reports
     leadership: Leadership
     participants: Participants
+    monitor: StorageMonitor
 
     def __init__(
         self,
@@ -129,6 +135,11 @@ class Replica:
         """Changes that this node had applied and the cluster has lost; see `set_losses`."""
         self.permissions = PeerPermissions(node)
         self.progress = ProgressTracker(node, self._seconds, lambda: time.time_ns() // 1_000_000)
+        self.storage = self.progress.storage
+        self.store_unusable: Event[[DamageError]] = Event()
+        """Emitted when damage to the store keeps replication from running at all."""
+        self.journal_damage: JournalDamageError | None = None
+        """Known damage to the journal, which is repaired when it is next opened."""
         self.faults = PeerFaults(reactor)
         self._round_trips, self._deadlines = RoundTrips(self._seconds), DeadlineClock(self._seconds)
         self.proposer = Proposer(
@@ -194,34 +205,25 @@ class Replica:
         opening = object()
 
         def call_in_reactor(call: Callable[..., None], *arguments: Any) -> None:
-            # Drop results that arrive after these disks were closed.
-            self._reactor.callFromThread(
-                lambda: call(*arguments) if self._opening is opening else None
-            )
+            self._reactor.callFromThread(self._take_result, opening, call, arguments)
 
         with ExitStack() as opened:
             machine = self._open_machine(self._directory)
             opened.callback(machine.close)
-            self.journal = Journal(
-                self._directory / "journal",
-                self._new_executor("journal"),
-                call_in_reactor,
-                self._step_now,
-                self._fail,
-            )
+            log_disk = self._open_sound_journal(machine, call_in_reactor)
             opened.callback(self.journal.close)
-            reconcile_journal(self.journal, machine)
+            store_disk = DiskWatch(self._new_executor("store"), machine.flushes)
             self.applier = Applier(
                 machine,
                 self.journal,
-                self._new_executor("store"),
+                store_disk,
                 call_in_reactor,
                 self._applied,
                 self._fail,
             )
             opened.pop_all()
         self.machine = machine
-        self._assemble()
+        self._assemble(log_disk, store_disk)
         self.forked_from: str | None = None
         """The leader whose history differs from this node's applied entries; None if there is no
         fork."""
@@ -232,7 +234,43 @@ class Replica:
         if self.journal.voters():
             self._begin()
 
-    def _assemble(self) -> None:
+    def _take_result(
+        self, opening: object, call: Callable[..., None], arguments: tuple[Any, ...]
+    ) -> None:
+        """Make a call on behalf of a disk's thread, unless that disk has been closed since."""
+        try:
+            if self._opening is opening:
+                call(*arguments)
+        except DamageError as error:
+            self._fail(error)
+
+    def _open_sound_journal(
+        self, machine: StateMachine, call_in_reactor: Callable[..., None]
+    ) -> DiskWatch:
+        """Open `journal`, after a repair if it needs one. Return its executor."""
+        if self.journal_damage is None:
+            try:
+                return self._open_journal(machine, call_in_reactor)
+            except JournalDamageError as error:
+                self.journal_damage = error
+        repair_journal(self._directory, self.node, machine, self.journal_damage)
+        self.journal_damage = None
+        return self._open_journal(machine, call_in_reactor)
+
+    def _open_journal(
+        self, machine: StateMachine, call_in_reactor: Callable[..., None]
+    ) -> DiskWatch:
+        with ExitStack() as opened:
+            disk = DiskWatch(self._new_executor("journal"), lambda: self.journal.flushes())
+            opened.callback(disk.stop)
+            path = self._directory / JOURNAL
+            self.journal = Journal(path, disk, call_in_reactor, self._step_now, self._fail)
+            opened.callback(self.journal.close)
+            reconcile_journal(self.journal, machine)
+            opened.pop_all()
+        return disk
+
+    def _assemble(self, log_disk: DiskWatch, store_disk: DiskWatch) -> None:
         self.consensus = Consensus(
             self.node,
             self._directory,
@@ -273,6 +311,17 @@ class Replica:
             progress=self.progress,
         )
         self.participants = Participants(self._parts)
+        self.monitor = StorageMonitor(
+            self._parts,
+            log_disk,
+            store_disk,
+            self.proposer,
+            self.access,
+            self._deadlines,
+            self._seconds,
+            self.transfer_leadership,
+            self._on_behind,
+        )
         self._steps = Steps(
             self._parts,
             self.participants,
@@ -280,6 +329,7 @@ class Replica:
             self.access,
             self._seconds,
             self.leader_changed.emit,
+            self.monitor.may_campaign,
         )
         self._housekeeping = Housekeeping(self._parts, self._settings)
         self._incoming = Incoming(
@@ -315,6 +365,12 @@ class Replica:
             installing.errback(StoreError(f"the snapshot was not installed: {why}"))
 
     def _fail(self, error: Exception) -> None:
+        if isinstance(error, JournalDamageError):
+            self.journal_damage = error
+            self._halt(f"the journal is damaged: {error.what}.")
+            return
+        if isinstance(error, DamageError):
+            self.store_unusable.emit(error)
         self._halt(str(error) or repr(error))
 
     def _halt(self, why: str) -> None:
@@ -333,6 +389,7 @@ class Replica:
         self.access.on_leader()
         self._close()
         self.permissions.up.clear()
+        self.storage.clear()  # No reports arrive now, and `failure` describes this node.
         self.failure_changed.emit(self.failure)
         self._reactor.callLater(self._retry_s, self._restart)
         self._retry_s = min(RETRY_S_MAX, self._retry_s * 2)
@@ -347,7 +404,7 @@ class Replica:
     def _restart(self) -> None:
         if self._is_stopped or self._is_disk_full or self.is_open:
             return
-        self.failure = self.proposer.stopped = ""
+        self.failure = self.proposer.stopped = self.proposer.paused = ""
         self.proposer.on_leader(None, 0)
         try:
             self._open()
@@ -376,6 +433,15 @@ class Replica:
         """Whether this node's applied entries differ from its leader's, so that it is waiting for a
         snapshot."""
         return self.is_open and self.forked_from is not None
+
+    @property
+    def is_repairing(self) -> bool:
+        """Whether this node is fetching a snapshot to replace its damaged store."""
+        return self.is_open and self.monitor.source is not None
+
+    def has_sound_peer(self) -> bool:
+        """Return whether another voter is connected whose store is known to be sound."""
+        return self.is_open and self.monitor.has_sound_peer()
 
     @property
     def members(self) -> dict[str, tuple[str, str]]:
@@ -451,8 +517,8 @@ class Replica:
     def transfer_leadership(self, node: str | None = None) -> bool:
         """Transfer leadership to *node* (None: the most up-to-date voter); return whether the
         transfer has started."""
-        core = self._core()
-        if core is None or not self._steps.hand_over.begin(core, node, self._seconds()):
+        core, unfit = self._core(), self.storage.unfit_nodes()
+        if core is None or not self._steps.hand_over.begin(core, node, self._seconds(), unfit):
             return False
         self._kick()
         return True
@@ -529,6 +595,7 @@ class Replica:
         """Note that *peer* has disconnected."""
         self.permissions.disconnect(peer.node)
         self._round_trips.forget(peer.node)
+        self.storage.note(peer.node, FIT, self._seconds())
         self._peer_changed(peer.node)
         self.proposer.on_disconnected(peer.node)
         self.access.calls.on_disconnected(peer.node)
@@ -626,7 +693,11 @@ class Replica:
         if now_s // period_s != self._last_housekeeping_s // period_s:
             self._last_housekeeping_s = now_s
             if self.is_open and not self.failure:
-                self._housekeeping.run(now_s, is_resting=is_resting)
+                try:
+                    self.monitor.look()
+                    self._housekeeping.run(now_s, is_resting=is_resting)
+                except StoreError as error:
+                    self._fail(error)
             self.proposer.tick()
             self.access.sequencer.tick()
         if not is_resting:
@@ -647,7 +718,7 @@ class Replica:
             return 0.0
         if self.proposer.has_pending or progress.has_waits or not self.applier.is_settled:
             return 0.0
-        if self.access.sequencer.has_work:
+        if self.access.sequencer.has_work or self.monitor.has_work:
             return 0.0
         if core.has_work or self.journal.last_index != self.applier.applied_index:
             return 0.0
@@ -677,6 +748,9 @@ class Replica:
                 self._fault(error)
 
     def _fault(self, error: Exception) -> None:
+        if isinstance(error, StoreError):
+            self._fail(error)
+            return
         log.failure("the raft core failed")
         self._halt(f"internal error: {error!r}")
 

@@ -3,7 +3,10 @@ disk state, and known voters."""
 
 from collections.abc import Callable
 
+import msgspec
+
 from dns_node.cluster.operations.members import VOTING
+from dns_node.cluster.replication import storage_health
 from dns_node.cluster.replication.digests import Digest, Digests
 from dns_node.cluster.replication.leadership import Leadership
 from dns_node.cluster.replication.member_progress import ProgressTracker
@@ -50,6 +53,7 @@ class Reports:
         self._told_disk_low = False
         self._unreminded: set[str] = set()
         """The peers that still have to be sent a reminder with the state of this node's disk."""
+        self._told_storage: dict[str, storage_health.StorageReport] = {}
         self._questions = ProgressQuestions(
             lambda node, body: send(node, QUESTION, body), self._answer, seconds
         )
@@ -101,6 +105,19 @@ class Reports:
         and which voters this node knows."""
         self._remind(node)  # Send this first: the peer's disk may have rolled back.
         self._tell_roster(node)
+        self.repeat_storage(node)
+
+    def repeat_storage(self, node: str) -> None:
+        """Have `tell_storage` send *node* a report even if nothing has changed."""
+        self._told_storage.pop(node, None)
+
+    def tell_storage(self) -> None:
+        """Send the state of this node's storage to the peers that don't know it."""
+        report = self._progress.storage.of(self._leadership.node)
+        for node in self._permissions.up:
+            is_new = self._told_storage.get(node) != report
+            if is_new and self._send(node, storage_health.KIND, msgspec.msgpack.encode(report)):
+                self._told_storage[node] = report
 
     def remind_all(self, losses: tuple[LostRevisions, ...] | None = None) -> None:
         """Schedule a `Reminder` to every peer, to report the state of this node's disk. *losses*,

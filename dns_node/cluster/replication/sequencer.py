@@ -34,6 +34,7 @@ from dns_node.cluster.operations.command import (
 from dns_node.cluster.replication.applier import Applier, Outcomes
 from dns_node.cluster.replication.fair_queue import FairQueue
 from dns_node.cluster.replication.leader_calls import NotServedError, Route
+from dns_node.diagnostics.errors import DamageError
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.transaction import WriteTransaction
 
@@ -171,7 +172,7 @@ class Sequencer:
             earlier = [command for batch in self._under_way for command in batch.commands]
             self._under_way.append(batch := _Batch(requests, self._seconds()))
             applier.run_and_roll_back(
-                partial(_decide, requests, earlier), partial(self._decided, batch)
+                partial(_decide_or_fail, requests, earlier), partial(self._decided, batch)
             )
 
     def _is_due(self, round_trip_s: float) -> bool:
@@ -244,6 +245,18 @@ class Sequencer:
         if request in self._pending:
             del self._pending[request]
             request.done.errback(Failure(NotServedError(why, may_have_effect=may_have_effect)))
+
+
+def _decide_or_fail(
+    requests: Sequence[_Request], earlier: Sequence[Command], transaction: WriteTransaction
+) -> tuple[int, bytes | None]:
+    """Like `_decide`, but if a command needs a damaged row, only this batch fails."""
+    try:
+        return _decide(requests, earlier, transaction)
+    except DamageError as error:
+        for request in requests:
+            request.decision = error
+        return len(requests), None
 
 
 def _decide(

@@ -11,6 +11,7 @@ from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_permissions import PeerPermissions
 from dns_node.cluster.replication.round_trips import RoundTrips
+from dns_node.cluster.replication.storage_health import Cause
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.store.layout import STORE_SCHEMA
 
@@ -192,6 +193,12 @@ def find_obstacle(
     majority."""
     if leader is None:
         return "There is no leader that reaches a majority."
+    voters = [node for node, role in progress.members.items() if role == "voter"]
+    stalled = [node for node in voters if progress.storage.of(node).cause == Cause.STALLED]
+    if stalled and len(stalled) * 2 >= len(voters):
+        return f"The disks of too many voters don't finish writes: {', '.join(stalled)}."
+    if (storage := progress.storage.of(leader)).is_stuck:
+        return f"Node {leader} is the leader, and {storage.phrase}."
     if leader == progress.node:
         # A leader that has lost its majority steps down only after a delay.
         return "" if is_leading else "This node is the leader, but can't reach a majority."

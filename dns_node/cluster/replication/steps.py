@@ -16,7 +16,7 @@ LEADER_SILENT_S = 2.0
 
 class Steps:
     """Runs the main step of a replica. *on_leader(leader, term)* is called when the leader or the
-    term changes."""
+    term changes. *may_campaign()* returns whether the storage is fit for leading."""
 
     def __init__(
         self,
@@ -26,7 +26,9 @@ class Steps:
         access: LeaderAccess,
         seconds: Callable[[], float],
         on_leader: Callable[[str | None, int], None],
+        may_campaign: Callable[[], bool],
     ):
+        self._may_campaign = may_campaign
         self._parts, self._participants, self._proposer = parts, participants, proposer
         self._seconds, self._on_leader = seconds, on_leader
         self._access, self._sequencer = access, access.sequencer
@@ -44,7 +46,7 @@ class Steps:
         core = consensus.core
         if core is None:
             return
-        may_campaign = parts.memory.may_campaign(journal)
+        may_campaign = parts.memory.may_campaign(journal) and self._may_campaign()
         core.allow_campaigning(may_campaign)
         is_open = not self.hand_over.go_on(core, self._seconds())
         has_work = self._proposer.waiting or self._sequencer.has_work

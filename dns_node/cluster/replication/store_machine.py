@@ -1,12 +1,15 @@
 """The store as the state machine of the replica."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TypeVar
 
 from dns_node.cluster.operations.apply_entry import apply_entry
 from dns_node.cluster.operations.command import Outcome, parse_outcome
 from dns_node.cluster.replication.applier import Outcomes
+from dns_node.diagnostics.errors import DamageError
+from dns_node.store.checksums import BAD_PAGE
 from dns_node.store.history import parse_outline
 from dns_node.store.reader import LmdbReader, describe_copy, open_copy
 from dns_node.store.shared_reader import SharedReader
@@ -62,7 +65,7 @@ class StoreMachine:
         """Apply the entries in one transaction."""
         outcomes: Outcomes = []
         digests = []
-        with self.writer.begin() as transaction:
+        with self._noting_bad_pages(), self.writer.begin() as transaction:
             for index, term, payload in entries:
                 if payload is None:
                     transaction.put_applied(index, term)
@@ -74,6 +77,22 @@ class StoreMachine:
         self._index, self._term = entries[-1][0], entries[-1][1]
         self._revision, self._digests = meta.revision, digests
         return outcomes
+
+    @contextmanager
+    def _noting_bad_pages(self) -> Iterator[None]:
+        """Report malformed pages of a store without checksums as damage too."""
+        try:
+            yield
+        except BAD_PAGE as error:
+            raise self.writer.tables.damage.report(str(error)) from error
+
+    def damage(self) -> str:
+        """Return the damage that was found in the store, or ''."""
+        return self.writer.tables.damage.first
+
+    def flushes(self) -> int:
+        """Return a number that grows while a long job makes progress."""
+        return self.writer.flushes
 
     def run_and_roll_back(self, work: Callable[[WriteTransaction], _Result]) -> _Result:
         """Return the result of *work* on a transaction that is rolled back afterwards."""
@@ -92,18 +111,22 @@ class StoreMachine:
         needed."""
         self.writer.sync()
         for _ in range(GARBAGE_SLICES):
-            if not self.writer.collect_garbage(GARBAGE_SLICE_ROWS):
+            if not self.collect_garbage(GARBAGE_SLICE_ROWS):
                 return
 
-    def collect_garbage(self) -> bool:
+    def collect_garbage(self, rows_max: int = GARBAGE_ROWS) -> bool:
         """Delete some of the rows that nothing refers to any more."""
-        return self.writer.collect_garbage(GARBAGE_ROWS) > 0
+        with suppress(DamageError), self._noting_bad_pages():  # Garbage can wait for the repair.
+            return self.writer.collect_garbage(rows_max) > 0
+        return False
 
     def find_outcome(self, operation_id: bytes) -> Outcome | None:
         """Return the recorded outcome of an operation, None when this store has not applied it."""
-        self._reader.renew()
         try:
+            self._reader.renew()
             row = self._reader.operation(operation_id)
+        except DamageError:
+            return None  # The caller proposes the operation again, which is safe.
         finally:
             self._reader.reset()
         return None if row is None else parse_outcome(row)
@@ -118,9 +141,10 @@ class StoreMachine:
 
     def changed_at_ms(self) -> int | None:
         """Return the time of the newest history row, or None if there is none."""
-        with self.writer.reader() as snapshot:
+        with suppress(DamageError), self.writer.reader() as snapshot:
             row = next(snapshot.stored_histories(), None)
             return None if row is None else parse_outline(row).at_ms
+        return None
 
     def snapshot(self) -> LmdbReader:
         """Return the machine's own reader at the newest revision, for the reactor's thread.  It is
@@ -133,8 +157,8 @@ class StoreMachine:
         the current iteration. All callers in one iteration share it, unless the store changes
         meanwhile."""
         index = self._index  # Updated after each commit, before the commit is reported.
-        if self._shared is not None and self._shared[0] == index:
-            return self._shared[1]
+        if (shared := self._shared) is not None and shared[0] == index:
+            return shared[1]
         snapshot = SharedReader.over(lambda: self.writer.tables)
         if self._call_soon is not None:
             if self._shared is None:
@@ -148,6 +172,8 @@ class StoreMachine:
     def find_lost(self, copy: Path, is_forked: bool) -> tuple[int, int] | None:
         """Return the first and the last revision that will be lost when `install` replaces this
         store with *copy*; None when there are none."""
+        if self.damage():
+            return None  # Its history may be unreadable, and the whole store is set aside.
         with open_copy(copy) as other:
             if other.applied()[0] <= self._index and not is_forked:
                 return None
@@ -163,20 +189,26 @@ class StoreMachine:
             own.reset()
         return (revision + 1, last) if revision < last else None
 
+    def snapshot_index_min(self) -> int:
+        """Return the lowest applied index of a snapshot that would improve this store."""
+        return self._index if self.damage() else self._index + 1
+
     def install(self, copy: Path, is_forked: bool = False) -> Callable[[], tuple[int, int]]:
         """Return a job that installs *copy*, a verified copy of another node's store, and returns
         the resulting (applied index, term).
 
         If this node has applied past the copy's index during the transfer, the job leaves the store
         unchanged: the entries that the copy lacks may have been acknowledged only by this node.
-        With *is_forked*, the store is always replaced.
+        With *is_forked*, the store is always replaced. A damaged store is also replaced by a copy
+        at the same index.
         """
 
         def swap() -> tuple[int, int]:
-            if describe_copy(copy)[0] <= self._index and not is_forked:
+            if describe_copy(copy)[0] < self.snapshot_index_min() and not is_forked:
                 self.writer.sync()  # Everything that the log has applied counts as durable now.
                 return self._index, self._term
             self.writer.install(copy)
+            self._shared = None  # After a repair, the index may be the same.
             with self.writer.begin() as transaction:
                 self._index, self._term = transaction.applied()
                 self._revision, self.schema = transaction.revision(), transaction.meta().schema

@@ -170,7 +170,7 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     - *designated*: the encrypted listeners advertised to recursive clients.
     - *routes*: the suffixes that are forwarded to other servers for recursive clients.
     - *dns64*: the DNS64 prefixes for recursive clients.
-    - *expired*: the apexes of expired secondary zones, whose names get SERVFAIL.
+    - *expired*: the apexes of expired secondary zones and of damaged zones, which get SERVFAIL.
     - *cookie_secrets*: without any, COOKIE options are ignored.
     - *has_relay*: a process is available to handle `Relay` decisions.
     """

@@ -21,7 +21,7 @@ if __name__ == "__main__":
     gc.disable()  # Imports create little garbage. `NodeProcess.run` enables the collector again.
 
 from twisted.internet.defer import Deferred, ensureDeferred
-from twisted.internet.task import deferLater
+from twisted.internet.task import LoopingCall, deferLater
 
 # First, because other modules may import Twisted's default reactor.
 from dns_node.transports.monotonic_reactor import reactor
@@ -38,7 +38,7 @@ from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.config.child_arguments import launch_from
 from dns_node.config.launch import Launch
 from dns_node.diagnostics import logs, sd_notify
-from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
 from dns_node.diagnostics.printable import counted, fit_to_terminal, printable, say
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.zone_files.managed_files import ManagedFiles
@@ -54,6 +54,7 @@ from dns_node.interfaces.console.shared_terminal import is_run_by_cluster_script
 from dns_node.processes.node import next_steps
 from dns_node.processes.node.features import FEATURES
 from dns_node.processes.node.interfaces import Listeners
+from dns_node.processes.node.rescue import Rescue, find_damage
 from dns_node.processes.node.siblings import Siblings, is_any_in_cluster
 from dns_node.processes.node.startup import (
     STARTING,
@@ -75,8 +76,8 @@ from dns_node.service.scheduler import BackgroundTasks, Scheduler
 from dns_node.service.status import NodeStatus, ReportedFields, describe_copying, describe_lag
 from dns_node.service.workers import Workers
 from dns_node.system import gc_pauses
-from dns_node.system.launch import EXIT_CONFIGURATION, read_start
-from dns_node.system.process import set_title
+from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_DAMAGED, EXIT_REPAIRED, read_start
+from dns_node.system.process import has_crashed, set_title
 from dns_node.transports.control_channel import Channel
 
 STOP_S: Final = 8.0
@@ -102,6 +103,7 @@ class NodeProcess:
     def __init__(self, start: dict[str, Any], launch: Launch):
         self._launch = launch
         self._exit_status = 0
+        self._last_returncode: int = start.get("last_returncode", 0)
         self._is_stopping = False
         self._addresses = [(host, port) for host, port in start["addresses"]]
         self._supervisor = Channel(start["supervisor"], self._on_supervisor)
@@ -205,9 +207,13 @@ class NodeProcess:
         return self._exit_status
 
     async def _start(self) -> None:
-        self._member.open()
+        damage = await self._open_store()
         reactor.addReader(self._supervisor)
         self._workers.start(reactor)
+        if damage:
+            await self._rescue(damage)
+            return
+        self._member.replica.store_unusable.add_listener(self._give_up_store)
         self._hooks.run(NodeEvent.STORE_OPENED)
         if (zones := self._api.count_zones()) and self._addresses:
             self._hooks.run(NodeEvent.SERVE)
@@ -225,6 +231,41 @@ class NodeProcess:
         self._hooks.run(NodeEvent.STARTED)
         if self._launch.join is not None:
             await self._member.join(self._launch.join.member, self._launch.join.token)
+
+    async def _open_store(self) -> str:
+        """Open journal and store. If the store is unusable, return its damage."""
+        was_crash = has_crashed(self._last_returncode)
+        if was_crash or self._last_returncode == EXIT_DAMAGED:
+            with contextlib.suppress(StoreError):
+                if damage := await find_damage(Path(self._launch.node.data_dir)):
+                    return damage
+        try:
+            self._member.open(has_crashed=was_crash)
+        except DamageError as error:
+            return error.what
+        return ""
+
+    async def _rescue(self, damage: str) -> None:
+        rescue = Rescue(reactor, self._api, self._member, damage)
+        if rescue.is_alone and not self._member.has_opened_store and not self._last_returncode:
+            raise StoreError(rescue.alarm())  # The workers can't open it either.
+        self._member.replica.failure = "the store is damaged."
+        if (interval_s := sd_notify.watchdog_interval_s()) is not None:
+            LoopingCall(sd_notify.notify, "WATCHDOG=1").start(interval_s)
+        self._open_listeners()
+        await rescue.run()
+        self._restart(EXIT_REPAIRED)
+
+    def _give_up_store(self, error: DamageError) -> None:
+        if not self._is_stopping:
+            _log.error("%s", error)
+            reactor.callLater(0, self._restart, EXIT_DAMAGED)
+
+    def _restart(self, exit_status: int) -> None:
+        """End this process, without leaving the cluster; the supervisor starts another one."""
+        if not self._is_stopping:
+            self._exit_status = exit_status
+            self.stop(signal.SIGUSR2)
 
     def _follow_cluster(self) -> None:
         self._hooks.run(NodeEvent.SETTINGS_CHANGED)
@@ -418,6 +459,9 @@ class NodeProcess:
     def _failed(self, failure: Any) -> None:
         """Print a DnsNodeError and stop the node. Other errors, and errors during shutdown, are
         logged as bugs."""
+        if failure.check(DamageError):
+            self._give_up_store(failure.value)
+            return
         if failure.check(DnsNodeError) and not self._is_stopping:
             say(failure.value, sys.stderr)
             self._exit_status = EXIT_CONFIGURATION

@@ -26,6 +26,7 @@ from dns_node.features.serving.feature import FEATURE as SERVING
 from dns_node.features.settings.feature import FEATURE as SETTINGS
 from dns_node.features.setup.feature import FEATURE as SETUP
 from dns_node.features.statistics.feature import FEATURE as STATISTICS
+from dns_node.features.storage.feature import FEATURE as STORAGE
 from dns_node.features.transfers.feature import FEATURE as TRANSFERS
 from dns_node.features.views.feature import FEATURE as VIEWS
 from dns_node.features.zone_checks.feature import FEATURE as ZONE_CHECKS
@@ -61,6 +62,7 @@ FEATURES: Final = (
     SERVING,
     SETTINGS,
     SETUP,
+    STORAGE,
     TRANSFERS,
     VIEWS,
     REFERENCES,  # After VIEWS, whose rewrites may create zones.

@@ -29,6 +29,7 @@ class NodeSlot:
     plan: RestartBackoff = field(default_factory=RestartBackoff)
     due_s: float = 0.0
     starts: int = 0
+    last_returncode: int = 0
 
     @property
     def name(self) -> str:

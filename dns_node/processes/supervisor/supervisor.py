@@ -24,7 +24,7 @@ from dns_node.processes.supervisor.terminal import Terminal
 from dns_node.processes.supervisor.upgrade_check import UpgradeCheck
 from dns_node.processes.supervisor.worker_pool import WorkerPool
 from dns_node.system import data_directory, pipe, privileges, process
-from dns_node.system.launch import EXIT_CONFIGURATION, SupervisedNode
+from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_REPAIRED, SupervisedNode
 from dns_node.system.memory_file import create_memory_file
 
 __all__ = ["EXIT_CONFIGURATION", "SupervisedNode", "run"]
@@ -207,6 +207,7 @@ class Supervisor:
             "limits": self._block,
             "running": self._workers.running,
             "starts": node.starts,
+            "last_returncode": node.last_returncode,
             "arguments": self._arguments,
             "takes_changes": True,
         }
@@ -290,7 +291,7 @@ class Supervisor:
 
     def _on_node_end(self, returncode: int, now_s: float) -> None:
         self._on_node_messages(self._node.pair.near)
-        self._node.child = None
+        self._node.child, self._node.last_returncode = None, returncode
         self._terminal.restore()
         if self._stop_stage:
             return
@@ -299,6 +300,9 @@ class Supervisor:
         if returncode == 0 or (returncode == EXIT_CONFIGURATION and is_first):
             self._exit_status = returncode
             self._begin_stop(now_s)
+            return
+        if returncode == EXIT_REPAIRED:
+            self._notes.say("info", "restarting the node process with the repaired store")
             return
         delay_s = self._node.plan.on_death(now_s)
         self._node.due_s = now_s + delay_s

@@ -131,6 +131,7 @@ class Worker:
             counters, self._report, block, link=self._exchange, rename_views=self._rename_views
         )
         self._expired = ExpiredZones(self._data_directory)
+        self._withheld: frozenset[bytes] = frozenset()
         self._geo = GeoCopy(self._data_directory)
         self._awaits_core = False
         self._data_path = self._take_core(core)
@@ -256,7 +257,7 @@ class Worker:
         return was_changed or before != self._stamps
 
     def _follow_exchange(self) -> None:
-        has_relay, expired = self._exchange.is_there(), self._expired.read()
+        has_relay, expired = self._exchange.is_there(), self._expired.read() | self._withheld
         self._answering.follow(has_relay=has_relay, expired=expired)
 
     def _follow_geo(self) -> None:
@@ -327,7 +328,7 @@ class Worker:
         answers = msgspec.structs.replace(
             answer_settings(settings, self._geo.find_place),
             has_relay=self._exchange.is_there(),
-            expired=self._expired.read(),
+            expired=self._expired.read() | self._withheld,
         )
         if answers.designated != self._answering.settings.designated:
             self._resolving.forget(OWNER)
@@ -385,6 +386,9 @@ class Worker:
                 if token:
                     self._send(worker_control.Response(token, {}))
             case worker_control.FollowExchange():
+                self._follow_exchange()
+            case worker_control.WithholdZones(apexes):
+                self._withheld = frozenset(apexes)
                 self._follow_exchange()
             case worker_control.ApplySettings(settings):
                 self._receive_settings(settings)

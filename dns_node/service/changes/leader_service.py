@@ -20,7 +20,7 @@ from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.sequencer import TooLargeError
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import DamageError, InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.service.changes import leader_messages as messages
@@ -108,6 +108,8 @@ class LeaderService:
                 if not are_current(self._snapshot(), submission.reads):
                     # The request was in order once. Another round would delay the next lock holder.
                     return Delegated(is_in_order=True)
+        except DamageError:
+            return Delegated()  # The node that asks may have a sound store.
         except TooLargeError:
             return Delegated(is_in_order=True)
         except InputError as error:

@@ -24,6 +24,9 @@ class ManualExecutor:
             count += 1
         return count
 
+    def processor_s(self) -> float:
+        return 0.0
+
     def stop(self) -> None:
         """Run what is left, then drop later jobs."""
         self.run()

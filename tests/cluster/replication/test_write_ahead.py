@@ -7,7 +7,7 @@ import lmdb
 import msgspec
 import pytest
 
-from dns_node.cluster.replication.journal_disk import JournalDisk
+from dns_node.cluster.replication.journal_disk import JournalDamageError, JournalDisk
 from dns_node.cluster.replication.write_ahead import BLOCK_OCTETS, FILE_NAME, FILE_OCTETS
 from dns_node.diagnostics.errors import StoreError
 from tests.cluster.replication.test_journal import fill, open_journal
@@ -55,10 +55,20 @@ IN_EACH_FIELD = [0, 10, 27, 28, 31, 40]
 
 @pytest.mark.parametrize("offset", IN_EACH_FIELD)
 def test_a_torn_last_record_is_ignored_and_the_journal_goes_on(tmp_path, offset):
-    spoil(killed(tmp_path), 4 * BLOCK_OCTETS + offset)
+    file = killed(tmp_path)
+    spoil(file, 4 * BLOCK_OCTETS + offset)
+    # Nothing is written after a write that was torn.
+    file.write_bytes(file.read_bytes()[: 5 * BLOCK_OCTETS].ljust(FILE_OCTETS, b"\0"))
     assert found(tmp_path) == [1, 2, 3, 4]
     killed(tmp_path, 6)
     assert found(tmp_path) == [1, 2, 3, 4, 5, 6]
+
+
+@pytest.mark.parametrize("offset", IN_EACH_FIELD)
+def test_a_damaged_last_record_is_not_taken_for_a_torn_one(tmp_path, offset):
+    spoil(killed(tmp_path), 4 * BLOCK_OCTETS + offset)
+    with pytest.raises(JournalDamageError):
+        JournalDisk(tmp_path)
 
 
 @pytest.mark.parametrize("block", [0, 1, 3])

@@ -1,0 +1,1 @@
+"""Audits of the store, and the alarms about unfit storage."""

@@ -1,0 +1,9 @@
+"""Declares the storage feature and its components."""
+
+from dns_node.features.storage.alarms import StorageAlarms
+from dns_node.features.storage.audits import Audits
+from dns_node.features.storage.known_voters import KnownVoters
+from dns_node.features.storage.withheld_zones import WithheldZones
+from dns_node.service.features import Feature
+
+FEATURE = Feature("storage", (Audits, KnownVoters, StorageAlarms, WithheldZones))

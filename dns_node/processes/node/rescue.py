@@ -1,0 +1,73 @@
+"""What the node process does instead of starting, if damage to the store keeps it from running.
+
+The workers go on answering as well as they can. Once the store is sound, the process starts again.
+"""
+
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+from twisted.internet.task import deferLater
+from twisted.internet.threads import deferToThread
+
+from dns_node.cluster.members.local_member import LocalMember
+from dns_node.cluster.members.store_rescue import StoreRescue
+from dns_node.diagnostics import sd_notify
+from dns_node.diagnostics.errors import StoreError
+from dns_node.features.storage.alarms import UNFIT, describe_unrepaired, summarize
+from dns_node.service.node import NodeApi
+from dns_node.store.audit_process import AuditProcess
+from dns_node.store.generation import current_generation, generation_path
+
+RETRY_S_FIRST, RETRY_S_MAX = 1.0, 15.0
+AUDIT_EVERY_S: Final = 600.0
+
+
+async def find_damage(data_directory: Path) -> str:
+    """Audit the store without opening it in this process; return the damage, or ''. Raises
+    StoreError if the audit can't be done."""
+    if (current := current_generation(data_directory)) is None:
+        return ""
+    audit = AuditProcess(generation_path(data_directory, current))
+    return summarize(await deferToThread(audit.wait))
+
+
+class Rescue:
+    """Reports the *damage* to the store of *member*, and gets a sound store from another voter."""
+
+    def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, damage: str):
+        self._reactor, self._api, self._damage = reactor, api, damage
+        node = api.launch.node
+        self._directory = Path(node.data_dir)
+        configured = {name: str(entry.raft_loc) for name, entry in api.settings.nodes.items()}
+        identity = replace(member.identity, node=node.id)
+        self._store = StoreRescue(
+            reactor, self._directory, identity, member.key, str(node.raft_loc), configured
+        )
+        self.is_alone = not self._store.voters
+
+    def alarm(self) -> str:
+        """Return the text that names the damage and the remedy."""
+        effect = "The node can't read or change its data."
+        if failure := self._store.receiver.failure:
+            effect += f" The last attempt to repair it failed: {failure.removesuffix('.')}."
+        return describe_unrepaired(self._damage, effect, self._api.launch, is_alone=self.is_alone)
+
+    async def run(self) -> None:
+        """Return when the store has been replaced, or has become readable again."""
+        pause_s, audited_s = RETRY_S_FIRST, self._reactor.seconds()
+        sd_notify.notify(f"READY=1\nSTATUS={self.alarm().splitlines()[0]}")
+        while True:
+            self._api.alarms.note(UNFIT, self.alarm())
+            if await self._store.attempt():
+                break
+            if self._reactor.seconds() - audited_s >= AUDIT_EVERY_S:
+                audited_s = self._reactor.seconds()
+                with suppress(StoreError):
+                    if not await find_damage(self._directory):
+                        break
+            await deferLater(self._reactor, pause_s)
+            pause_s = min(2 * pause_s, RETRY_S_MAX)
+        self._api.alarms.note(UNFIT, "")
+        await self._store.links.stop()
