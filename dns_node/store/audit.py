@@ -85,6 +85,8 @@ class Audit:
     ):
         self._snapshot, self._pause, self._may_be_forged = snapshot, pause, may_be_forged
         self._rows_left = SLICE_ROWS
+        self._table = "meta"
+        """The table that is being read."""
         self._read_ids: set[int] = set()
 
     def findings(self) -> Iterator[Finding]:
@@ -95,7 +97,7 @@ class Audit:
             if self._snapshot.has_checksums:
                 self._read_other_rows()
         except _UNREADABLE as error:
-            yield Finding(_describe(error))
+            yield Finding(f"table {self._table}: {_describe(error)}")
 
     def zone_findings(self) -> Iterator[Finding]:
         """Yield the faults in the zones that are being served."""
@@ -111,7 +113,7 @@ class Audit:
                 fault = _describe(error)
                 self._pause()  # A malformed page makes LMDB give up the snapshot.
             if apex is None:
-                yield Finding(fault)
+                yield Finding(f"table zones: {fault}")
                 return
             if fault:
                 yield Finding(f"zone {name_text(apex)}: {fault}", apex)
@@ -148,7 +150,7 @@ class Audit:
         return tallying.result()
 
     def _check_digest(self) -> Iterator[Finding]:
-        snapshot = self._snapshot
+        snapshot, self._table = self._snapshot, "meta"
         stored = {snapshot.digest()}
 
         def rows_of(table: str) -> Iterator[Row]:
@@ -162,7 +164,7 @@ class Audit:
         for table in TABLES:
             if table not in ("names", *DIGESTED, *self._snapshot.key_tables()):
                 _exhaust(self._rows(table))
-        start = b""
+        start, self._table = b"", "names"
         while prefix := self._next_key("names", start)[:4]:
             if int.from_bytes(prefix) not in self._read_ids:
                 _exhaust(self._rows("names", prefix))
@@ -181,7 +183,7 @@ class Audit:
         self, table: str, prefix: bytes = b"", after_pause: Callable[[], None] = lambda: None
     ) -> Iterator[Row]:
         """Yield the rows of *table* whose keys have *prefix*, with pauses."""
-        start = prefix
+        start, self._table = prefix, table
         while True:
             for key, value in self._snapshot.rows_of(table, start, prefix):
                 if not self._rows_left:

@@ -11,10 +11,12 @@ from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store import generation, layout
+from dns_node.store.audit_process import AuditProcess
+from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.garbage import delete_garbage
 from dns_node.store.growing_map import active_readers
 from dns_node.store.lmdb_snapshot import Tables
-from dns_node.store.private_files import make_directory, new_file
+from dns_node.store.private_files import make_directory
 from dns_node.store.reader import LmdbReader
 from dns_node.store.schema import check_schema
 from dns_node.store.space import reusable_octets
@@ -196,14 +198,14 @@ class StoreWriter:
             transaction.abort()
 
     def copy(self, target: Path | str) -> None:
-        """Write a compacted copy of the environment into the empty directory *target*, from a
-        consistent snapshot and without stopping other threads. Raises StoreError."""
+        """Write a compacted and audited copy of the environment into the empty directory *target*,
+        without stopping other threads. Raises DamageError and StoreError."""
         tables = self._tables
-        try:
-            with new_file(Path(target) / "data.mdb") as file, tables.map.read():
-                tables.environment.copyfd(file.fileno(), compact=True)
-        except (lmdb.Error, OSError) as error:
-            raise StoreError(f"cannot copy the store to {target}: {error}.") from error
+        if not tables.damage.first:
+            for finding in AuditProcess(tables.path, copy_to=Path(target) / FILE_NAME).wait():
+                tables.damage.report(finding.text)
+        if tables.damage.first:
+            raise DamageError(tables.damage.first)
 
     def install(self, copy: Path | str) -> None:
         """Make the environment in the directory *copy* the store, durably, as a new generation.

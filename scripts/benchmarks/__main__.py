@@ -19,6 +19,7 @@ BENCHMARKS = {
     "operator": "the Kubernetes operator with thousands of record sets",
     "page": "the web page in a browser",
     "renewal": "renewing the expired signatures of many small zones",
+    "repair": "the audit of a large store, and its repair",
     "reverse": "processor time of automatic PTR records",
     "serve": "answers from zones, beside NSD, Knot DNS, BIND and PowerDNS",
     "shared-cache": "a new worker with and without a shared cache",

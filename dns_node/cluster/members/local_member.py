@@ -31,7 +31,6 @@ from dns_node.cluster.members.peer_links import LinkCallbacks, PeerLinks
 from dns_node.cluster.members.question_exchange import Answer, QuestionExchange
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.members.snapshot import (
-    FILE_NAME,
     DamagedSnapshotError,
     SnapshotReceiver,
     SnapshotSender,
@@ -51,7 +50,6 @@ from dns_node.cluster.replication.proposer import StoreQueries
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.diagnostics.errors import DamageError, StoreError
-from dns_node.store.audit_process import AuditProcess
 from dns_node.store.generation import repair_pointer
 from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
@@ -522,12 +520,7 @@ class LocalMember:
     # Snapshots
 
     def _copy(self, directory: Path) -> tuple[int, int, str]:
-        tables = self._store().writer.tables
-        if not tables.damage.first:
-            for finding in AuditProcess(tables.path, copy_to=directory / FILE_NAME).wait():
-                tables.damage.report(finding.text)
-        if tables.damage.first:
-            raise StoreError(f"the store of node {self._node} is damaged")
+        self._store().writer.copy(directory)
         return describe_copy(directory)
 
     def _want_snapshot(self, node: str) -> None:

@@ -36,7 +36,7 @@ from dns_node.cluster.members.snapshot_messages import (
     parse_snapshot_message,
 )
 from dns_node.cluster.members.snapshot_progress import SnapshotProgress, describe_size
-from dns_node.diagnostics.errors import StoreError, WireError
+from dns_node.diagnostics.errors import DamageError, StoreError, WireError
 from dns_node.store.audit_process import AuditProcess
 from dns_node.store.private_files import make_directory, sync_directory, write_file
 
@@ -138,7 +138,8 @@ class SnapshotSender:
             copy = await self._find(fetch, channel)
         except (StoreError, OSError) as error:
             log.error("no snapshot for node {node}: {error}", node=channel.peer.node, error=error)
-            await channel.send(compose_snapshot_message(NoSnapshot(str(error))))
+            why = "its store is damaged" if isinstance(error, DamageError) else str(error)
+            await channel.send(compose_snapshot_message(NoSnapshot(why)))
             channel.close()
             return
         is_same = copy.manifest.snapshot_id == fetch.snapshot_id

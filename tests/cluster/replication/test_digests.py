@@ -60,7 +60,7 @@ def test_what_is_forgotten_is_not_compared():
 
 
 class TestDigestAlarm(MemberCase):
-    """A store that was damaged behind the node's back."""
+    """A row that went wrong before it got its checksum, as it may in faulty memory."""
 
     @coroutine
     async def test_a_damaged_row_is_an_alarm_everywhere_and_nobody_stops(self):
@@ -84,7 +84,7 @@ class TestDigestAlarm(MemberCase):
             row = transaction.get(key, db=tables.names)
             damaged = row.replace(bytes([192, 0, 2, 1]), bytes([192, 0, 2, 66]))
             assert row != damaged
-            transaction.put(key, damaged, db=tables.names)
+            tables.verified(transaction).put(key, damaged, db=tables.names)
         odd.machine.writer._buffer = WriteBuffer(tables)  # The other one may know the row.
         assert not any(member.replica.status().alarms for member in members)
         outcome = await self.propose(members[1], add(2))

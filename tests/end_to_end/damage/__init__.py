@@ -1,0 +1,1 @@
+"""Seeded trials that damage the files of real nodes."""
