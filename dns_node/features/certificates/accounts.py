@@ -19,7 +19,7 @@ from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.sealed_settings import find_password
 from dns_node.store.rows import StoreSnapshot
-from dns_node.transports.http.client import run_in_thread
+from dns_node.system.daemon_threads import run_in_thread
 
 if TYPE_CHECKING:
     from dns_node.features.certificates.authority import Authority

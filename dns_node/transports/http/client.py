@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from http.client import HTTPConnection, HTTPException, HTTPMessage, HTTPResponse, HTTPSConnection
-from typing import IO, TYPE_CHECKING, Any, Final, TypeVar
+from typing import IO, Any, Final
 from urllib.error import HTTPError, URLError
 from urllib.parse import unquote_to_bytes, urlsplit
 from urllib.request import (
@@ -27,12 +27,8 @@ from urllib.request import (
 )
 
 from dns_node import __version__
+from dns_node.system.daemon_threads import run_in_thread
 from dns_node.transports.client_tls import client_context
-
-if TYPE_CHECKING:
-    from twisted.internet.defer import Deferred
-
-_Result = TypeVar("_Result")
 
 USER_AGENT: Final = f"dns-node/{__version__}"
 _READ_OCTETS: Final = 1 << 16
@@ -133,28 +129,6 @@ async def fetch_in_thread(
     done = run_in_thread(reactor, lambda: fetch(url, headers, body, total_s=total_s, **options))
     # The thread can miss its deadline, because a name lookup can't be interrupted.
     return await done.addTimeout(total_s, reactor, time_out)
-
-
-def run_in_thread(reactor: Any, work: Callable[[], _Result]) -> "Deferred[_Result]":
-    """Return the future result of *work*, which waits for another server.
-
-    Each call has its own daemon thread.  In the thread pool of *reactor*, a slow server would delay
-    other work and the shutdown of the process.
-    """
-    from twisted.internet.defer import Deferred  # Slow to load; blocking callers don't need it.
-
-    done: Deferred[_Result] = Deferred()
-
-    def run() -> None:
-        try:
-            result = work()
-        except Exception as error:
-            reactor.callFromThread(done.errback, error)
-        else:
-            reactor.callFromThread(done.callback, result)
-
-    threading.Thread(target=run, name="http-client", daemon=True).start()
-    return done
 
 
 def _read(reply: HTTPResponse, size_octets_max: int, target: IO[bytes] | None) -> Response:
