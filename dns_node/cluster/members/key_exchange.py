@@ -8,8 +8,12 @@ When a member is removed, the store applies the removal before it records the re
 removed member never gets the new key.
 """
 
-from collections.abc import Awaitable, Callable, Mapping
+import threading
+from collections.abc import Awaitable, Callable, Collection, Mapping
+from functools import partial
 from pathlib import Path
+
+from twisted.internet.defer import Deferred, DeferredLock, execute
 
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.operations.keyring import may_have, voters_keys
@@ -20,7 +24,7 @@ from dns_node.cluster.operations.sealing import (
     key_id,
     parse_keys,
 )
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.store.file_repair import read_from_disk, replace_damaged, single_bit_flips
 from dns_node.store.private_files import save_file
 from dns_node.store.rows import Keyring
 
@@ -36,18 +40,75 @@ _GET, _OFFER, _TAKEN = b"g", b"o", b"y"
 def read_keys(directory: Path) -> dict[str, bytes]:
     """Return the keys in *directory* by id, the newest last; {} when there are none.  Raises
     InputError when they can't be read."""
-    try:
-        return parse_keys((directory / FILE_NAME).read_bytes())
-    except FileNotFoundError:
-        return {}
-    except OSError as error:
-        where = str(directory / FILE_NAME)
-        raise InputError([Problem(where, f"cannot be read: {error.strerror}.")]) from error
+    return parse_keys(read_from_disk(directory / FILE_NAME) or b"")
 
 
 def write_keys(directory: Path, keys: Mapping[str, bytes]) -> None:
-    """Write the file with *keys* (mode 0600) durably; raises InputError."""
-    save_file(directory / FILE_NAME, compose_keys(keys))
+    """Write the file with *keys* (mode 0600) durably, after setting a malformed one aside. Raises
+    InputError."""
+    path = directory / FILE_NAME
+    old = read_from_disk(path)
+    if old is None or _is_well_formed(old):
+        save_file(path, compose_keys(keys))
+    else:
+        replace_damaged(path, compose_keys(keys))
+
+
+def _is_well_formed(octets: bytes) -> bool:
+    return octets == compose_keys(parse_keys(octets))
+
+
+def _correct_key(octets: bytes, wanted: str) -> dict[str, bytes] | None:
+    """Return the keys in the file *octets*, if flipping one bit gives it the key *wanted*."""
+    size = 2 * KEY_SIZE_OCTETS + 1
+    for at in range(len(compose_keys({})), len(octets), size):
+        line = octets[at : at + size]
+        for candidate in (line, *single_bit_flips(line)):
+            if wanted in parse_keys(candidate):
+                return parse_keys(b"\n".join((octets[:at], candidate, octets[at + size :])))
+    return None
+
+
+class StoredKeys:
+    """The keys of a running node, and their file in *directory*. The methods are thread-safe, wait
+    for the disk, and raise InputError if it fails."""
+
+    def __init__(self, directory: Path):
+        self._path = directory / FILE_NAME
+        self._lock = threading.Lock()
+        self.was_missing = not self._path.exists()
+        """Whether the node started without the file."""
+        self.keys = read_keys(directory)
+
+    def add(self, keys: Collection[bytes], in_force: Collection[str]) -> None:
+        """Save *keys*, and drop the oldest keys except those with the ids *in_force*."""
+        with self._lock:
+            every = self.keys | {key_id(key): key for key in keys}
+            wanted = {*list(every)[-KEPT_MAX:], *in_force}
+            kept = {name: key for name, key in every.items() if name in wanted}
+            write_keys(self._path.parent, kept)
+            self.keys = kept
+
+    def search(self, wanted: str) -> None:
+        """Look for the key with the id *wanted* in the file. An operator may have put it there, or
+        it may have a flipped bit."""
+        with self._lock:
+            octets = read_from_disk(self._path) or b""
+            found = parse_keys(octets)
+            if wanted in found:
+                self.keys = found | self.keys
+                if self.keys != found:
+                    write_keys(self._path.parent, self.keys)
+            elif corrected := _correct_key(octets, wanted):
+                self.keys = corrected | self.keys
+                replace_damaged(self._path, compose_keys(self.keys))
+
+    def repair(self) -> None:
+        """Write the file again if it has lost keys since it was read or written."""
+        with self._lock:
+            found = read_keys(self._path.parent)
+            if self.keys.keys() - found.keys():
+                replace_damaged(self._path, compose_keys(found | self.keys))
 
 
 class KeyExchange:
@@ -56,6 +117,7 @@ class KeyExchange:
     *members()* returns the other members as {id: role}. *open_channel(node)* opens a side
     connection of kind ``key``. *role_of(channel)* returns the peer's role in this node's member
     table, None for an unknown peer. *keyring()* returns the keyring row of this node's store.
+    *run(work)* calls a function that waits for the disk, in another thread.
     """
 
     def __init__(
@@ -65,11 +127,18 @@ class KeyExchange:
         open_channel: Callable[[str], Awaitable[SideChannel]],
         role_of: Callable[[SideChannel], str | None],
         keyring: Callable[[], Keyring | None],
+        run: Callable[[Callable[[], None]], Deferred[None]] = execute,
     ):
-        self._directory = directory
         self._members, self._open_channel = members, open_channel
         self._role_of, self._keyring = role_of, keyring
-        self.keys = read_keys(directory)
+        # One job at a time, so that a hanging disk holds only one thread.
+        self._run = partial(DeferredLock().run, run)
+        self.file = StoredKeys(directory)
+
+    @property
+    def keys(self) -> dict[str, bytes]:
+        """The keys that this node has, by id."""
+        return self.file.keys
 
     def voters_keys(self) -> tuple[bytes, ...]:
         """Return the secret keys that only voters hold: the current key first, then its
@@ -78,17 +147,13 @@ class KeyExchange:
         found = None if keyring is None else voters_keys(keyring, self.keys)
         return tuple((found or {}).values())[::-1]
 
-    def keep(self, *keys: bytes) -> None:
+    async def keep(self, *keys: bytes) -> None:
         """Save *keys* durably; raises InputError when they can't be written."""
         if all(key_id(key) in self.keys for key in keys):
             return
-        every = self.keys | {key_id(key): key for key in keys}
         keyring = self._keyring()
         in_force = () if keyring is None else (keyring.voters, keyring.members)
-        newest = list(every)[-KEPT_MAX:]
-        kept = {name: key for name, key in every.items() if name in newest or name in in_force}
-        write_keys(self._directory, kept)
-        self.keys = kept
+        await self._run(partial(self.file.add, keys, in_force))
 
     async def fetch(self, wanted: str) -> bool | None:
         """Fetch the key with the id *wanted* from other members.
@@ -97,8 +162,7 @@ class KeyExchange:
         reachable member has it but some could not be asked. Raises InputError when the key can't be
         saved.
         """
-        # An operator may have imported it with `dns-node key import`.
-        self.keys = read_keys(self._directory) | self.keys
+        await self._run(partial(self.file.search, wanted))
         is_certain = True
         for node in self._members():
             if wanted in self.keys:
@@ -107,7 +171,7 @@ class KeyExchange:
             if answer is None:
                 is_certain = False
             elif len(answer) == KEY_SIZE_OCTETS and key_id(answer) == wanted:
-                self.keep(answer)
+                await self.keep(answer)
         if wanted in self.keys:
             return True
         return False if is_certain else None
@@ -138,14 +202,14 @@ class KeyExchange:
         key yet.
         """
         request = await channel.receive(ANSWER_S) if self._role_of(channel) else b""
-        answer = self._answer(channel, request[:1], request[1:])
+        answer = await self._answer(channel, request[:1], request[1:])
         if answer is None:
             channel.abort()
             return
         await channel.send(answer)
         channel.close()
 
-    def _answer(self, channel: SideChannel, kind: bytes, body: bytes) -> bytes | None:
+    async def _answer(self, channel: SideChannel, kind: bytes, body: bytes) -> bytes | None:
         # Read the keyring first, so that the role is at least as recent (see the module docstring).
         keyring = self._keyring()
         role = self._role_of(channel)
@@ -153,6 +217,6 @@ class KeyExchange:
             wanted = body.hex()
             return self.keys.get(wanted, b"") if may_have(keyring, role, wanted) else None
         if kind == _OFFER and len(body) == KEY_SIZE_OCTETS and role == "voter":
-            self.keep(body)
+            await self.keep(body)
             return _TAKEN
         return None

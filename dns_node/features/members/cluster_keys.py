@@ -18,9 +18,13 @@ from dns_node.store.rows import Keyring
 
 LOST = AlarmText.labelled(
     "CLUSTER KEY MISSING",
-    "no member can decrypt the cluster's secrets. Import the exported key: dns-node key import "
-    "FILE",
+    "no member can decrypt the cluster's secrets, because the file cluster.keys is damaged or "
+    "missing. Put a good copy into a voter's data directory, or import the exported key: dns-node "
+    "key import FILE. If you have neither, ROTATE-KEY force deletes the secrets and makes a new "
+    "key.",
 )
+FETCHES_MAX = 10
+"""Number of failed fetches after which the leader raises the alarm, although members are absent."""
 
 _log = logging.getLogger("dns_node.keys")
 
@@ -45,6 +49,8 @@ class ClusterKeyManager:
         self._node, self._store = node, store
         self._exchange, self._is_leading = exchange, is_leading
         self._renewal = KeyRenewal(store, exchange, rewrites)
+        self._renewable = set(rewrites)
+        self._failed_fetches = 0
         self.alarm = ""
         self._last_logged = ""
 
@@ -62,22 +68,32 @@ class ClusterKeyManager:
             return False
         if wanted not in self._exchange.keys:
             found = await self._exchange.fetch(wanted)
-            if found is False and keyring.is_exported:
-                self.alarm = LOST
-            if found is False and is_deciding and not keyring.is_exported:
-                # No member has the key and it was never exported, so it is lost for good.
-                _log.error("no member has the cluster key, and it was never exported")
-                return await self._renew(keyring)
+            if found is False and self._is_dispensable(keyring):
+                if is_deciding:
+                    _log.error("no member has the cluster key, and it was never exported")
+                return is_deciding and await self._renew(keyring)
             if not found:
+                self._failed_fetches += 1
+                if found is False or (is_deciding and self._failed_fetches >= FETCHES_MAX):
+                    self.alarm = LOST
                 return False
-        self.alarm = ""
+            if not self._exchange.file.was_missing:
+                _log.info("this node lacked the cluster key %s, and has it now", wanted)
+        self.alarm, self._failed_fetches = "", 0
         if keyring.members not in self._exchange.keys:
             opened = open_keyring(keyring, self._exchange.keys)
             assert opened is not None, "the voters' key is here"
-            self._exchange.keep(opened[keyring.members])
+            await self._exchange.keep(opened[keyring.members])
         if keyring.stale and is_deciding:
             return await self._renew(keyring)
         return True
+
+    def _is_dispensable(self, keyring: Keyring) -> bool:
+        """Return whether the missing key can't come back, and a new one would cost no secret."""
+        if keyring.is_exported or not self._exchange.file.was_missing:
+            return False
+        with self._store.snapshot() as snapshot:
+            return all(name in self._renewable for name, _ in snapshot.secrets())
 
     async def _renew(self, keyring: Keyring | None) -> bool:
         has_key = keyring is not None and keyring.voters in self._exchange.keys

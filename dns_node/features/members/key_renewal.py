@@ -43,7 +43,7 @@ class KeyRenewal:
             made = self._made = keyring, fresh_keys(has_new_voters_key)
         # Retry with the same keys: a change whose outcome is unknown may still be applied.
         fresh = made[1]
-        self._exchange.keep(*(key for key in (fresh.members, fresh.voters) if key is not None))
+        await self._exchange.keep(*filter(None, (fresh.members, fresh.voters)))
         if fresh.voters is not None and not await self._replicate_key(fresh.voters):
             return None
         # Read the secrets last, because an absent voter delays the offers by seconds.

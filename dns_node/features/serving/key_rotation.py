@@ -31,9 +31,17 @@ _PREVIEW = Message.note(
     "rotation_preview",
     "would replace the cluster key and the cookie secret, and revoke all join tokens",
 )
+_LOSS_PREVIEW = Message.warning(
+    "secret_loss_preview", "would delete the secrets that the missing key encrypts"
+)
 _NO_KEY = Message.error(
     "no_cluster_key",
     "this node does not have the cluster key; rotate it on a voter",
+    Hint("(see MEMBER list)"),
+)
+_KEY_MAY_EXIST = Message.error(
+    "key_may_exist",
+    "a member that can't be reached may still have the cluster key; start or remove it first",
     Hint("(see MEMBER list)"),
 )
 _NO_MAJORITY = Message.error(
@@ -60,10 +68,12 @@ class KeyRotation:
 
         async def plan() -> Edits | Answer:
             nonlocal notes
-            if isinstance(keyring := await self._read_keyring(), Refused):
+            keyring = await self._read_keyring(is_forced=options_of(call).is_forced)
+            if isinstance(keyring, Refused):
                 return keyring
             if options_of(call).is_dry_run:  # Preparing would store new keys on the voters.
-                notes = (_PREVIEW,)
+                has_key = keyring.voters in self._member.keys.keys
+                notes = (_PREVIEW,) if has_key else (_PREVIEW, _LOSS_PREVIEW)
                 return Done(store.shared_snapshot().revision(), has_changed=True)
             if isinstance(prepared := await self._prepare(renewal, keyring), Refused):
                 return prepared
@@ -75,14 +85,19 @@ class KeyRotation:
         answer = await store.change_as_planned(call.actor, (), plan, options_of(call))
         return structs.replace(answer, notes=notes) if isinstance(answer, Done) else answer
 
-    async def _read_keyring(self) -> Keyring | Refused:
+    async def _read_keyring(self, *, is_forced: bool) -> Keyring | Refused:
         await self._api.store.begin()
         with self._api.store.snapshot() as snapshot:
             keyring, schema = snapshot.keyring(), snapshot.meta().schema
+            member = snapshot.member(self._api.node_id)
         if schema < SecretsAre.since:
             return Refused.because(Code.CONFLICT, Reason.TOO_NEW.message(SecretsAre.since, schema))
-        if keyring is None or keyring.voters not in self._member.keys.keys:
+        if keyring is not None and keyring.voters in self._member.keys.keys:
+            return keyring
+        if keyring is None or not is_forced or member is None or member.role != "voter":
             return Refused.because(Code.CONFLICT, _NO_KEY)
+        if await self._member.keys.fetch(keyring.voters) is None:
+            return Refused.because(Code.UNAVAILABLE, _KEY_MAY_EXIST)
         return keyring
 
     async def _prepare(
@@ -116,7 +131,7 @@ class KeyRotation:
         if lost := [name for name, sealed in change.secrets if sealed is None]:
             yield Message.warning(
                 "secrets_lost",
-                "damaged secrets were deleted: {secrets:public}",
+                "unreadable secrets were deleted: {secrets:public}",
                 secrets=", ".join(lost),
             )
         kinds = Counter(

@@ -7,6 +7,7 @@ from dns_node.features.serving.key_rotation import KeyRotation
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.options import DRY_RUN
 from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.changes.request import FORCE
 
 ROLL_COOKIES: Final = Verb(
     "ROLL-COOKIES",
@@ -22,7 +23,8 @@ ROTATE_KEY: Final = Verb(
     "replace the cluster key, and encrypt all secrets again",
     "Run it on a voter, and export the new key afterwards. It also replaces the secret for DNS "
     "cookies, and revokes all join tokens. Zone keys, TSIG keys and passwords stay the same: if "
-    "the cluster key has leaked, replace them next.",
+    "the cluster key has leaked, replace them next. If no member has the key any more, force "
+    "deletes the secrets that it encrypted.",
     rank=235,
     topic=Topic.ACCESS,
 )
@@ -44,7 +46,7 @@ def roll_cookies(now: bool = False) -> Invocation:
     "",
     "replace the cluster key",
     example="ROTATE-KEY",
-    writes=(DRY_RUN, "reason", "operation"),
+    writes=(DRY_RUN, "reason", "operation", FORCE),
 )
 def rotate_key() -> Invocation:
     return Invocation(KeyRotation.rotate_key)

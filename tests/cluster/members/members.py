@@ -124,7 +124,7 @@ class MemberCase(LinkCase):
         if member.log.keyring() is None:
             assert isinstance(await self.propose(member, first_keys()), Applied)
         for each in self.running:
-            each.keys.keep(*keys.values())
+            await each.keys.keep(*keys.values())
         await until(lambda: member.log.keyring() == keyring)
         token = await member.changes.new_token()
         later_ms = member.replica.progress.now_ms() + 3_600_000

@@ -1,5 +1,6 @@
 """ROTATE-KEY: afterwards the old keys open nothing, and no secret is lost or set back."""
 
+import asyncio
 import base64
 import os
 
@@ -37,7 +38,7 @@ class Voter:
             self.directory, lambda: {self.other.node_id: "voter"}, self._open, lambda _: "voter",
             node.keyring,
         )  # fmt: skip
-        self.exchange.keep(*KEYS.values())
+        asyncio.run(self.exchange.keep(*KEYS.values()))
 
     async def _open(self, node_id):
         if not self.other.is_up:
@@ -136,6 +137,28 @@ def test_without_a_majority_nothing_changes_and_the_keys_of_that_attempt_are_nev
 def test_a_node_without_the_cluster_key_refuses(node):
     del node.own.exchange.keys[RING.voters]
     assert node.say("ROTATE-KEY").exit_status == REFUSED and node.keyring() == RING
+
+
+def lose_key(*voters):
+    for voter in voters:
+        del voter.exchange.keys[RING.voters]
+        (voter.directory / "cluster.keys").write_bytes(b"")
+
+
+def test_force_loses_no_secret_while_another_member_may_have_the_key(node):
+    before = node.opened()
+    lose_key(node.own)
+    node.other.is_up = False
+    assert node.say("ROTATE-KEY force").exit_status == REFUSED and node.keyring() == RING
+    node.other.is_up = True
+    node.do("ROTATE-KEY force")
+    assert node.opened() == before
+
+
+def test_force_goes_on_without_a_key_that_no_member_has(node):
+    lose_key(node.own, node.other)
+    node.do("ROTATE-KEY force")
+    assert node.opened()["novel two"] == b"for all" and "novel one" not in node.opened()
 
 
 def test_a_node_that_cannot_save_the_new_key_refuses(node):
