@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from cryptography import x509
+from cryptography.exceptions import InternalError, InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
@@ -21,10 +22,25 @@ from zope.interface import implementer
 
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
+from dns_node.store.file_repair import read_from_disk, replace_damaged
 from dns_node.store.private_files import save_file
 from dns_node.transports.certificate import FILE_NAME, find_own_certificate
 
 PROTOCOLS: Final = [b"h2", b"http/1.1"]
+_VALID_FROM: Final = datetime(2020, 1, 1, tzinfo=UTC)
+_VALID_UNTIL: Final = datetime(2049, 12, 31, tzinfo=UTC)
+_UNUSABLE: Final = (
+    OSError,
+    ValueError,
+    TypeError,
+    SSL.Error,
+    crypto.Error,
+    x509.InvalidVersion,
+    InternalError,
+    InvalidSignature,
+    UnsupportedAlgorithm,
+)
+"""The errors that a damaged certificate or key can cause."""
 _log = logging.getLogger("dns_node.http")
 
 Section = Http | EncryptedDns
@@ -39,15 +55,18 @@ class ServerCertificate:
     """Provides the certificate for TLS handshakes.
 
     It uses the certificate named in the section that *settings* returns, or else the node's own
-    in *data_dir*. If the self-signed certificate is missing, it is generated for the host *names*;
-    the constructor raises InputError if that fails.
+    in *data_dir*. If the self-signed certificate is missing or damaged, it is generated for the
+    host *names*; the constructor raises InputError if that fails.
     """
 
     def __init__(self, data_dir: str, names: list[str], settings: Callable[[], Section]):
         self._data_dir, self._settings = data_dir, settings
         self_signed = Path(data_dir) / FILE_NAME
-        if not self_signed.exists():
+        if (pem := read_from_disk(self_signed)) is None:
             save_file(self_signed, _make(names))
+        elif not is_intact(pem):
+            replace_damaged(self_signed, _make(names))
+            _log.warning("the self-signed certificate is new; clients must accept it again")
         self._stamp: Stamp = ()
         self.problem = ""
         """Why the operator's certificate is not in use."""
@@ -71,7 +90,7 @@ class ServerCertificate:
                 return
             self._stamp = stamp
             self._options, self.problem = self._read(paths), ""
-        except (OSError, ValueError, TypeError, SSL.Error) as error:
+        except _UNUSABLE as error:
             why = error.strerror if isinstance(error, OSError) else str(error) or "invalid PEM"
             problem = f"the certificate {paths[0]} can't be used: {why}. Keeping the previous one."
             if problem != self.problem:
@@ -97,6 +116,21 @@ class ServerCertificate:
         return SSL.Connection(self._options.getContext(), None)
 
 
+def is_intact(pem: bytes) -> bool:
+    """Return whether *pem* holds an undamaged certificate and its key."""
+    try:
+        found = x509.load_pem_x509_certificates(pem)[0]
+        # An operator may have put another certificate there, whose issuer is unknown.
+        is_generated = (
+            found.not_valid_before_utc == _VALID_FROM or found.not_valid_after_utc == _VALID_UNTIL
+        )
+        if is_generated:
+            found.verify_directly_issued_by(found)
+        return serialization.load_pem_private_key(pem, None).public_key() == found.public_key()
+    except _UNUSABLE:
+        return False
+
+
 def _make(names: list[str]) -> bytes:
     """Return a new key and a certificate for *names* (host names and addresses), as PEM."""
     key = ec.generate_private_key(ec.SECP256R1())
@@ -105,8 +139,8 @@ def _make(names: list[str]) -> bytes:
     builder = builder.public_key(key.public_key()).serial_number(x509.random_serial_number())
     # Validity dates add nothing to a self-signed certificate, and a wrong clock must not lock users
     # out.
-    builder = builder.not_valid_before(datetime(2020, 1, 1, tzinfo=UTC))
-    builder = builder.not_valid_after(datetime(2049, 12, 31, tzinfo=UTC))
+    builder = builder.not_valid_before(_VALID_FROM)
+    builder = builder.not_valid_after(_VALID_UNTIL)
     alternatives = x509.SubjectAlternativeName([_general_name(name) for name in names])
     certificate = builder.add_extension(alternatives, critical=False).sign(key, hashes.SHA256())
     return key.private_bytes(

@@ -1,19 +1,32 @@
-"""The node and the cluster that a data directory belongs to: ``node.json``."""
+"""The node and the cluster that a data directory belongs to: ``node.json``.
 
-from dataclasses import dataclass, replace
+The store has the same facts, so a damaged file is rebuilt from there.
+"""
+
+import threading
+from contextlib import closing, suppress
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Annotated
 
 import msgspec
 
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem
+from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
+from dns_node.store.file_repair import (
+    LOST_IDENTITY_HINT,
+    read_from_disk,
+    replace_damaged,
+)
 from dns_node.store.private_files import save_file
 from dns_node.store.rows import Member
+from dns_node.system.privileges import acting_as, service_user
 
 FILE_NAME = "node.json"
 FORMAT = 1
 
 _Uuid = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{0,64}\Z")]
+_writing = threading.RLock()
 
 
 class _Wire(msgspec.Struct, frozen=True):
@@ -21,6 +34,9 @@ class _Wire(msgspec.Struct, frozen=True):
     cluster_uuid: _Uuid = ""
     node: str = ""
     members: tuple[Member, ...] = ()
+    later_members: tuple[Member, ...] = ()
+    """Replaces *members* for a node that began alone: every release takes other nodes in *members*
+    to mean that this node has joined them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,40 +44,53 @@ class NodeIdentity:
     """The contents of ``node.json``.
 
     *node* is the id for which the data directory was created, and *cluster_uuid* its cluster (''
-    until it joins one). *members* is the member list that the node received when it joined; it is
-    used until the store has the member table. Peers authenticate a node by its key (`node_key`),
-    not by this file.
+    until it joins one). *members* is the member list that was recorded last; it is used while
+    the store has no member table. *has_begun_alone* is false if the first list had other nodes.
+    Peers authenticate a node by its key (`node_key`), not by this file.
     """
 
     cluster_uuid: str = ""
     node: str = ""
     members: tuple[Member, ...] = ()
+    has_begun_alone: bool = field(default=True, compare=False)
 
 
 def open_identity(data_directory: Path, node: str = "") -> NodeIdentity:
     """Return the identity of *data_directory*. For a new directory, durably create it for *node*.
 
-    Raises InputError when ``node.json`` can't be read or written, is missing although a journal
-    exists, or belongs to another node.
+    Only the holder of the directory's lock may give *node*; a damaged file is then rewritten.
+    Raises InputError when ``node.json`` belongs to another node, can't be read or written, or is
+    lost and can't be rebuilt.
     """
     path = data_directory / FILE_NAME
-    try:
-        identity = _parse(path, path.read_bytes())
-        if node and identity.node not in ("", node):
-            what = f"is the data directory of node {identity.node}, not of node {node}."
-            raise InputError([Problem(str(data_directory), what, "Use one for each node.")])
+    octets = read_from_disk(path)
+    if octets is None and not (data_directory / "journal" / "data.mdb").exists():
+        identity = NodeIdentity(node=node)
+        _write(path, identity)
         return identity
-    except FileNotFoundError:
-        pass
-    except OSError as error:
-        raise InputError([Problem(str(path), f"cannot be read: {error.strerror}.")]) from error
-    if (data_directory / "journal" / "data.mdb").exists():
-        what = "is missing, but there is a journal beside it."
-        hint = "Restore it; or move the whole directory away, and the node joins as a new one."
-        raise InputError([Problem(str(path), what, hint)])
-    identity = NodeIdentity(node=node)
-    _write(path, identity)
+    try:
+        identity = _parse(path, octets)
+    except InputError:
+        if (rebuilt := _from_store(data_directory)) is None or _is_verified(octets):
+            raise
+        identity = rebuilt
+    if node and not _is_verified(octets) and (stored := _from_store(data_directory)):
+        identity = replace(stored, has_begun_alone=identity.has_begun_alone)
+        with suppress(InputError):  # The running node tries again, and reports a failure.
+            _rewrite(path, octets, identity)
+    if node and identity.node not in ("", node):
+        what = f"is the data directory of node {identity.node}, not of node {node}."
+        raise InputError([Problem(str(data_directory), what, "Use one for each node.")])
     return identity
+
+
+def repair_identity(data_directory: Path, identity: NodeIdentity) -> None:
+    """Write *identity* to its file if that has no valid checksum. Raises InputError."""
+    path = data_directory / FILE_NAME
+    with _writing:
+        octets = read_from_disk(path)
+        if octets is not None and not _is_verified(octets):
+            _rewrite(path, octets, identity)
 
 
 def has_joined(data_directory: Path) -> bool:
@@ -92,6 +121,8 @@ def record_cluster(
     if identity.cluster_uuid not in ("", cluster_uuid):
         what = f"belongs to cluster {identity.cluster_uuid}, not to {cluster_uuid}."
         raise InputError([Problem(str(path), what, "Use another data directory.")])
+    if not identity.cluster_uuid:
+        identity = replace(identity, has_begun_alone=_is_alone(identity.node, members))
     identity = replace(identity, cluster_uuid=cluster_uuid, members=members)
     _write(path, identity)
     return identity
@@ -103,18 +134,73 @@ def replace_identity(data_directory: Path, identity: NodeIdentity) -> None:
     _write(data_directory / FILE_NAME, identity)
 
 
-def _parse(path: Path, octets: bytes) -> NodeIdentity:
+def _from_store(data_directory: Path) -> NodeIdentity | None:
+    """Return the identity that the store has for this node's key, or None if it can't tell."""
+    # Slow to load, and rarely needed.
+    import lmdb
+
+    from dns_node.cluster.members.node_key import read_key
+    from dns_node.store.reader import LmdbReader
+
+    with (
+        suppress(DnsNodeError, lmdb.Error, OSError, ValueError),
+        acting_as(service_user(str(data_directory), None)),
+        closing(LmdbReader(data_directory)) as reader,
+    ):
+        fingerprint, members = read_key(data_directory).fingerprint, tuple(reader.members())
+        for member in members:
+            if member.fingerprint == fingerprint:
+                return NodeIdentity(reader.cluster_uuid(), member.node, members)
+    return None
+
+
+def _is_verified(octets: bytes | None) -> bool:
+    """Return whether the file has a valid checksum. Releases up to 1.2 wrote none."""
     try:
-        wire = msgspec.json.decode(octets, type=_Wire)
-    except (msgspec.MsgspecError, UnicodeDecodeError) as error:
-        what, hint = f"is damaged: {error}.", "Restore it from a backup of the same directory."
-        raise InputError([Problem(str(path), what, hint)]) from error
+        return octets is not None and strip_checksum(octets) != octets
+    except ValueError:
+        return False
+
+
+def _is_alone(node: str, members: tuple[Member, ...]) -> bool:
+    return all(member.node == node for member in members)
+
+
+def _parse(path: Path, octets: bytes | None) -> NodeIdentity:
+    if octets is None:
+        what = "is missing, but there is a journal beside it."
+        raise InputError([Problem(str(path), what, LOST_IDENTITY_HINT)])
+    try:
+        wire = msgspec.json.decode(strip_checksum(octets), type=_Wire)
+    except (msgspec.MsgspecError, ValueError) as error:
+        what = f"is damaged: {error}."
+        raise InputError([Problem(str(path), what, LOST_IDENTITY_HINT)]) from error
     if wire.format != FORMAT:
         what = f"has format {wire.format}; this release reads {FORMAT}."
         raise InputError([Problem(str(path), what, "Run a newer release.")])
-    return NodeIdentity(wire.cluster_uuid, wire.node, wire.members)
+    members = wire.later_members or wire.members
+    return NodeIdentity(wire.cluster_uuid, wire.node, members, _is_alone(wire.node, wire.members))
+
+
+def _compose(identity: NodeIdentity) -> bytes:
+    wire = _Wire(FORMAT, identity.cluster_uuid, identity.node, identity.members)
+    if identity.has_begun_alone and not _is_alone(identity.node, identity.members):
+        wire = msgspec.structs.replace(wire, members=(), later_members=identity.members)
+    return add_checksum(msgspec.json.encode(wire) + b"\n")
 
 
 def _write(path: Path, identity: NodeIdentity) -> None:
-    wire = _Wire(FORMAT, identity.cluster_uuid, identity.node, identity.members)
-    save_file(path, msgspec.json.encode(wire) + b"\n")
+    with _writing:
+        save_file(path, _compose(identity))
+
+
+def _rewrite(path: Path, octets: bytes | None, identity: NodeIdentity) -> None:
+    """Replace the file *octets*, which is damaged or from an older release, with *identity*."""
+    try:
+        is_sound = replace(_parse(path, octets), members=identity.members) == identity
+    except InputError:
+        is_sound = False
+    if is_sound:
+        _write(path, identity)
+    else:
+        replace_damaged(path, _compose(identity))

@@ -66,8 +66,8 @@ def check_alone(launch: Launch) -> Launch:
     from dns_node.cluster.members.identity import open_identity
 
     path = Path(launch.node.data_dir)
-    members = open_identity(path).members if (path / "node.json").exists() else ()
-    if {member.node for member in members} <= {launch.node.id}:
+    identity = open_identity(path) if (path / "node.json").exists() else None
+    if identity is None or identity.has_begun_alone:
         return launch
     what = "is the data directory of a node that has joined a cluster."
     hint = "Add --join HOST:PORT and its addresses, as when it joined (without a token)."

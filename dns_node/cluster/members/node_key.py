@@ -8,13 +8,13 @@ Certificates only carry the key through the TLS handshake.  Their names, issuers
 ignored, so neither an expiry nor a wrong clock can stop a cluster.
 """
 
+from contextlib import suppress
 from datetime import UTC, datetime
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
 from cryptography import x509
-from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
@@ -26,9 +26,16 @@ from twisted.internet.interfaces import (
 from zope.interface import implementer
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.store.file_repair import (
+    LOST_IDENTITY_HINT,
+    read_from_disk,
+    replace_damaged,
+    single_bit_flips,
+)
 from dns_node.store.private_files import save_file
 
 FILE_NAME = "node.key"
+_FILE_OCTETS_MAX = 512
 
 
 @implementer(IOpenSSLClientConnectionCreator, IOpenSSLServerConnectionCreator)
@@ -36,6 +43,7 @@ class NodeKey:
     """The TLS credentials of a node: TLS 1.3 only, with a key on both sides."""
 
     def __init__(self, key: ec.EllipticCurvePrivateKey) -> None:
+        self.pem = _compose(key)
         self.fingerprint = fingerprint_of(key.public_key())
         self._context = SSL.Context(SSL.TLS_METHOD)
         self._context.set_min_proto_version(SSL.TLS1_3_VERSION)
@@ -74,39 +82,64 @@ def fingerprint_of(public_key: Any) -> str:
 
 
 def open_key(data_directory: Path) -> NodeKey:
-    """Return the key in *data_directory*, creating it (mode 0600) if the directory is new. Raises
-    InputError when the file can't be read or written, is damaged, or is missing although a journal
-    exists."""
+    """Return the key in *data_directory*, creating it (mode 0600) if the directory is new, and
+    correcting a flipped bit. Raises InputError when the file can't be read or written, has more
+    damage, or is missing although a journal exists."""
     path = data_directory / FILE_NAME
-    try:
-        octets = path.read_bytes()
-    except FileNotFoundError:
+    if not path.exists():
         return _make_key(data_directory, path)
-    except OSError as error:
-        raise InputError([Problem(str(path), f"cannot be read: {error.strerror}.")]) from error
-    try:
-        key = serialization.load_pem_private_key(octets, None)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
-        key = None
-    if not isinstance(key, ec.EllipticCurvePrivateKey):
-        what, hint = "is damaged.", "Move the whole data directory away, and join as a new node."
-        raise InputError([Problem(str(path), what, hint)])
+    key = read_key(data_directory)
+    with suppress(InputError):  # The running node tries again, and reports a failure.
+        repair_key(data_directory, key)
+    return key
+
+
+def read_key(data_directory: Path) -> NodeKey:
+    """Like `open_key`, but never write."""
+    path = data_directory / FILE_NAME
+    octets = read_from_disk(path) or b""
+    corrections = map(_parse, single_bit_flips(octets[:_FILE_OCTETS_MAX]))
+    key = _parse(octets) or next(filter(None, corrections), None)
+    if key is None:
+        raise InputError([Problem(str(path), "is damaged.", LOST_IDENTITY_HINT)])
     return NodeKey(key)
+
+
+def repair_key(data_directory: Path, key: NodeKey) -> None:
+    """Write *key* to its file if that is damaged. Raises InputError."""
+    path = data_directory / FILE_NAME
+    octets = read_from_disk(path)
+    if octets is not None and _parse(octets) is None:
+        replace_damaged(path, key.pem)
+
+
+def _parse(octets: bytes) -> ec.EllipticCurvePrivateKey | None:
+    """Return the key in *octets*, or None if they are damaged. The file has the public key too,
+    which serves as a checksum."""
+    with suppress(Exception):  # The library has many errors for malformed keys.
+        key = serialization.load_pem_private_key(octets, None)
+        if isinstance(key, ec.EllipticCurvePrivateKey):
+            derived = ec.derive_private_key(key.private_numbers().private_value, ec.SECP256R1())
+            if fingerprint_of(derived.public_key()) == fingerprint_of(key.public_key()):
+                return key
+    return None
+
+
+def _compose(key: ec.EllipticCurvePrivateKey) -> bytes:
+    return key.private_bytes(
+        serialization.Encoding.PEM,
+        serialization.PrivateFormat.PKCS8,
+        serialization.NoEncryption(),
+    )
 
 
 def _make_key(data_directory: Path, path: Path) -> NodeKey:
     if (data_directory / "journal" / "data.mdb").exists():
         what = "is missing, but there is a journal beside it."
-        hint = "Restore it; or move the whole directory away, and join as a new node."
-        raise InputError([Problem(str(path), what, hint)])
-    key = ec.generate_private_key(ec.SECP256R1())
-    octets = key.private_bytes(
-        serialization.Encoding.PEM,
-        serialization.PrivateFormat.PKCS8,
-        serialization.NoEncryption(),
-    )
-    save_file(path, octets)
-    return NodeKey(key)
+        raise InputError([Problem(str(path), what, LOST_IDENTITY_HINT)])
+    key = NodeKey(ec.generate_private_key(ec.SECP256R1()))
+    save_file(path, key.pem)
+    return key
 
 
 def _envelope(key: ec.EllipticCurvePrivateKey) -> x509.Certificate:

@@ -4,6 +4,7 @@ from dns_node.features.members import actions, verbs
 from dns_node.features.members.absent_edges import AbsentEdges
 from dns_node.features.members.clocks import MemberClocks
 from dns_node.features.members.edge_return import EdgeRejoin
+from dns_node.features.members.file_checks import FileChecks
 from dns_node.features.members.health import HealthMonitor
 from dns_node.features.members.leadership import LeaderHandover
 from dns_node.features.members.lost_changes import LostChanges
@@ -16,6 +17,7 @@ FEATURE = Feature(
         actions,
         verbs,
         Removal,
+        FileChecks,
         EdgeRejoin,
         MemberClocks,
         LeaderHandover,
