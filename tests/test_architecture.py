@@ -39,14 +39,14 @@ SHELLS = {
     "store": "audit audit_process backup_file checksums cut_file "
     "garbage generation geo_copy growing_map lmdb_snapshot "
     "outcomes private_files reader reseed rewind schema shared_store space tallies transaction "
-    "write_buffer writer",
+    "write_behind write_buffer writer",
     "cluster/replication": "applier cluster_log executor journal journal_check journal_disk "
     "journal_repair leader_calls storage_monitor "
     "peer_faults proposer raft read_index recovery_journal replica sequencer staging write_ahead",
     "cluster/members": "any_address found_or_join founding_secret identity join join_options "
     "leader_exchange link_sockets local_member member_changes membership_driver new_cluster_keys "
     "node_key peer_connection peer_dialers peer_links side_channel side_connections snapshot "
-    "snapshot_progress tcp_info",
+    "snapshot_progress tcp_info key_exchange",
 }
 """Modules that face clocks, sockets, threads and disks, by folder."""
 

@@ -4,6 +4,7 @@ A large copy is not rewritten for each change. The changed parts are appended to
 until that is as large as the copy.
 """
 
+import errno
 import json
 import zlib
 from collections.abc import Mapping
@@ -12,39 +13,50 @@ from pathlib import Path
 from typing import Final
 
 from dns_node.config.list_changes import common_ends
+from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 
 FILE_NAME: Final = "cluster-settings.json"
 """The file in the data directory with a JSON object of values by name."""
 CHANGES_NAME: Final = "cluster-settings.changes"
 """The file with a line of JSON for each later change: the checksum of the copy, and for each
 changed setting either null or the slice of its text to replace."""
+WHILE_DAMAGED: Final = {"access.query": "[]", "access.recursion": "[]"}
+"""The values that stand in for a damaged copy. The defaults might admit clients that the cluster
+refuses."""
 
 
 def read_cached_settings(data_dir: str) -> dict[str, str]:
-    """Return the cluster-wide values cached in *data_dir* (JSON by name); empty if the file is
-    missing or unreadable."""
+    """Return the cluster-wide values cached in *data_dir* (JSON by name). The result is empty if
+    the file is missing or not accessible, and `WHILE_DAMAGED` if it is damaged."""
     try:
         copy = Path(data_dir, FILE_NAME).read_bytes()
         shared = parse_cached_settings(copy)
-    except (OSError, ValueError, AttributeError):
-        return {}
-    checksum = zlib.crc32(copy)
-    with suppress(OSError, ValueError, TypeError, AttributeError):  # A crash may cut the last line.
-        for line in Path(data_dir, CHANGES_NAME).read_bytes().splitlines():
-            base, slices = json.loads(line)
-            if base != checksum:
-                break
-            for name, replacement in slices.items():
-                old = shared.pop(name, "")
-                if replacement is not None:
-                    start, end, text = replacement
-                    shared[name] = old[:start] + text + old[end:]
+        with suppress(FileNotFoundError):
+            _apply_changes(shared, zlib.crc32(copy), Path(data_dir, CHANGES_NAME).read_bytes())
+    except OSError as error:
+        return dict(WHILE_DAMAGED) if error.errno == errno.EIO else {}
+    except (ValueError, TypeError, AttributeError):
+        return dict(WHILE_DAMAGED)
     return shared
+
+
+def _apply_changes(shared: dict[str, str], checksum: int, changes: bytes) -> None:
+    if not changes or b"\0" in changes:
+        raise ValueError("changes are lost")
+    for line in changes.split(b"\n")[:-1]:  # A crash may cut the last line.
+        base, slices = json.loads(strip_checksum(line))
+        if base != checksum:
+            break
+        for name, replacement in slices.items():
+            old = shared.pop(name, "")
+            if replacement is not None:
+                start, end, text = replacement
+                shared[name] = old[:start] + text + old[end:]
 
 
 def parse_cached_settings(copy: bytes) -> dict[str, str]:
     """Return the values in *copy*, the contents of `FILE_NAME`, as JSON by name."""
-    values = json.loads(copy)
+    values = json.loads(strip_checksum(copy))
     return {name: json.dumps(value, separators=(",", ":")) for name, value in values.items()}
 
 
@@ -56,7 +68,7 @@ def compose_cached_settings(shared: Mapping[str, str]) -> bytes:
             values[name] = json.loads(text)
         except (ValueError, RecursionError):
             continue
-    return (json.dumps(values, indent=2) + "\n").encode()
+    return add_checksum(json.dumps(values, indent=2).encode() + b"\n")
 
 
 def compose_change(checksum: int, before: Mapping[str, str], after: Mapping[str, str]) -> bytes:
@@ -67,4 +79,4 @@ def compose_change(checksum: int, before: Mapping[str, str], after: Mapping[str,
         if (old := before.get(name, "")) != new:
             head, tail = common_ends(old, new)
             slices[name] = head, len(old) - tail, new[head : len(new) - tail]
-    return (json.dumps([checksum, slices]) + "\n").encode()
+    return add_checksum(json.dumps([checksum, slices]).encode()) + b"\n"

@@ -27,7 +27,7 @@ def new_file(path: Path) -> BinaryIO:
     one.  Raises OSError."""
     with suppress(FileNotFoundError):
         path.unlink()
-    return open(path, "x+b", opener=_open)
+    return open(path, "x+b", opener=open_private)
 
 
 def write_file(path: Path, octets: bytes) -> None:
@@ -58,17 +58,6 @@ def save_file(path: Path, octets: bytes) -> None:
         raise InputError([Problem(str(path), f"cannot be written: {error.strerror}.")]) from error
 
 
-def append_to_file(path: Path, octets: bytes) -> None:
-    """Append *octets* to the file at *path* durably, creating it if necessary; raises OSError."""
-    with open(path, "ab", opener=_open) as file:
-        is_new = not file.tell()
-        file.write(octets)
-        file.flush()
-        os.fsync(file.fileno())
-    if is_new:
-        sync_directory(path.parent)
-
-
 def sync_directory(directory: Path) -> None:
     """Make the entries of *directory* durable; raises OSError."""
     handle = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
@@ -78,5 +67,6 @@ def sync_directory(directory: Path) -> None:
         os.close(handle)
 
 
-def _open(path: str, flags: int) -> int:
+def open_private(path: str, flags: int) -> int:
+    """Return a descriptor for a private file; an *opener* for `open`."""
     return os.open(path, flags | os.O_NOFOLLOW | os.O_CLOEXEC, FILE_MODE)

@@ -7,7 +7,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.config.cached_settings import CHANGES_NAME, FILE_NAME, read_cached_settings
+from dns_node.config.cached_settings import (
+    CHANGES_NAME,
+    FILE_NAME,
+    WHILE_DAMAGED,
+    read_cached_settings,
+)
 from dns_node.config.cluster_settings import parse_setting, value_schema
 from dns_node.config.list_changes import ListIndex
 from dns_node.config.live_changes import find_changes, with_changes
@@ -15,6 +20,7 @@ from dns_node.config.shared_settings import find_setting
 from dns_node.config.stored_json import GrowingListDecoder, compose_value
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.settings.cache_writer import CacheWriter
+from tests.file_damage import damaged
 
 EDITS = st.lists(
     st.tuples(st.integers(0, 150), st.integers(0, 3), st.lists(st.integers(0, 120), max_size=3)),
@@ -76,3 +82,15 @@ def test_the_cached_settings_follow_every_change_and_survive_a_cut_line(tmp_path
     assert read_cached_settings(str(tmp_path)) == shared
     (tmp_path / FILE_NAME).write_text('{"list": [1]}')  # An older release knows only this file.
     assert read_cached_settings(str(tmp_path)) == {"list": "[1]"}
+
+
+@pytest.mark.parametrize(("name", "step"), [(FILE_NAME, 101), (CHANGES_NAME, 1)])
+def test_damage_to_the_cached_settings_gives_no_value_that_was_never_set(tmp_path, name, step):
+    writer, values = CacheWriter(str(tmp_path)), ['["10.0.0.0/8"]', '["10.1.0.0/16"]']
+    for value in values:
+        writer.save({"access.query": value, "long": json.dumps("x" * 5000)})
+    for octets in damaged((tmp_path / name).read_bytes(), step):
+        (tmp_path / name).write_bytes(octets)
+        found = read_cached_settings(str(tmp_path))
+        if found != WHILE_DAMAGED:
+            assert found["access.query"] in values and set(found["long"]) == set('"x')

@@ -1,5 +1,6 @@
 """The background task that installs and renews the certificate, and its alarms."""
 
+import logging
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -18,7 +19,7 @@ from dns_node.features.certificates.state import (
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency, alarm_check
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
-from dns_node.store.private_files import save_file
+from dns_node.store import write_behind
 from dns_node.transports.certificate import ISSUED_FILE
 
 ORDER: Final = AlarmKind("acme order", Audience.CLUSTER, Place("cluster")).about()
@@ -28,6 +29,8 @@ KEY_WAIT_S: Final = 30.0
 """A new member, or any member after a key rotation, gets the cluster key within this time."""
 FIRST_WAIT_S: Final = 1200.0
 """Time after which a missing certificate raises an alarm, even if no attempt has failed."""
+
+_log = logging.getLogger("dns_node.http")
 
 
 class CertificateTasks:
@@ -39,8 +42,6 @@ class CertificateTasks:
         self._path = Path(api.launch.node.data_dir) / ISSUED_FILE
         self._renewal = Renewal(api, is_leading)
         self._section, self._state = AcmeSection(), State()
-        self._installed: bytes | None = None
-        """The contents of the file: empty if there is none, None if that is not known yet."""
         self._readable_s = self._complete_s = seconds()
         """When this node last could decrypt the state, and last lacked no certificate."""
 
@@ -78,15 +79,11 @@ class CertificateTasks:
         return True
 
     def _install(self, pem: bytes) -> None:
-        if self._installed is None:
-            with suppress(OSError):
-                self._installed = self._path.read_bytes()
-        if not pem and not self._section.is_enabled and self._installed != b"":
-            self._path.unlink(missing_ok=True)
-            self._installed = b""
-        elif pem and (pem != self._installed or not self._path.exists()):
-            save_file(self._path, pem)
-            self._installed = pem
+        if pem:
+            if write_behind.ensure_contents(self._path, pem):
+                _log.info("wrote the cluster's certificate to %s", self._path)
+        elif not self._section.is_enabled and self._path.exists():
+            self._path.unlink()
 
     @task(
         "renewing the certificate",

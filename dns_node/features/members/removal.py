@@ -9,10 +9,9 @@ from pathlib import Path
 from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.service.alarms import REMOVAL, Alarms
 from dns_node.service.lifecycle import NodeEvent, on
-from dns_node.store.private_files import save_file
+from dns_node.store import write_behind
 
 FILE_NAME: Final = "removed"
 SUMMARY: Final = "This node was removed from its cluster. Stop it: it answers DNS with old records."
@@ -28,14 +27,15 @@ class Removal:
     @on(NodeEvent.STORE_OPENED)
     def recall(self) -> None:
         """Raise the alarm again if a previous run saved it."""
-        with suppress(OSError, UnicodeDecodeError):
-            self._alarms.note(REMOVAL, AlarmText(self._path.read_text("utf-8"), SUMMARY))
+        with suppress(OSError):
+            text = self._path.read_text("utf-8", "replace").strip("\0") or SUMMARY
+            self._alarms.note(REMOVAL, AlarmText(text, SUMMARY))
 
     def begin(self, text: str) -> None:
         """Raise the removal alarm with the message *text*, and save it to disk."""
         self._alarms.note(REMOVAL, AlarmText(text, SUMMARY))
-        with suppress(DnsNodeError):  # The disk alarm reports this failure.
-            save_file(self._path, text.encode())
+        with suppress(OSError):  # The disk alarm reports this failure.
+            write_behind.replace(self._path, text.encode())
 
     @on(NodeEvent.CAUGHT_UP)
     def end(self) -> None:

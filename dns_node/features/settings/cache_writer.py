@@ -12,7 +12,7 @@ from dns_node.config.cached_settings import (
     compose_change,
     parse_cached_settings,
 )
-from dns_node.store.private_files import append_to_file, save_file
+from dns_node.store import write_behind
 
 SMALL_OCTETS_MAX: Final = 4096
 """A copy of this size is as cheap to rewrite as to extend."""
@@ -28,17 +28,17 @@ class CacheWriter:
         self._room_octets = 0
 
     def save(self, shared: Mapping[str, str]) -> None:
-        """Save the values in *shared* (JSON by name). Raises InputError or OSError."""
+        """Save the values in *shared* (JSON by name). Raises OSError."""
         line = compose_change(self._checksum, self._saved, shared)
         room_octets = self._room_octets - len(line)
         self._room_octets = 0  # After a failure, the next call writes a new copy.
         if room_octets > 0:
-            append_to_file(self._directory / CHANGES_NAME, line)
+            write_behind.append(self._directory / CHANGES_NAME, line)
             self._saved = shared
             self._room_octets = room_octets
             return
         copy = compose_cached_settings(shared)
-        save_file(self._directory / FILE_NAME, copy)
+        write_behind.replace(self._directory / FILE_NAME, copy)
         (self._directory / CHANGES_NAME).unlink(missing_ok=True)
         self._saved = parse_cached_settings(copy)
         self._checksum = zlib.crc32(copy)

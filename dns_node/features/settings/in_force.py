@@ -4,7 +4,7 @@ import logging
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from dns_node.config.cached_settings import read_cached_settings
+from dns_node.config.cached_settings import FILE_NAME, WHILE_DAMAGED, read_cached_settings
 from dns_node.config.launch import Launch, with_shared
 from dns_node.config.reload import plan, reread
 from dns_node.config.shared_settings import (
@@ -13,7 +13,7 @@ from dns_node.config.shared_settings import (
 )
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem
+from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, warning_line
 from dns_node.diagnostics.printable import printable
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
@@ -58,17 +58,21 @@ class SettingsManager:
     def start(self) -> None:
         """Apply the startup settings, and load the stored cache flushes and negative trust
         anchors."""
+        with self._api.store.snapshot() as snapshot:
+            self._orders.follow(snapshot.settings())
+            has_cluster = bool(snapshot.cluster_uuid())
+        if self._shared == WHILE_DAMAGED:
+            _log.warning("%s is damaged; the settings are taken from the store", FILE_NAME)
+        if has_cluster or not self._shared:
+            # The copy may be missing, damaged or incomplete. Correct it before the feeds start,
+            # because they delete the tables of all lists that the settings don't name.
+            self.follow()
         launch = self._api.launch
         if self._shared and (cached := with_shared(launch, self._shared)) != launch:
             self._apply(cached)  # The node process ended between saving and applying them.
         self._policy.feed()
         self._note_misuse()
         self._note_ineffective()
-        with self._api.store.snapshot() as snapshot:
-            self._orders.follow(snapshot.settings())
-        if not self._shared:
-            # A node that stopped while it joined may have the store, but no copy yet.
-            self.follow()
 
     @on(NodeEvent.REREAD_CONFIGURATION)
     def reload(self) -> Sequence[str]:
@@ -110,7 +114,7 @@ class SettingsManager:
         before, self._shared = self._api.launch, shared
         try:
             self._cache.save(shared)
-        except (DnsNodeError, OSError) as error:
+        except OSError as error:
             _log.warning("after a restart, older settings will apply briefly: %s", error)
         left = self._apply(with_shared(before, shared))
         after = self._api.launch.settings

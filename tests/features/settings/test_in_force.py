@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from dns_node.cluster.operations.settings import PutSetting
+from dns_node.config.cached_settings import FILE_NAME, read_cached_settings
 from dns_node.features.settings.in_force import SettingsManager
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
@@ -96,3 +97,14 @@ def test_a_change_is_logged_once(node, caplog):
         keeper.follow()
         keeper.follow()
     assert sum("default_ttl_s" in each for each in caplog.messages) == 1
+
+
+@pytest.mark.parametrize("octets", [b"", b'{"default_ttl_s": 61}'])
+def test_at_the_start_the_store_corrects_the_cached_settings(node, tmp_path, octets):
+    asyncio.run(node.apply(PutSetting("default_ttl_s", "60")))
+    (tmp_path / FILE_NAME).write_bytes(octets)
+    fed = set()
+    feeds = SimpleNamespace(feed=lambda: fed.add(node.settings.default_ttl_s))
+    SettingsManager(node, feeds, SimpleNamespace(apply=lambda _: ""), node.orders).start()
+    assert fed == {60} and node.settings.access.query
+    assert read_cached_settings(str(tmp_path))["default_ttl_s"] == "60"

@@ -20,8 +20,8 @@ from dns_node.config.stored_views import listed_zones
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.views import NO_VIEWS, Views
 from dns_node.dns.answer.visibility import effective_views
+from dns_node.store import write_behind
 from dns_node.store.geo_copy import GeoCopy, Stamp, stamp_of
-from dns_node.store.private_files import replace_file
 
 FILE: Final = "fixed-views.json"
 _KEYS: Final = ("name", "networks", "countries", "continents", "keys", "zones")
@@ -39,18 +39,21 @@ class FixedViews:
     def __init__(self, data_directory: Path):
         self._path = data_directory / FILE
         self._settings: Settings | None = None
+        self._octets = b""
 
     def keep(self, settings: Settings) -> None:
         """Write the views to `FILE` if the node's own configuration sets them, otherwise remove
         that file. Raises OSError."""
         if settings is self._settings:
+            if self._octets and write_behind.ensure_contents(self._path, self._octets):
+                _log.warning("%s was damaged, and has been written again", self._path)
             return
         if is_in_file(settings, VIEWS):
             found = [{key: getattr(each, key) for key in _KEYS} for each in settings.views]
-            octets = json.dumps(found).encode()
-            if not self._path.exists() or self._path.read_bytes() != octets:
-                replace_file(self._path, octets)
+            self._octets = json.dumps(found).encode()
+            write_behind.ensure_contents(self._path, self._octets)
         else:
+            self._octets = b""
             self._path.unlink(missing_ok=True)
         self._settings = settings
 
