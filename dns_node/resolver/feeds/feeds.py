@@ -3,6 +3,7 @@
 When a zone can't be read or refreshed, its last table remains: an old policy is better than none.
 """
 
+import errno
 import logging
 import os
 import tempfile
@@ -18,7 +19,13 @@ import msgspec
 
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.resolver.feeds.list_sources import temporary_file
-from dns_node.resolver.feeds.policy_tables import FeedProblem, open_table, problem_path, table_path
+from dns_node.resolver.feeds.policy_tables import (
+    FeedProblem,
+    open_table,
+    problem_path,
+    table_path,
+    verify_table,
+)
 from dns_node.resolver.policy.ad_filters import without_wide
 from dns_node.resolver.policy.list_text import BlockListError, read_pieces
 from dns_node.resolver.policy.name_lists import ListRules, make_soa
@@ -33,6 +40,9 @@ FILE_CHECK_S: Final = 1.0
 """How often to check a file for changes."""
 
 FAULT_RETRY_S: Final = 60.0
+
+VERIFY_S: Final = 600.0
+"""How often to verify a table. The workers use it without checks."""
 
 READING: Final = threading.Lock()
 """Held while a list is read, so that the memory for several lists does not add up."""
@@ -111,15 +121,46 @@ class Feed(ABC):
 
     def run(self) -> None:
         """Keep the policy zone up to date for ever."""
-        time.sleep(self.first_wait_s())
+        verify_at_s = time.monotonic()
+        load_at_s = verify_at_s + self.first_wait_s()
         while True:
             try:
-                wait_s = self.turn()
+                if time.monotonic() >= verify_at_s:
+                    verify_at_s = time.monotonic() + VERIFY_S
+                    if self.discard_if_damaged():
+                        load_at_s = 0.0
+                if time.monotonic() >= load_at_s:
+                    load_at_s = self.turn() + time.monotonic()
             except Exception as error:
                 _log.exception("internal error while updating the policy zone %s", self.name)
                 self._report_problem(f"internal error ({error!r}); see the log")
-                wait_s = FAULT_RETRY_S
-            time.sleep(wait_s)
+                load_at_s = time.monotonic() + FAULT_RETRY_S
+            time.sleep(max(0.0, min(load_at_s, verify_at_s) - time.monotonic()))
+
+    def discard_if_damaged(self) -> bool:
+        """Delete the feed's file if it is damaged, so that the next `turn` writes it again. Return
+        whether it was damaged."""
+        path = self._written_path()
+        try:
+            self._verify(path)
+        except (OSError, ValueError) as error:
+            if isinstance(error, OSError) and error.errno != errno.EIO:
+                return False
+            _log.warning("%s is damaged, and is loaded again from its source: %s", path, error)
+            path.unlink(missing_ok=True)
+            self._forget_version()
+            return True
+        return False
+
+    def _written_path(self) -> Path:
+        return table_path(self.directory, self.apex)
+
+    def _verify(self, path: Path) -> None:
+        verify_table(path)
+
+    @abstractmethod
+    def _forget_version(self) -> None:
+        """Make the next `turn` load the source even if it is unchanged."""
 
     def _publish(self, soa: RRset, read: ReadRules, *, may_be_wide: bool = True) -> None:
         started_s = time.monotonic()

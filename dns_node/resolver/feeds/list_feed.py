@@ -12,6 +12,7 @@ import msgspec
 
 from dns_node.config.list_passwords import has_password
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.diagnostics.messages import Hint
 from dns_node.resolver.feeds.feeds import FILE_CHECK_S, READING, Feed, last_table, new_table
 from dns_node.resolver.feeds.list_sources import (
@@ -93,6 +94,9 @@ class ListFeed(Feed):
             return FILE_CHECK_S if self._is_local else min(self.refresh_s, LIST_RETRY_S)
         return FILE_CHECK_S if self._is_local else self.refresh_s
 
+    def _forget_version(self) -> None:
+        self._rejected = None
+
     def _is_installed(self) -> bool:
         """Return whether the table of the list is there, and of the current edition."""
         table = last_table(table_path(self.directory, self.apex))
@@ -101,9 +105,14 @@ class ListFeed(Feed):
     def _last_check(self) -> _Check:
         """Return the last check; an empty one if the list must be installed again."""
         if self._is_installed():
-            with suppress(OSError, msgspec.MsgspecError):
+            with suppress(OSError, ValueError, msgspec.MsgspecError):
                 octets = check_path(self.directory, self.apex).read_bytes()
-                return msgspec.json.decode(octets, type=_Check)
+                text = strip_checksum(octets)
+                check = msgspec.json.decode(text, type=_Check)
+                if text == octets:
+                    # An older release wrote the table. The next refresh gives it a checksum.
+                    return _Check(check.at_s, update_request=check.update_request)
+                return check
         return _Check()
 
     def _check_server(self, last: _Check) -> None:
@@ -147,7 +156,7 @@ class ListFeed(Feed):
 
     def _note_check(self, validators: Validators, digest: str) -> None:
         check = _Check(time.time(), validators, digest, self._update_request)
-        check_path(self.directory, self.apex).write_bytes(msgspec.json.encode(check))
+        check_path(self.directory, self.apex).write_bytes(add_checksum(msgspec.json.encode(check)))
         self._clear_problem()
 
     def _install(self, packed: BinaryIO, last_digest: str) -> str:

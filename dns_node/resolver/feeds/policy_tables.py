@@ -9,6 +9,7 @@ import hashlib
 import logging
 import os
 import re
+import zlib
 from collections.abc import Callable, Collection
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -23,6 +24,9 @@ from dns_node.wire.rrset import WireName
 
 if TYPE_CHECKING:  # Slow to load, and the feed process does not need it.
     from dns_node.resolver.policy.rpz_match import PolicyZone
+
+_CRC_RESIDUE = 0x2144DF1C
+"""The CRC-32 of any data that ends with its own CRC-32."""
 
 _log = logging.getLogger("dns_node.policy")
 
@@ -154,6 +158,16 @@ def zone_row(zone: "PolicyZone", hits: dict[str, int]) -> dict[str, Any]:
 def open_table(path: Path) -> Table:
     """Map the table at *path* into memory. Raises OSError and ValueError."""
     return Table(os.open(path, os.O_RDONLY))
+
+
+def verify_table(path: Path) -> None:
+    """Read the whole table at *path*. Raises ValueError if it is damaged, and OSError."""
+    checksum = 0
+    with open(path, "rb") as file:
+        while part := file.read(1 << 16):
+            checksum = zlib.crc32(part, checksum)
+    if checksum != _CRC_RESIDUE and open_table(path).header.has_checksum:
+        raise ValueError("its checksum is wrong")
 
 
 def _map(path: Path) -> Table:

@@ -28,7 +28,14 @@ class DefinitionsFeed(ListFeed):
     """The definitions of services. They are downloaded like a list, but stored as they are."""
 
     def _is_installed(self) -> bool:
-        return definitions_path(self.directory, self.apex).exists()
+        return self._written_path().exists()
+
+    def _written_path(self) -> Path:
+        return definitions_path(self.directory, self.apex)
+
+    def _verify(self, path: Path) -> None:
+        if self._last_check().digest not in ("", hashlib.sha256(path.read_bytes()).hexdigest()):
+            raise ValueError("its digest is wrong")
 
     def _install(self, packed: BinaryIO, last_digest: str) -> str:
         with unpacked(packed, self.directory, OCTETS_MAX) as file:
@@ -36,7 +43,7 @@ class DefinitionsFeed(ListFeed):
         digest = hashlib.sha256(octets).hexdigest()
         if digest != last_digest:
             parse_services(octets)
-            with new_file(definitions_path(self.directory, self.apex)) as target:
+            with new_file(self._written_path()) as target:
                 target.write(octets)
         return digest
 
@@ -67,6 +74,9 @@ class ServiceFeed(Feed):
                 return FAULT_RETRY_S
             self._version = version
         return FILE_CHECK_S
+
+    def _forget_version(self) -> None:
+        self._version = None
 
     def _write_table(self) -> None:
         with READING:

@@ -98,6 +98,9 @@ class FileFeed(Feed):
             self._report_problem(f"{self.path}: {error}")
         return FILE_CHECK_S
 
+    def _forget_version(self) -> None:
+        self._seen = None
+
     def _load_zone(self, text: str) -> None:
         contents = read_master_file(
             self.path,
@@ -156,6 +159,9 @@ class StoreFeed(Feed):
             how = Hint(f"take it out of {self._listed_in}", "remove it from the block lists")
             self._report_problem(AlarmText.of(what, " Create it, or ", how))
         return STORE_CHECK_S
+
+    def _forget_version(self) -> None:
+        self._seen = None
 
     def _read(self) -> bool:
         """Publish the zone if it has changed; return whether the zone exists."""
@@ -230,6 +236,10 @@ class TransferFeed(Feed):
             why.append("it has not been refreshed for longer than its SOA allows")
         self._report_problem("; ".join(why))
         return self._wait_s(60 if self._timers is None else self._timers.retry_s)
+
+    def _forget_version(self) -> None:
+        self._serial = None
+        self._nodes = {}
 
     def _transfer(self, primary: Primary, key: TsigKey | None) -> Nodes:
         if self._nodes:

@@ -5,7 +5,8 @@ which takes no time, and share its pages.
 
 Format: a magic line; the size of the rest; the header (MessagePack); a hash table of offsets (open
 addressing, at most half full); the entries (size of the key, offset of the action, key); the
-actions, without duplicates.  All numbers have 4 octets in little-endian order.
+actions, without duplicates; the CRC-32 of everything before it.  All numbers have 4 octets in
+little-endian order.
 
 Filters are entered under the names or patterns that they match, after the octet `Trigger.FILTER`.
 These entries have a list of `Filter` in place of an action.
@@ -55,6 +56,7 @@ class Header(msgspec.Struct, frozen=True, gc=False):
     - *filter_patterns*: the keys of the filters with regular expressions.
     - *has_client_filters*: some filters apply only to some clients.
     - *paired_wildcards*: the number of wildcard rules that extend a rule to the names below it.
+    - *has_checksum*: false in the tables of releases up to 1.2, which end with the actions.
     """
 
     apex: WireName
@@ -70,6 +72,7 @@ class Header(msgspec.Struct, frozen=True, gc=False):
     filter_patterns: tuple[bytes, ...] = ()
     has_client_filters: bool = False
     paired_wildcards: int = 0
+    has_checksum: bool = False
 
     @property
     def serial(self) -> int:

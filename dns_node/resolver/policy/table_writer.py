@@ -5,14 +5,14 @@ for a rule, and 10 to 20 more for the hash table at the end.
 """
 
 import io
-import shutil
 import sys
 import zlib
 from array import array
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from itertools import accumulate, groupby, islice
+from functools import partial
+from itertools import accumulate, chain, groupby, islice
 from operator import itemgetter
 from typing import BinaryIO, Final
 
@@ -122,14 +122,21 @@ class TableWriter:
             tuple(key for key in self._patterns if key[0] == Trigger.FILTER),
             any(each.is_personal for filters in self._filters.values() for each in filters),
             self._is_paired.count(1),
+            has_checksum=True,
         )
         octets = msgspec.msgpack.encode(header)
-        size = 4 + len(octets) + 4 * len(slots) + self._size + len(self._actions)
-        target.write(MAGIC + PAIR.pack(size, len(octets)) + octets)
-        target.write(memoryview(slots))
+        size = 4 + len(octets) + 4 * len(slots) + self._size + len(self._actions) + U32.size
+        head = MAGIC + PAIR.pack(size, len(octets)) + octets
         self._entries.seek(0)
-        shutil.copyfileobj(self._entries, target)
-        target.write(self._actions)
+        entries = iter(partial(self._entries.read, 1 << 16), b"")
+        checksum = 0
+        parts: Iterable[bytes | memoryview] = chain(
+            [head, memoryview(slots)], entries, [bytes(self._actions)]
+        )
+        for part in parts:
+            target.write(part)
+            checksum = zlib.crc32(part, checksum)
+        target.write(U32.pack(checksum))
         return self._counts.total()
 
     def _admit(self, key: RuleKey) -> bool:
