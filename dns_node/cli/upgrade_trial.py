@@ -50,7 +50,7 @@ def _try(words: list[str], environment: dict[str, str]) -> None:
 
 def _is_locked_by_parent(data_dir: str) -> bool:
     try:
-        holder = Path(data_dir, LOCK_NAME).read_text().partition("\n")[0]
+        holder = Path(data_dir, LOCK_NAME).read_text(errors="replace").partition("\n")[0]
     except FileNotFoundError:
         return False
     return holder in ("", str(os.getppid()))  # On a full disk, the file stays empty.

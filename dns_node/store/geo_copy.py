@@ -6,6 +6,7 @@ version across restarts.
 """
 
 import contextlib
+import filecmp
 import ipaddress
 import os
 import re
@@ -109,6 +110,15 @@ def take_copy(source: Path, data_directory: Path) -> GeoContents:
     finally:
         fresh.unlink(missing_ok=True)
     return contents
+
+
+def is_copy_intact(source: Path, data_directory: Path) -> bool:
+    """Return whether the copy in *data_directory* has the contents of *source*."""
+    filecmp.clear_cache()  # Damage does not change the time of a file.
+    try:
+        return filecmp.cmp(source, data_directory / GEO_COPY, shallow=False)
+    except OSError:
+        return False
 
 
 def _open(path: Path) -> "Reader":

@@ -1,14 +1,18 @@
 """The refresh state of secondary zones, saved for status output and for use after a restart."""
 
+import logging
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
 import msgspec
 
+from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.store.private_files import new_file
 
 FILE: Final = "state.json"
+
+_log = logging.getLogger("dns_node.exchange")
 
 
 class CopyState(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -37,7 +41,7 @@ def write_states(directory: Path, states: Iterable[CopyState]) -> None:
     path = directory / FILE
     fresh = path.with_suffix(".new")
     with new_file(fresh) as file:
-        file.write(msgspec.json.encode(list(states)))
+        file.write(add_checksum(msgspec.json.encode(list(states))))
     fresh.replace(path)
 
 
@@ -51,7 +55,11 @@ def stamp_of(directory: Path) -> int | None:
 
 def read_states(directory: Path) -> list[CopyState]:
     """Return the saved states; [] if the file is missing or damaged."""
+    path = directory / FILE
     try:
-        return msgspec.json.decode((directory / FILE).read_bytes(), type=list[CopyState])
-    except (OSError, msgspec.MsgspecError, UnicodeDecodeError):
+        return msgspec.json.decode(strip_checksum(path.read_bytes()), type=list[CopyState])
+    except FileNotFoundError:
+        return []
+    except (OSError, ValueError, msgspec.MsgspecError) as error:
+        _log.warning("%s can't be read, so the expiry timers start over: %s", path, error)
         return []

@@ -15,6 +15,7 @@ from typing import Final, TypeVar
 import msgspec
 
 from dns_node.features.statistics.history import Counted, Ranked
+from dns_node.store.damaged_files import set_aside
 from dns_node.store.private_files import save_file
 
 COUNTERS_FILE: Final = "statistics"
@@ -54,6 +55,10 @@ class TrafficFiles:
             pass
         except (OSError, ValueError, zlib.error, msgspec.MsgspecError) as error:
             _log.warning("%s can't be read, so these statistics start over: %s", path, error)
+            if name == COUNTERS_FILE:  # The top lists are personal data, which must expire.
+                with suppress(OSError):
+                    set_aside(self._directory, path)
+                    path.unlink()
         return kind()
 
     def write(self, contents: Mapping[str, bytes], *, is_forgetting: bool = False) -> None:

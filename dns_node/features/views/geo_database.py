@@ -14,12 +14,14 @@ from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.store.generation import GEO_COPY
-from dns_node.store.geo_copy import GeoContents, Stamp, stamp_of, take_copy
+from dns_node.store.geo_copy import GeoContents, Stamp, is_copy_intact, stamp_of, take_copy
 from dns_node.system.systemd_service import describe_file_error
 
 GEO_DATABASE: Final = AlarmKind("geo database", place=Place("setting", "geo_database")).about()
 RETRY_POLLS: Final = 60
 """Number of polls after which a failed copy is retried, even if the file is unchanged."""
+COMPARE_POLLS: Final = 3600
+"""Number of polls after which the copy is compared with the file."""
 
 _log = logging.getLogger("dns_node")
 
@@ -35,6 +37,7 @@ class GeoWatch:
         self._tried: Stamp | None = None
         self._failure = ""
         self._failed_looks = 0
+        self._polls = 0
         self._contents: GeoContents | None = None
 
     @task(
@@ -81,6 +84,15 @@ class GeoWatch:
         if is_settled and (stamp != self._tried or self._failed_looks >= RETRY_POLLS):
             self._tried, self._failed_looks = stamp, 0
             await self._copy(path)
+        elif is_settled and not self._failure and await self._is_copy_damaged(path):
+            _log.warning("the node's copy of the geo database is damaged, and is made again")
+            await self._copy(path)
+
+    async def _is_copy_damaged(self, path: Path) -> bool:
+        self._polls += 1
+        if self._polls % COMPARE_POLLS:
+            return False
+        return not await self._run(is_copy_intact, path, self._directory)
 
     async def _copy(self, path: Path) -> None:
         try:

@@ -11,6 +11,7 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.integrations.importing.model.clients import Addresses, Clients
 from dns_node.store.private_files import new_file
 
@@ -79,10 +80,10 @@ def read_remembered(data_dir: str) -> Remembered:
     """Load the state of earlier imports from *data_dir*. Raises InputError if it can't be read."""
     path = Path(data_dir, FILE)
     try:
-        return msgspec.json.decode(path.read_bytes(), type=Remembered)
+        return msgspec.json.decode(strip_checksum(path.read_bytes()), type=Remembered)
     except FileNotFoundError:
         return Remembered()
-    except (OSError, msgspec.MsgspecError) as error:
+    except (OSError, ValueError, msgspec.MsgspecError) as error:
         hint = "Remove it, and import with --replace."
         raise InputError([Problem(str(path), f"it can't be read: {error}.", hint)]) from None
 
@@ -92,7 +93,7 @@ def save_remembered(data_dir: str, remembered: Remembered) -> None:
     path, fresh = Path(data_dir, FILE), Path(data_dir, f"{FILE}.new")
     try:
         with new_file(fresh) as file:
-            file.write(msgspec.json.encode(remembered))
+            file.write(add_checksum(msgspec.json.encode(remembered)))
             file.flush()
             os.fsync(file.fileno())
         fresh.replace(path)

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 import msgspec
 
+from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.resolver.cache.cache_file import compose_blocks, parse_blocks
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.cache.rrset_entry import RRsetEntry
@@ -85,15 +86,16 @@ class ResolverFiles:
 
     def dump_anchors(self, rows: Iterable[Row]) -> None:
         """Write the state of the trust anchors (RFC 5011)."""
-        self._write(self._anchors_file, (msgspec.json.encode(tuple(rows)),))
+        self._write(self._anchors_file, (add_checksum(msgspec.json.encode(tuple(rows))),))
 
     def anchors(self) -> tuple[Row, ...]:
         """Return the state of the trust anchors that was written last, () for none."""
         try:
-            return msgspec.json.decode(self._anchors_file.read_bytes(), type=tuple[Row, ...])
+            octets = strip_checksum(self._anchors_file.read_bytes())
+            return msgspec.json.decode(octets, type=tuple[Row, ...])
         except FileNotFoundError:
             return ()
-        except (OSError, msgspec.MsgspecError) as error:
+        except (OSError, ValueError, msgspec.MsgspecError) as error:
             self._report("the state of the trust anchors can't be read", error)
             return ()
 

@@ -7,7 +7,8 @@ import pytest
 from twisted.internet.defer import execute
 
 from dns_node.config.views_section import ViewSection
-from dns_node.features.views.geo_database import GeoWatch
+from dns_node.features.views.geo_database import COMPARE_POLLS, GeoWatch
+from dns_node.store.generation import GEO_COPY
 from dns_node.store.geo_copy import GeoCopy
 from tests.dns.answer.geo_files import write_database
 
@@ -72,3 +73,10 @@ def test_continents_raise_an_alarm_if_the_database_has_only_countries(tmp_path):
     assert node.look() == ("DE", False)
     node.settings.views = (ViewSection("europe", continents=("EU",)),)
     assert node.look() == ("DE", True)
+
+
+def test_a_damaged_copy_is_made_again(tmp_path):
+    node = Node(tmp_path)
+    node.look()
+    write_database(tmp_path / GEO_COPY, MOVED)
+    assert any(node.look() == ("DE", False) for _ in range(COMPARE_POLLS))
