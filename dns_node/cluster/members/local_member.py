@@ -54,6 +54,7 @@ from dns_node.store.generation import repair_pointer
 from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
 from dns_node.store.writer import StoreWriter
+from dns_node.system.daemon_threads import run_in_thread
 
 OLD_GENERATION_S = 30.0
 """Delay before a store that a snapshot has replaced is deleted. All readers have switched to the
@@ -449,6 +450,7 @@ class LocalMember:
             lambda other: self._open_channel("key", other),
             self.role_of,
             self.log.keyring,
+            partial(run_in_thread, self._reactor),
         )
 
     def _leader_exchange(self) -> LeaderExchange:
