@@ -12,11 +12,14 @@ HELLO = 1
 DATA = 2
 PING = 3
 REFUSAL = 4
+ECHO_REQUEST = 5
+ECHO_REPLY = 6
+"""Repeats the payload of the request. Only a peer whose hello has an instance id knows echoes."""
 
 HELLO_OCTETS_MAX = 4 * 1024
 PAYLOAD_OCTETS_MAX = 8 * 1024 * 1024
 
-_KINDS = frozenset((HELLO, DATA, PING, REFUSAL))
+_KINDS = frozenset((HELLO, DATA, PING, REFUSAL, ECHO_REQUEST, ECHO_REPLY))
 _HEADER = struct.Struct(">IB")
 
 
@@ -70,9 +73,9 @@ class FrameReader:
     def _check(self, payload_octets: int, kind: int) -> None:
         if kind not in _KINDS:
             raise WireError(f"a frame of unknown kind {kind}")
+        if kind not in (HELLO, REFUSAL) and not self._is_accepted:
+            raise WireError("a frame before the hello")
         if kind in (DATA, PING):
-            if not self._is_accepted:
-                raise WireError("a frame before the hello")
             limit = PAYLOAD_OCTETS_MAX if kind == DATA else 0
         else:
             limit = HELLO_OCTETS_MAX

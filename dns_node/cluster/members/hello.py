@@ -13,7 +13,7 @@ from dns_node.store.layout import OLDEST_SCHEMA, STORE_SCHEMA
 FORMAT = 1
 KINDS = (
     "raft", "snapshot", "join", "key", "statistics", "lead", "pools", "traffic", "queries",
-    "policy", "refused", "dnssec",
+    "policy", "refused", "dnssec", "standby",
 )  # fmt: skip
 
 _Id = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{1,64}\Z")]
@@ -27,7 +27,10 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     """A node's description of itself, sent after the TLS handshake has verified its key.
 
     - *node* is the configured id; *role* is ``voter``, ``learner``, ``edge``, ``joiner`` or ''.
-    - *kind* is the purpose of the connection.
+    - *kind* is the purpose of the connection. A refused clone says ``standby`` instead of ``raft``,
+      which releases up to 1.2.0 reject as unknown.
+    - *instance* is a random id of the process, and *linked_ms* the time for which the process has
+      had at least one link without interruption (`clones`).
     - *cluster_uuid* is '' if the node belongs to no cluster yet; *virgin* means that its store and
       journal are empty.
     - *schema* is the schema of its store (0 if empty), *reads* the newest schema that its release
@@ -63,6 +66,8 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     pre_vote: bool = False
     zlib: bool = False
     settings: dict[str, int] = {}
+    instance: _Proof = b""
+    linked_ms: _Number = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +100,7 @@ class Peer:
     supports_pre_vote: bool = False
     supports_compression: bool = False
     settings: tuple[tuple[str, int], ...] = ()
+    instance: bytes = b""
 
 
 @dataclass(frozen=True, slots=True)
@@ -218,6 +224,7 @@ def peer_of(
         supports_pre_vote=hello.pre_vote,
         supports_compression=hello.zlib,
         settings=tuple(hello.settings.items()),
+        instance=hello.instance,
     )
 
 

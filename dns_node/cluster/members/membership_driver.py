@@ -9,6 +9,7 @@ from twisted.internet.defer import Deferred
 from twisted.logger import Logger
 
 from dns_node.cluster.event import Event
+from dns_node.cluster.members import clones
 from dns_node.cluster.members.catch_up import CatchUp
 from dns_node.cluster.members.hello import Peer, PeerRefusal
 from dns_node.cluster.members.join_reply import Welcome, compose_join_reply, parse_join_reply
@@ -126,6 +127,7 @@ class MembershipDriver:
         self._began_s = reactor.seconds()
         self._rejected_at_s = self._founder_since_s = float("-inf")
         self._refused_s: dict[str, float] = {}
+        self._refused_as_clone_s: dict[str, float] = {}
         self.port_problem = self._fault = ""
         self._catch_up = CatchUp()
         self._last_index = last_index
@@ -231,28 +233,39 @@ class MembershipDriver:
     def refused(self, fingerprint: str, refusal: PeerRefusal) -> None:
         """Handle a refusal from the peer whose key has *fingerprint*."""
         now_s = self._reactor.seconds()
+        if refusal.code == clones.REFUSAL_CODE:
+            self._refused_as_clone(fingerprint, refusal.text, now_s)
         if refusal.code == "unknown" and not self._log.is_formed():
             self._rejected_at_s = now_s
             self.turned_away.emit()
         if refusal.code not in ("unknown", "removed") or self.is_removed:
             return
         self._refused_s[fingerprint] = now_s
-        if refusal.code == "removed" and self._is_refused_by_voters(now_s):
+        if refusal.code == "removed" and self._is_refused_by_voters(self._refused_s, now_s):
             self.is_removed = True
             self._links.set_peers({})
             log.error("{text}", text=refusal.text)
             self.removed.emit(refusal.text)
 
-    def _is_refused_by_voters(self, now_s: float) -> bool:
+    def _refused_as_clone(self, fingerprint: str, text: str, now_s: float) -> None:
+        if all(member.fingerprint != fingerprint for member in self._table().values()):
+            return
+        self._refused_as_clone_s[fingerprint] = now_s
+        if self._is_refused_by_voters(self._refused_as_clone_s, now_s):
+            self._links.stand_by()
+        self._links.clones.note_own_refusal(text)
+
+    def _is_refused_by_voters(self, refused_s: Mapping[str, float], now_s: float) -> bool:
         """Return whether at least half of the other known voters have recently refused this node. A
-        single voter may be wrong, or may itself have been removed."""
+        single voter may be wrong, or may itself have been removed. *refused_s* has the time of the
+        last refusal for each fingerprint."""
         voters = [
             member.fingerprint
             for member in self._table().values()
             if member.role in VOTING and member.node != self._node
         ]
         since_s = now_s - REJECTION_HOLD_S
-        refusing = sum(self._refused_s.get(key, float("-inf")) >= since_s for key in voters)
+        refusing = sum(refused_s.get(key, float("-inf")) >= since_s for key in voters)
         return 0 < len(voters) <= refusing * 2
 
     def location(self, node: str) -> str:

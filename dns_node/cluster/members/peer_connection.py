@@ -9,7 +9,16 @@ from twisted.python.failure import Failure
 from zope.interface import implementer
 
 from dns_node.cluster.event import Event
-from dns_node.cluster.members.frames import DATA, HELLO, PING, REFUSAL, FrameReader, compose_frame
+from dns_node.cluster.members.frames import (
+    DATA,
+    ECHO_REPLY,
+    ECHO_REQUEST,
+    HELLO,
+    PING,
+    REFUSAL,
+    FrameReader,
+    compose_frame,
+)
 from dns_node.cluster.members.hello import (
     Hello,
     Peer,
@@ -27,6 +36,9 @@ BUFFER_OCTETS_MAX = 8 * 1024 * 1024
 HELLO_TIMEOUT_S = 5.0
 REFUSAL_LINGER_S = 1.0
 SILENT_TICKS_MAX = 6
+OVERDUE_TICKS = 4
+"""A running peer sends something at least every second tick."""
+ECHOES_MAX = 16
 
 
 class ConnectionOwner(Protocol):
@@ -108,6 +120,10 @@ class PeerConnection(TwistedProtocol):
         self.is_reading_paused = False
         self.received_octets = 0
         """The number of octets that have arrived, including those of an incomplete frame."""
+        self.linked_since_s = 0.0
+        """Since when the peer has been connected to any member, on this node's clock."""
+        self.echoes: deque[bytes] = deque(maxlen=ECHOES_MAX)
+        """The payloads of the latest echo replies."""
         self.drained: Event[[]] = Event()
         self._reader = FrameReader()
         self._queue: deque[bytes] = deque()
@@ -206,6 +222,16 @@ class PeerConnection(TwistedProtocol):
         """Send the peer a `Hello` message with this node's identity and current state."""
         self._send_frame(HELLO, compose_hello(self.owner.our_hello(self)))
 
+    def request_echo(self, payload: bytes) -> None:
+        """Ask the peer to send *payload* back, if its release can do that."""
+        if self.peer is not None and self.peer.instance:
+            self._send_frame(ECHO_REQUEST, payload)
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the peer has been silent for longer than a running node would be."""
+        return self._silent_ticks >= OVERDUE_TICKS
+
     def accept(self, peer: Peer) -> None:
         """Mark the peer as accepted, and allow frames of all kinds from now on."""
         self.peer = peer
@@ -287,6 +313,10 @@ class PeerConnection(TwistedProtocol):
             self.owner.hello_received(self, parse_hello(payload))
         elif kind == DATA:
             self.owner.data_received(self, payload)
+        elif kind == ECHO_REQUEST:
+            self._send_frame(ECHO_REPLY, payload)
+        elif kind == ECHO_REPLY:
+            self.echoes.append(payload)
         elif kind == REFUSAL:
             self.owner.refused(self, parse_refusal(payload))
             self.abort()

@@ -6,16 +6,19 @@ are opaque octets here. An unauthenticated peer can only occupy a bounded amount
 increment counters and cause log messages.
 """
 
+import os
 import random
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from msgspec.structs import replace
 from OpenSSL import SSL
 from twisted.internet.defer import Deferred, DeferredList, maybeDeferred, succeed
 from twisted.internet.protocol import Factory
 from twisted.python.failure import Failure
 
+from dns_node.cluster.members.clones import Clones, is_other_instance
 from dns_node.cluster.members.hello import Hello, Peer, PeerRefusal, evaluate_hello, is_newer_kept
 from dns_node.cluster.members.hello_exchange import HelloExchange
 from dns_node.cluster.members.link_sockets import LinkCredentials, listen
@@ -34,6 +37,7 @@ from dns_node.cluster.replication.ticker import Ticker
 
 PEERS_MAX = 256
 TICK_S = 1.0
+INSTANCE_OCTETS = 16
 
 
 class _ConnectionFactory(Factory):
@@ -98,6 +102,9 @@ class PeerLinks:
         self.hello_exchange = HelloExchange(hello, key.fingerprint)
         self.faults = PeerFaults(reactor)
         self.counts = self.faults.counts
+        self.clones = Clones(reactor.seconds)
+        self._instance = os.urandom(INSTANCE_OCTETS)
+        self._linked_since_s = 0.0
         self._callbacks = callbacks
         self._listen, self._is_here = listen_at or location, listen_at in ("", location)
         self._port: Any = None
@@ -197,6 +204,14 @@ class PeerLinks:
         """Return the connected peers by node id."""
         return {node: connection.peer for node, connection in self._live.items() if connection.peer}
 
+    def probe(self, node: str) -> Callable[[], bool]:
+        """Ask the connected peer *node* for a sign of life. Return a function that tells whether
+        one has arrived. Releases up to 1.2.0 send one unasked, within two seconds."""
+        connection = self._live[node]
+        before = connection.received_octets
+        connection.request_echo(b"probe")
+        return lambda: connection.received_octets > before
+
     def channels(self) -> list[SideChannel]:
         """Return the open side connections: the short-lived ones for snapshots, joins and other
         requests outside Raft."""
@@ -213,6 +228,13 @@ class PeerLinks:
         if connection is not None:
             self._leave(connection)
             connection.refuse(PeerRefusal(code, text))
+
+    def stand_by(self) -> None:
+        """Disconnect all peers and stay away from them, because this machine is a clone."""
+        self.clones.stand_by()
+        for connection in list(self._live.values()):
+            self._leave(connection)
+            connection.abort()
 
     async def request(
         self, kind: str, location: str, node: str | None = None, token: str = ""
@@ -231,9 +253,15 @@ class PeerLinks:
 
     def our_hello(self, connection: PeerConnection) -> Hello:
         """Return the message with which this node introduces itself on *connection*."""
-        return self.hello_exchange.hello_to(
-            connection.fingerprint, connection.kind, connection.token, self._location
+        kind = connection.kind
+        if kind == "raft" and self.clones.is_on_standby:
+            self.clones.note_contact()
+            kind = "standby"
+        hello = self.hello_exchange.hello_to(
+            connection.fingerprint, kind, connection.token, self._location
         )
+        linked_s = self.reactor.seconds() - self._linked_since_s if self._live else 0.0
+        return replace(hello, instance=self._instance, linked_ms=max(0, int(linked_s * 1000)))
 
     # Called by the connections (`ConnectionOwner`)
 
@@ -285,6 +313,8 @@ class PeerLinks:
         # The dialing side determines the purpose of the connection.
         is_dialed = connection.dialed_node is not None
         kind = connection.kind if is_dialed else theirs.kind
+        if kind == "standby":
+            kind = "raft"
         peer = self.hello_exchange.peer(theirs, connection.fingerprint, connection.address)
         refusal = self._evaluate_key(peer, kind, is_dialed) or evaluate_hello(
             self.our_hello(connection), theirs, connection.dialed_node or None
@@ -297,6 +327,9 @@ class PeerLinks:
             self._refuse(connection, theirs, refusal)
             return
         self._unauthenticated.remove(connection.number)
+        if kind == "raft" and not self._resolve_instances(connection, peer, theirs):
+            connection.close()
+            return
         if not is_dialed:
             connection.send_hello()
         if kind == "raft":
@@ -364,15 +397,44 @@ class PeerLinks:
             return None
         return self._callbacks.admit(peer, kind)
 
+    def _resolve_instances(self, connection: PeerConnection, peer: Peer, theirs: Hello) -> bool:
+        """Return whether *connection* may become the link to *peer*. If another process with the
+        same key is connected and still runs, refuse one of the two (see `clones`)."""
+        if self.clones.is_on_standby:
+            return False
+        wants_link = theirs.kind != "standby"
+        connection.linked_since_s = self.reactor.seconds() - theirs.linked_ms / 1000
+        older = self._live.get(peer.node)
+        if older is None or older.peer is None or older.is_overdue:
+            return wants_link
+        if not is_other_instance(peer, older.peer):
+            return wants_link
+        if peer.instance not in older.echoes:
+            # Other traffic proves nothing: a process may have sent it just before it ended.
+            older.request_echo(peer.instance)
+            return False
+        if wants_link and connection.linked_since_s < older.linked_since_s:
+            self._refuse(older, theirs, self.clones.refuse(older.peer, kept=peer))
+            return True
+        self._refuse(connection, theirs, self.clones.refuse(peer, kept=older.peer))
+        return False
+
     def _join(self, connection: PeerConnection, peer: Peer) -> None:
+        if not self._live:
+            self._linked_since_s = self.reactor.seconds()
         older = self._live.get(peer.node)
         if older is not None:
             assert older.peer is not None
-            if older.peer.fingerprint == peer.fingerprint and not is_newer_kept(
-                self.hello_exchange.hello_fields()["node"],
-                peer.node,
-                newer=(connection.number, connection.dialed_node is not None),
-                older=(older.number, older.dialed_node is not None),
+            is_same_key = older.peer.fingerprint == peer.fingerprint
+            if (
+                is_same_key
+                and older.peer.instance == peer.instance
+                and not is_newer_kept(
+                    self.hello_exchange.hello_fields()["node"],
+                    peer.node,
+                    newer=(connection.number, connection.dialed_node is not None),
+                    older=(older.number, older.dialed_node is not None),
+                )
             ):
                 self.counts["duplicates"] += 1
                 connection.abort()
@@ -390,6 +452,7 @@ class PeerLinks:
         if peer is None or self._live.get(peer.node) is not connection:
             return
         del self._live[peer.node]
+        self.clones.forget(peer.node)
         self._dialing.disconnected(peer.node)
         self._callbacks.on_disconnected(peer)
 

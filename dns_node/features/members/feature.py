@@ -3,6 +3,7 @@
 from dns_node.features.members import actions, verbs
 from dns_node.features.members.absent_edges import AbsentEdges
 from dns_node.features.members.clocks import MemberClocks
+from dns_node.features.members.clone_alarms import CloneAlarms
 from dns_node.features.members.edge_return import EdgeRejoin
 from dns_node.features.members.file_checks import FileChecks
 from dns_node.features.members.health import HealthMonitor
@@ -23,6 +24,7 @@ FEATURE = Feature(
         LeaderHandover,
         AbsentEdges,
         LostChanges,
+        CloneAlarms,
         HealthMonitor,
     ),
 )
