@@ -5,6 +5,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
+from dns_node.cluster.members.leader_exchange import UnconfirmedTransferError
 from dns_node.cluster.operations.join_tokens import TokenLimits, is_unexpired, read_limits
 from dns_node.cluster.operations.members import DropTokens
 from dns_node.cluster.operations.secrets import NoteExport
@@ -171,7 +172,11 @@ async def move_leader(call: Call[object, NextLeader]) -> Leader:
         raise ActionError.of(Code.CONFLICT, what, f"The members are {', '.join(members)}.")
     if options_of(call).is_dry_run:
         return Leader(_predict_leader(call.api.status(), call.body.id))
-    if why := await call.api.move_leader(call.body.id):
+    try:
+        why = await call.api.move_leader(call.body.id)
+    except UnconfirmedTransferError as error:
+        raise ActionError.of(Code.OUTCOME_UNKNOWN, str(error)) from None
+    if why:
         raise ActionError.of(Code.CONFLICT, f"{why[0].upper()}{why[1:]}.")
     return Leader(call.api.status().replica.leader)
 

@@ -504,6 +504,8 @@ def _render_error(error: ActionError, request: Request) -> VerbReply:
     if error.answer is not None:
         return reply_to(error.answer, _subject(request), request.options)
     reasons = (f"{each.detail} {each.cure}".strip() for each in error.problems)
+    if error.code is Code.OUTCOME_UNKNOWN:
+        return VerbReply((f"UNKNOWN {_subject(request)}: {' '.join(reasons)}",), UNKNOWN)
     return refused(_subject(request), *reasons)
 
 

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from dns_node.cluster.members.leader_exchange import UnconfirmedTransferError
 from dns_node.config.address import parse_address
 from dns_node.interfaces.console.session import Session
 from tests.interfaces.fake_node import TOKEN, FakeNode, ask, dialog, made
@@ -154,6 +155,16 @@ def test_dry_runs_and_mistakes_change_nothing_and_show_no_token(
     reply = ask(console, line)
     assert (reply.exit_status, node.machine.revision()) == (status, before)
     assert TOKEN not in str(reply.lines)
+
+
+def test_an_unconfirmed_move_of_the_leader_has_an_unknown_outcome(
+    console: Session, node: FakeNode
+) -> None:
+    async def time_out(to: str) -> str:
+        raise UnconfirmedTransferError("Timeout.")
+
+    node.move_leader = time_out
+    assert ask(console, "MOVE-LEADER 1").exit_status == 2
 
 
 def test_a_dry_run_refuses_to_remove_the_only_voter(console: Session) -> None:
