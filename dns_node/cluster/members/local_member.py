@@ -459,8 +459,10 @@ class LocalMember:
             self._node,
             lambda other: self._open_channel("lead", other),
             self.role_of,
-            self.log.leader,
-            lambda to: self.replica.transfer_leadership(to or None),
+            self.links,
+            self.log,
+            self.replica.transfer_leadership,
+            self.replica.storage.unfit_nodes,
         )
 
     def role_of(self, channel: SideChannel) -> str | None:

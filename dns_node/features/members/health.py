@@ -141,6 +141,8 @@ class HealthMonitor:
         if status.role in ("stopped", "waiting"):
             told = {subject: each.text for subject, each in before.items() if each.is_told}
             found |= {subject: text for subject, text in told.items() if is_remote(subject)}
+        elif self._member.links.clones.is_on_standby:
+            pass  # The other members are not lost, and a clone must not be told to recover.
         elif state.members or not expected:  # Voters can't be counted while they found a cluster.
             found |= find_conditions(state)
             self._follow_leader(state)
