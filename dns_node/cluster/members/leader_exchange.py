@@ -70,9 +70,9 @@ class LeaderExchange:
                 return ""
             if now_s >= until_s:
                 raise UnconfirmedTransferError(_describe_timeout(before, now, to, why))
-            if now == before and now_s - asked_s >= AGAIN_S:
+            if now is not None and now_s - asked_s >= AGAIN_S:
                 asked_s = now_s
-                why = await self._ask(before, to)
+                why = await self._ask(now, to)
             await deferLater(self._reactor, LOOK_S)
 
     async def _ask(self, leader: str, to: str) -> str:

@@ -6,6 +6,11 @@ from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import Clock
 
 from dns_node.cluster.members.leader_exchange import LeaderExchange, UnconfirmedTransferError
+from dns_node.cluster.members.side_channel import ChannelClosedError
+
+
+async def unreachable(node):
+    raise ChannelClosedError("no route")
 
 
 def move(to, paused="", unfit=None, winner=None, can_transfer=True):
@@ -23,7 +28,9 @@ def move(to, paused="", unfit=None, winner=None, can_transfer=True):
         voters=lambda: {"0", "1", "2"},
         lag=lambda node: 0,
     )
-    exchange = LeaderExchange(clock, "0", None, None, links, log, transfer, lambda: unfit or {})
+    exchange = LeaderExchange(
+        clock, "0", unreachable, None, links, log, transfer, lambda: unfit or {}
+    )
     ensureDeferred(exchange.move(to)).addBoth(outcomes.append)
     clock.pump([0.1] * 200)
     return outcomes[0], targets
