@@ -185,9 +185,13 @@ class NodeApi:
         """Take *node* out of the cluster."""
         return answer_to(await self._members.remove(node, str(actor)))
 
+    def unfit_nodes(self) -> dict[str, str]:
+        """Return the nodes whose storage is unfit, each with the cause in words."""
+        return self._replica.storage.unfit_nodes()
+
     async def move_leader(self, node: str) -> str:
         """Transfer leadership to the voter *node* ('' for any other); return an error message or
-        ''."""
+        ''. Raises UnconfirmedTransferError if the outcome is unknown."""
         return await self._member.leading.move(node)
 
     # Status

@@ -109,6 +109,7 @@ class FakeReplica:
         self.machine, self.schema = machine, schema
         self.progress = SimpleNamespace(own_applied=0, now_ms=lambda: NOW_MS)
         self.progress.read_time = lambda: SigningTime.at(self.progress.now_ms())
+        self.storage = SimpleNamespace(unfit_nodes=dict)
         self.visible: tuple[tuple[str, ...], ...] = (("0", "1", "2"), (), ())
         self.is_lost = False
         self.commands: list[Command] = []

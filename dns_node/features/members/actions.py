@@ -171,7 +171,7 @@ async def move_leader(call: Call[object, NextLeader]) -> Leader:
         what = f"There is no member {call.body.id[:40]}."
         raise ActionError.of(Code.CONFLICT, what, f"The members are {', '.join(members)}.")
     if options_of(call).is_dry_run:
-        return Leader(_predict_leader(call.api.status(), call.body.id))
+        return Leader(_predict_leader(call.api.status(), call.body.id, call.api.unfit_nodes()))
     try:
         why = await call.api.move_leader(call.body.id)
     except UnconfirmedTransferError as error:
@@ -181,17 +181,19 @@ async def move_leader(call: Call[object, NextLeader]) -> Leader:
     return Leader(call.api.status().replica.leader)
 
 
-def _predict_leader(status: NodeStatus, wanted: str) -> str:
+def _predict_leader(status: NodeStatus, wanted: str, unfit: dict[str, str]) -> str:
     """Return the voter that would lead after a transfer to *wanted* ('' for any other), as far as
     this node knows. Raises ActionError if there is none."""
     leader = status.replica.leader
     if leader is None:
         raise ActionError.of(Code.CONFLICT, "There is no leader at the moment.")
+    if wanted in unfit and wanted != leader:
+        raise ActionError.of(Code.CONFLICT, f"Node {wanted} can't lead now: {unfit[wanted]}.")
     for each in sorted(status.members, key=lambda each: each.lag):
-        is_wanted = each.node == wanted if wanted else each.node != leader
+        is_wanted = each.node == wanted if wanted else each.node not in (leader, *unfit)
         if is_wanted and each.role == "voter" and each.is_connected:
             return each.node
-    why = f"Node {wanted} is not a connected voter." if wanted else "No other voter is connected."
+    why = f"Node {wanted} is not a connected voter." if wanted else "No other voter can lead now."
     raise ActionError.of(Code.CONFLICT, why)
 
 

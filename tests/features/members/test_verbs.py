@@ -167,6 +167,12 @@ def test_an_unconfirmed_move_of_the_leader_has_an_unknown_outcome(
     assert ask(console, "MOVE-LEADER 1").exit_status == 2
 
 
+def test_a_dry_run_does_not_let_an_unfit_node_lead(console: Session, node: FakeNode) -> None:
+    node.replica.storage.unfit_nodes = lambda: {"1": "CAUSE"}
+    assert "CAUSE" in ask(console, "MOVE-LEADER 1 dry-run").lines[0]
+    assert ask(console, "MOVE-LEADER dry-run").exit_status == 1
+
+
 def test_a_dry_run_refuses_to_remove_the_only_voter(console: Session) -> None:
     assert ask(console, "MEMBER remove 1").exit_status == 0
     assert ask(console, "MEMBER remove 0 dry-run").exit_status == 1
