@@ -20,6 +20,7 @@ import msgspec
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store.audit import Audit, Finding
 from dns_node.store.checksums import BAD_PAGE
+from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.private_files import new_file
 from dns_node.store.reader import LmdbReader
@@ -65,6 +66,13 @@ class AuditProcess:
     def kill(self) -> None:
         """End the audit, so that `wait` returns."""
         self._process.kill()
+
+
+def audit_directory(data_directory: Path) -> list[Finding]:
+    """Audit the current store of *data_directory*, if there is one. Raises StoreError."""
+    if (current := current_generation(data_directory)) is None:
+        return []
+    return AuditProcess(generation_path(data_directory, current)).wait()
 
 
 def _open(path: Path) -> Tables:

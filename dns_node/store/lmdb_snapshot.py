@@ -177,7 +177,8 @@ class Tables:
         """Return the checksum of the row that holds the schema, or None if it has none."""
         if not self.has_all_tables:
             return None
-        return transaction.get(CHECKSUM_TAGS["meta"] + b"state", None, self.checksums)
+        found: bytes | None = transaction.get(CHECKSUM_TAGS["meta"] + b"state", db=self.checksums)
+        return found
 
     def verified(self, transaction: Any) -> VerifiedTransaction:
         """Wrap the LMDB *transaction*, so that it verifies and maintains checksums."""
@@ -207,6 +208,11 @@ class LmdbSnapshot:
     def has_checksums(self) -> bool:
         """Whether this snapshot verifies each row that it reads, and raises DamageError."""
         return hasattr(self._transaction, "checksums")
+
+    @property
+    def damage(self) -> DamageReport:
+        """What this process knows about damage to the store."""
+        return self._tables.damage
 
     def _cursor(self, table: Any) -> Any:
         return self._transaction.cursor(table)

@@ -140,17 +140,21 @@ def _from_store(data_directory: Path) -> NodeIdentity | None:
     import lmdb
 
     from dns_node.cluster.members.node_key import read_key
+    from dns_node.store.audit_process import audit_directory
     from dns_node.store.reader import LmdbReader
 
     with (
         suppress(DnsNodeError, lmdb.Error, OSError, ValueError),
         acting_as(service_user(str(data_directory), None)),
-        closing(LmdbReader(data_directory)) as reader,
     ):
-        fingerprint, members = read_key(data_directory).fingerprint, tuple(reader.members())
+        if audit_directory(data_directory):
+            return None  # Reading it might crash this process.
+        with closing(LmdbReader(data_directory)) as reader:
+            cluster_uuid, members = reader.cluster_uuid(), tuple(reader.members())
+        fingerprint = read_key(data_directory).fingerprint
         for member in members:
             if member.fingerprint == fingerprint:
-                return NodeIdentity(reader.cluster_uuid(), member.node, members)
+                return NodeIdentity(cluster_uuid, member.node, members)
     return None
 
 

@@ -27,6 +27,7 @@ from dns_node.service.alarms import (
     AlarmChecks,
     AlarmKind,
     Alarms,
+    Audience,
     Place,
     Subject,
     Urgency,
@@ -42,6 +43,7 @@ from dns_node.service.status import describe_delay, describe_lag
 
 REPLICATION: Final = AlarmKind(
     "replication",
+    Audience.CLUSTER,  # To the others, this node seems connected.
     place=Place("cluster"),
     urgency=Urgency.NO_REPLICATION,
     ended="replication has resumed: this node takes part in the cluster again",

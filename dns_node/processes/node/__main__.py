@@ -249,7 +249,7 @@ class NodeProcess:
         rescue = Rescue(reactor, self._api, self._member, damage)
         if rescue.is_alone and not self._member.has_opened_store and not self._last_returncode:
             raise StoreError(rescue.alarm())  # The workers can't open it either.
-        self._member.replica.failure = "the store is damaged."
+        self._member.replica.failure = "the store is damaged; the log of the node has the remedy."
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
             LoopingCall(sd_notify.notify, "WATCHDOG=1").start(interval_s)
         self._open_listeners()

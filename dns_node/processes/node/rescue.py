@@ -17,8 +17,7 @@ from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.storage.alarms import UNFIT, describe_unrepaired, summarize
 from dns_node.service.node import NodeApi
-from dns_node.store.audit_process import AuditProcess
-from dns_node.store.generation import current_generation, generation_path
+from dns_node.store.audit_process import audit_directory
 
 RETRY_S_FIRST, RETRY_S_MAX = 1.0, 15.0
 AUDIT_EVERY_S: Final = 600.0
@@ -27,10 +26,7 @@ AUDIT_EVERY_S: Final = 600.0
 async def find_damage(data_directory: Path) -> str:
     """Audit the store without opening it in this process; return the damage, or ''. Raises
     StoreError if the audit can't be done."""
-    if (current := current_generation(data_directory)) is None:
-        return ""
-    audit = AuditProcess(generation_path(data_directory, current))
-    return summarize(await deferToThread(audit.wait))
+    return summarize(await deferToThread(audit_directory, data_directory))
 
 
 class Rescue:

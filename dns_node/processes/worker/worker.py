@@ -21,6 +21,7 @@ import os
 import signal
 import socket
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -49,7 +50,9 @@ from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.link import ExchangeLink
 from dns_node.native_module import why_not_built
 from dns_node.resolver.pipeline.deferred_start import DRAIN_S, LazyResolver
+from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.geo_copy import GeoCopy
+from dns_node.store.lmdb_snapshot import DamageReport
 from dns_node.store.reader import LmdbReader
 from dns_node.system.process import allow_descriptors
 from dns_node.system.typed_messages import parse_message
@@ -533,8 +536,15 @@ class Worker:
         if now_s < self._reported.get(key, float("-inf")) + REPORT_S:
             return
         self._reported[key] = now_s
+        if isinstance(error, StoreError) and self._answering.reader is not None:
+            self._request_audit(error)
         is_expected = isinstance(error, (StoreError, OSError))
         self._log.error("%s: %s", what, error, exc_info=None if is_expected else error)
+
+    def _request_audit(self, error: StoreError) -> None:
+        with suppress(StoreError):
+            if (current := current_generation(self._data_directory)) is not None:
+                DamageReport(generation_path(self._data_directory, current)).report(str(error))
 
 
 def run_worker(

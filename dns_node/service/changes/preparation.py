@@ -191,6 +191,9 @@ def prepare(
         guard(change, command)
     if (answer := _simulate(change, command, validation)) is not None:
         return answer
+    if snapshot.damage.first:
+        # Fail here if the command needs a damaged row. In the log, it would block all later ones.
+        evaluate(snapshot, command)
     if not meta.cluster_uuid:
         # The first command of all fixes the cluster and its members.
         return Refused.because(Code.UNAVAILABLE, NO_CLUSTER)

@@ -178,6 +178,8 @@ class ReplicatedStore:
     def open_machine(self) -> StoreMachine:
         """Return the store; raises StoreError while it is closed."""
         machine = self._machine()
+        if machine is None and self._replica.failure:
+            raise StoreError(self._replica.failure)
         if machine is None:
             raise StoreError(
                 Hint(
