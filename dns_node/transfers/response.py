@@ -10,6 +10,7 @@ from dns_node.dns.zone.overlay import OverlayReader, seen_node
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.native_module import find_module
 from dns_node.store.changed_zone import changed_rows
+from dns_node.store.lmdb_snapshot import CHECKSUM_TAGS
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.differences import find_difference
 from dns_node.transfers.outgoing import Record, add_opt, compose_messages, soa_record, zone_records
@@ -125,6 +126,8 @@ class TransferResponse:
             # The native core reads the base zone directly, unless there was another commit since.
             place = str(snapshot.path), snapshot.transaction_number(), self._zone_id
             if self._overlay is None and transfer.open(*place):
+                if snapshot.has_checksums:
+                    transfer.verify(CHECKSUM_TAGS["names"])
                 while part := transfer.read(PART_OCTETS):
                     yield part
                 return
@@ -132,7 +135,7 @@ class TransferResponse:
                 yield transfer.add(rows)
             yield transfer.finish()
         except ValueError as error:
-            raise StoreError(f"the store is damaged: {error}.") from error
+            raise snapshot.damage.report(str(error)) from error
 
     def _rows(self) -> Iterator[list[tuple[bytes, bytes]]]:
         """Yield the stored rows of the zone in batches, with the overlay of the client's view

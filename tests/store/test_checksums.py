@@ -4,6 +4,7 @@ import asyncio
 import shutil
 from contextlib import closing
 
+import dns.message
 import pytest
 
 from dns_node.cluster.operations.command import compose_entry, is_intact
@@ -17,6 +18,8 @@ from dns_node.store.layout import CHECKSUMS_SINCE, STORE_SCHEMA
 from dns_node.store.lmdb_snapshot import CHECKSUM_TAGS, SUSPECT, TABLES
 from dns_node.store.reader import LmdbReader
 from dns_node.store.writer import StoreWriter
+from dns_node.transfers.response import TransferRequest, TransferResponse
+from dns_node.wire.messages import parse
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.end_to_end.damage.harms import replace_octets, zero_pages_with
@@ -79,6 +82,19 @@ def test_a_damaged_record_can_not_be_read_but_other_zones_can(directory, harm):
             snapshot.node(snapshot.zone(ZONE).zone_id, NAME)
     assert file_in(directory).with_name(SUSPECT).exists()
     assert {each.apex for each in AuditProcess(file_in(directory)).wait()} - {None} == {ZONE}
+
+
+def test_a_damaged_zone_is_not_transferred(directory):
+    def transfer(snapshot, zone):
+        query = dns.message.make_query(zone, "AXFR").to_wire()
+        request = TransferRequest(query, parse(query), None, "")
+        return b"".join(TransferResponse(snapshot, request).compose())
+
+    replace_octets(file_in(directory), GOOD, BAD)
+    with closing(LmdbReader(directory)) as snapshot:
+        assert b"www" in transfer(snapshot, "example.net")
+        with pytest.raises(DamageError):
+            transfer(snapshot, "example.org")
 
 
 def test_the_query_path_does_not_verify(directory):

@@ -60,6 +60,15 @@ impl ZoneTransfer {
         Ok(self.names.is_some())
     }
 
+    /// Verify the checksums of the zone, between `open` and the first `read`.
+    fn verify(&mut self, python: Python<'_>, tag: &[u8]) -> PyResult<()> {
+        self.run(python, |(_, names, zone_id)| {
+            let Some(names) = names else { return Err("the store is not open".to_string()) };
+            names.verify(zone_id, tag).map_err(|damage| damage.to_string())
+        })?;
+        Ok(())
+    }
+
     /// Return further messages, about `octets` of them; nothing when there are none left.
     fn read<'py>(&mut self, python: Python<'py>, octets: usize) -> PyResult<Bound<'py, PyBytes>> {
         self.run(python, |(transfer, names, next)| {

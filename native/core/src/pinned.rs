@@ -17,6 +17,7 @@ use crate::tree::Tree;
 pub struct PinnedNames {
     file: DataFile,
     last_page: u64,
+    main: Tree,
     names: Tree,
 }
 
@@ -39,8 +40,9 @@ impl PinnedNames {
         if words[META_WORDS - 1] != number || !is_last {
             return Ok(None);
         }
-        let mut found = PinnedNames { file, last_page: words[15], names: Tree::default() };
-        let names = Tree::main(&words).table(found.pages(), b"names");
+        let main = Tree::main(&words);
+        let mut found = PinnedNames { file, last_page: words[15], main, names: Tree::default() };
+        let names = main.table(found.pages(), b"names");
         found.names = names.map_err(|damage| damage.to_string())?;
         Ok(Some(found))
     }
@@ -49,6 +51,25 @@ impl PinnedNames {
         // SAFETY: the caller of `open` holds the transaction.  If it did not, pages could change
         // while they are read, as those that only a damaged tree names (`Pages::run`).
         unsafe { self.file.pages(self.last_page) }
+    }
+
+    /// Compare the rows whose keys have *prefix* with their checksums, which are stored under *tag*
+    /// (see `dns_node.store.checksums`).
+    pub fn verify(&self, prefix: &[u8], tag: &[u8]) -> Result<(), Damage> {
+        let tagged = [tag, prefix].concat();
+        let mut sums = self.main.table(self.pages(), b"checksums")?.seek(self.pages(), &tagged)?;
+        let mut rows = self.names.seek(self.pages(), prefix)?;
+        loop {
+            let row = rows.next()?.filter(|row| row.key.starts_with(prefix));
+            let sum = sums.next()?.filter(|sum| sum.key.starts_with(&tagged));
+            match (row, sum) {
+                (None, None) => return Ok(()),
+                (Some(row), Some(sum))
+                    if row.key == &sum.key[tag.len()..]
+                        && sum.value == crc32fast::hash(row.value).to_be_bytes() => {}
+                _ => return Err(Damage("the checksum of a row")),
+            }
+        }
     }
 
     /// Call *take* with each row from *key* on until it returns false.
