@@ -141,9 +141,10 @@ class Audit:
 
     def _count(self, zone_id: int, after_pause: Callable[[], None]) -> Tally:
         self._read_ids |= {zone_id, zone_id | LIST_BIT}
+        is_parsed = self._may_be_forged or not self._snapshot.has_checksums
         tallying = TallyBuilder(Tally())
         for key, row in self._rows("names", layout.zone_id_prefix(zone_id), after_pause):
-            if self._may_be_forged:
+            if is_parsed:
                 node_row.parse_node(row)
             tallying.put(key, row)
         _exhaust(self._rows("names", layout.zone_id_prefix(zone_id | LIST_BIT), after_pause))

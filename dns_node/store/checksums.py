@@ -5,8 +5,10 @@ repeats the keys, it also reveals a row that has vanished or moved. Readers that
 as the query path, never touch its pages.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from itertools import chain, islice, repeat, takewhile
+from operator import eq, itemgetter
 from typing import Any, Final
 from zlib import crc32
 
@@ -24,12 +26,27 @@ BAD_PAGE: Final = (
 
 _MISMATCH: Final = "a row does not match its checksum"
 
+_BATCH_ROWS: Final = 64
+_BATCH_OCTETS: Final = 64 << 10
+
 Row = tuple[bytes, bytes]
 
 
 def checksum_of(value: bytes) -> bytes:
     """Return the checksum of a row with this *value*."""
     return crc32(value).to_bytes(4)
+
+
+def _count_sound(
+    keys: list[bytes], values: list[Any], sums: list[Row], found_keys: Iterator[bytes]
+) -> int:
+    """Return how many rows precede the first damaged one. *keys* are those of the checksums *sums*,
+    and *values* were looked up by them. *found_keys* yields the keys that the table really has."""
+    present = values[: values.index(None)] if None in values else values
+    computed = map(int.to_bytes, map(crc32, present), repeat(4))
+    expected = zip(map(itemgetter(1), sums), keys, strict=False)
+    matches = map(eq, expected, zip(computed, found_keys, strict=False))
+    return sum(takewhile(bool, matches))
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,26 +163,43 @@ class VerifiedCursor:
     def scan(self, start: bytes, prefix: bytes) -> Iterator[Row]:
         """Yield the rows from *start* on, as long as their keys have *prefix*. A damaged value
         beyond them is no error."""
-        get, table, key = self._get, self._table, b""
+        return chain.from_iterable(self._batches(start, prefix))
+
+    def _batches(self, start: bytes, prefix: bytes) -> Iterator[Iterable[Row]]:
+        """Yield the rows of `scan` in growing batches, which take no Python call for each row."""
+        size, key, tagged = 1, b"", self._tag + prefix
         try:
-            keys = self._keys(start)
-            for tagged, stored in self._sums if self._sums.set_range(self._tag + start) else ():
-                if tagged[:1] != self._tag or not (key := tagged[1:]):
+            sums = iter(self._sums if self._sums.set_range(self._tag + start) else ())
+            found_keys = self._keys(start)
+            while batch := list(islice(sums, size)):
+                end = len(batch)
+                while end and not batch[end - 1][0].startswith(tagged):
+                    end -= 1
+                # The cursor also steps onto the row after the end, so that is looked up too.
+                keys = [each[1:] or b"\0" for each, _ in batch[: end + 1]]
+                key = keys[0]
+                values = list(map(self._get, keys, repeat(None), repeat(self._table)))[:end]
+                sound = _count_sound(keys[:end], values, batch, found_keys)
+                yield zip(keys[:sound], values, strict=False)
+                if sound < end:
+                    raise self._report(_MISMATCH, keys[sound])
+                if end < len(batch):
                     break
-                value = get(key, None, table)
-                if not key.startswith(prefix):
-                    break
-                if value is None or checksum_of(value) != stored or next(keys, None) != key:
-                    raise self._report(_MISMATCH, key)
-                yield key, value
-            if (key := next(keys, b"")) and key.startswith(prefix):
+                is_small = sum(map(len, values)) < _BATCH_OCTETS
+                size = min(4 * size, _BATCH_ROWS) if is_small else 1
+            if (key := next(found_keys, b"")) and key.startswith(prefix):
                 raise self._report(_MISMATCH, key)
         except BAD_PAGE as error:
             raise self._report(str(error), key) from error
 
     def _keys(self, start: bytes) -> Iterator[bytes]:
-        if self._rows.set_range(start) if start else self._rows.first():
-            yield from self._rows.iternext(values=False)
+        """Return the keys of the table from *start* on. The cursor moves when they are read."""
+
+        def seek() -> Iterator[Iterator[bytes]]:
+            if self._rows.set_range(start) if start else self._rows.first():
+                yield self._rows.iternext(values=False)
+
+        return chain.from_iterable(seek())
 
     def putmulti(self, rows: list[Row]) -> None:
         """Write *rows* into the table."""
