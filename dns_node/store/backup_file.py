@@ -26,8 +26,9 @@ import lmdb
 import msgspec
 
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.store.audit_process import AuditProcess
 from dns_node.store.generation import current_generation, generation_path
-from dns_node.store.lmdb_snapshot import Tables
+from dns_node.store.lmdb_snapshot import DamageReport, Tables
 from dns_node.store.private_files import sync_directory
 from dns_node.store.reader import LmdbReader
 from dns_node.store.schema import READABLE, check_schema, wrong_schema
@@ -38,6 +39,7 @@ MANIFEST_OCTETS_MAX = 64 << 20
 MAGIC = b"dns-node backup\n"
 _FOOTER = struct.Struct("!16sII32s32s")
 _NUMBERS = struct.Struct("!II")
+_FINDINGS_SHOWN = 5
 
 _Count = Annotated[int, msgspec.Meta(ge=0)]
 _Sha256 = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{64}\Z")]
@@ -105,7 +107,8 @@ def write_backup(
     *path* appears complete and durable, or not at all. A running node may write to the store
     meanwhile; this process is just another reader, like a worker. The data directory is accessed
     only within the context *as_owner*, and *path* only outside of it. Raises StoreError, and
-    InputError when *path* exists or the disk fails.
+    InputError when *path* exists or the disk fails. Both the store and its copy are audited. Damage
+    to the store raises DamageError, and is reported to the node.
     """
     if os.path.lexists(path):
         raise _exists(path)
@@ -113,7 +116,11 @@ def write_backup(
         generation = current_generation(data_directory)
         if generation is None:
             raise StoreError(f"there is no store in {data_directory} yet.")
-        tables = Tables(generation_path(data_directory, generation), may_write=False)
+        store = generation_path(data_directory, generation)
+        if damage := _find_damage(store):  # Reading it could crash this process.
+            hint = "No backup was made. Back up another node, or see STATUS"
+            raise DamageReport(store).report(f"{damage}. {hint}")
+        tables = Tables(store, may_write=False)
     try:
         check_schema(tables)
         _check_ready(tables, find_key)
@@ -122,6 +129,19 @@ def write_backup(
         raise _refused(path, error) from error
     finally:
         tables.close()
+
+
+def _find_damage(path: Path) -> str:
+    return "; ".join(each.text for each in AuditProcess(path).wait()[:_FINDINGS_SHOWN])
+
+
+def is_sound(path: Path) -> bool:
+    """Return whether the backup at *path* matches its checksums, and passes the audit."""
+    try:
+        copy_out(path, read_tail(path).manifest, None)
+        return not _find_damage(path)
+    except (InputError, StoreError):
+        return False
 
 
 def _check_ready(tables: Tables, find_key: FindKey) -> None:
@@ -145,6 +165,8 @@ def _write(
             size_octets, sha256, chunks = _stream(tables, file)
             file.flush()
             os.fsync(descriptor)
+            if damage := _find_damage(fresh):
+                raise _bad(path, f"was not made, because the copy is damaged: {damage}.")
             with opened(fresh) as snapshot:
                 meta = snapshot.meta()
                 headers = [header for _, header in snapshot.zones()]

@@ -5,14 +5,14 @@ It gets its parameters as JSON in the environment (see `system.process`)::
     {"parent": PID, "data_dir": "/…", "node": "0", "file": "/…", "user": null,
      "unverified": false}
 
-On failure it writes the reason to standard error.
+On failure it writes the reason to standard error. A damaged store gives the status EX_DATAERR.
 """
 
 import os
 import sys
 from typing import Final
 
-from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.diagnostics.errors import DamageError, DnsNodeError
 from dns_node.diagnostics.printable import say
 from dns_node.features.backups.backup import back_up
 from dns_node.system.process import init_helper
@@ -27,6 +27,9 @@ def main() -> int:
     os.nice(NICENESS)
     try:
         back_up(start["data_dir"], start["node"], start["file"], start["unverified"], start["user"])
+    except DamageError as error:
+        say(error.what, sys.stderr)
+        return os.EX_DATAERR
     except DnsNodeError as error:
         say(error, sys.stderr)
         return 1

@@ -16,10 +16,10 @@ from twisted.internet.task import deferLater
 from twisted.internet.threads import deferToThread
 
 from dns_node.config.typed_values import for_node
-from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
-from dns_node.store.backup_file import read_tail
+from dns_node.store.backup_file import is_sound, read_tail
 from dns_node.store.private_files import make_directory
 from dns_node.system.process import exit_reason, start_helper
 
@@ -44,14 +44,20 @@ class KeptBackup:
     revision: int | None = None
 
 
-def find_surplus(names: Iterable[str], made: str, keep: int) -> list[str]:
+def find_surplus(
+    names: Iterable[str], made: str, keep: int, is_good: Callable[[str], bool] = lambda name: True
+) -> list[str]:
     """Return the *names* of the backups to delete so that *keep* remain, including the one just
     *made*.
 
     Backups that are dated after *made* come from another clock and count as the oldest. Otherwise
-    they would displace all new backups until that date.
+    they would displace all new backups until that date. If the earlier backups that would remain
+    are all damaged, the latest one that *is_good* takes the place of one of them.
     """
     others = sorted(set(names) - {made}, key=lambda name: (name < made, name), reverse=True)
+    if 1 < keep <= len(others):
+        good = next(filter(is_good, others), None)
+        others.sort(key=lambda name: name != good)
     return others[keep - 1 :]
 
 
@@ -203,15 +209,18 @@ class BackupDirectory:
                 await deferLater(reactor, POLL_S)
                 note(await self._in_thread(self._written_octets))
             why = process.stderr.read().decode(errors="replace").strip()
+        if process.returncode == os.EX_DATAERR:
+            raise DamageError(why)
         if process.returncode:
             raise StoreError(why or f"the backup ended with {exit_reason(process.returncode)}.")
 
     def _finish(self, path: Path, *, keeps_all: bool) -> KeptBackup:
         """Delete the oldest backups beyond `backups.keep`, unless *keeps_all* is true, and return a
         description of the new backup at *path*."""
-        surplus = find_surplus(self._names(), path.name, self._api.settings.backups.keep)
-        for name in [] if keeps_all else surplus:
-            (self.directory / name).unlink(missing_ok=True)
+        directory, keep = self.directory, self._api.settings.backups.keep
+        names = [] if keeps_all else self._names()
+        for name in find_surplus(names, path.name, keep, lambda each: is_sound(directory / each)):
+            (directory / name).unlink(missing_ok=True)
         return self._describe(path.name)
 
     # The directory

@@ -11,16 +11,19 @@ from pathlib import Path
 from typing import Any, Final
 
 from twisted.internet.task import deferLater
+from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.command import Applied, Command, NotTaken, Unknown
 from dns_node.cluster.replication.lost_commands import find_repeatable
 from dns_node.cluster.replication.memory import LostRevisions
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.features.backups.kept_backups import BackupDirectory
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
-from dns_node.store.private_files import make_directory
+from dns_node.store import damaged_files
+from dns_node.store.generation import store_directory
+from dns_node.store.private_files import make_directory, sync_directory
 
 DIRECTORY: Final = "lost-changes"
 COMMANDS_MAX: Final = 1000
@@ -56,6 +59,10 @@ class LostChanges:
             raise StoreError(f"{self._directory} can't be used: {error.strerror}.") from error
         try:
             await self._backups.write(path)
+        except DamageError:
+            await deferToThread(self._keep_damaged_store, path)
+            self.look()
+            return
         except StoreError:
             # Installing the Raft snapshot is retried at once, so wait: each backup is heavy on the
             # disk.
@@ -63,6 +70,19 @@ class LostChanges:
             raise
         self._to_replay, self._file = self._find_commands(first, last), path
         self.look()
+
+    def _keep_damaged_store(self, path: Path) -> None:
+        """Make *path* a data directory with this node's store, which `recover` can read."""
+        data_directory = self._directory.parent
+        try:
+            kept = damaged_files.set_aside(data_directory, store_directory(data_directory))
+            make_directory(path)
+            kept.rename(store_directory(path))
+            sync_directory(path)
+            sync_directory(self._directory)
+        except OSError as error:
+            raise StoreError(f"the damaged store can't be kept in {path}: {error}.") from error
+        _log.error("the store is damaged, so %s is a data directory instead of a backup", path)
 
     def has_work(self) -> bool:
         """Return whether there are lost changes to replay or report."""

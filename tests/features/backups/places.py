@@ -1,12 +1,16 @@
 """Data directories for the tests of backup, restore and recover."""
 
 from contextlib import contextmanager
+from hashlib import sha256
+
+from msgspec.structs import replace
 
 from dns_node.cluster.members.identity import NodeIdentity, replace_identity
 from dns_node.cluster.members.key_exchange import write_keys
 from dns_node.cluster.members.key_file import compose_key_file
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.operations.members import FormCluster
+from dns_node.cluster.operations.sealing import authentication_key
 from dns_node.cluster.replication.journal_reconciliation import reconcile_journal
 from dns_node.cluster.replication.recovery_journal import begin_journal
 from dns_node.cluster.replication.store_machine import StoreMachine
@@ -15,6 +19,7 @@ from dns_node.features.backups import restore as restoring
 from dns_node.features.backups.backup import back_up
 from dns_node.features.backups.restore import FirstNode
 from dns_node.store.audit import audit
+from dns_node.store.backup_file import compose_tail, read_tail
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Member
@@ -60,6 +65,17 @@ def make_node(directory, node="0"):
 def backup_of(directory, file):
     """Back up the stopped store in *directory*; return the file."""
     back_up(str(directory), "0", str(file))
+    return file
+
+
+def altered(file, change, keys=KEYS):
+    """Make the backup *file* one of a damaged store, as release 1.2.0 would write it; return it.
+    *change(octets)* returns the damaged store."""
+    manifest = read_tail(file).manifest
+    octets = change(file.read_bytes()[: manifest.size_octets])
+    digest = sha256(octets).hexdigest()
+    manifest = replace(manifest, size_octets=len(octets), sha256=digest, chunks=(digest,))
+    file.write_bytes(octets + compose_tail(manifest, authentication_key(keys[manifest.key])))
     return file
 
 

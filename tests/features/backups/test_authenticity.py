@@ -38,6 +38,7 @@ from tests.examples import first_is_quick
 from tests.features.backups.places import (
     KEYS,
     VOTERS_KEY,
+    altered,
     backup_of,
     is_sound,
     make_node,
@@ -281,12 +282,13 @@ def test_a_forged_manifest_can_not_write_to_the_terminal(node, tmp_path):
 )
 @pytest.mark.long
 def test_rows_that_no_door_would_take_are_refused(node, tmp_path, owner, rrset, why):
+    file = backup_of(node, tmp_path / "b")
     writer = StoreWriter(node)
     with writer.begin() as transaction:
         wrong = {owner: {rrset.rrtype: rrset}}
         transaction.put_untallied_rows(transaction.zone(APEX).zone_id, wrong)
     writer.close()
-    file = backup_of(node, tmp_path / "b")
+    altered(file, lambda _: (node / "store/1/data.mdb").read_bytes())
     with pytest.raises(InputError, match=why):
         restore(file, place(tmp_path / "new"), None, keys=None)
 

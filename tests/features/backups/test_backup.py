@@ -12,7 +12,7 @@ from dns_node.store import backup_file
 from dns_node.store.backup_file import read_tail
 from dns_node.wire.rrset import RRset
 from tests.cluster.operations.commands import add, candidates
-from tests.features.backups.places import CLUSTER, backup_of, reading, store_in, verify
+from tests.features.backups.places import CLUSTER, altered, backup_of, reading, store_in, verify
 from tests.fork_server import ROOT, run
 from tests.other_user import nobody, reachable_folder
 
@@ -111,6 +111,7 @@ def test_a_chunk_is_named_by_its_octets(node, tmp_path, monkeypatch):
 def test_rows_that_do_not_fit_their_digest_are_found_although_the_checksums_fit(node, tmp_path):
     from dns_node.store.writer import StoreWriter
 
+    file = backup_of(node, tmp_path / "b")
     writer = StoreWriter(node)
     with writer.begin() as transaction:
         ((apex, header),) = transaction.zones()
@@ -118,7 +119,7 @@ def test_rows_that_do_not_fit_their_digest_are_found_although_the_checksums_fit(
         transaction.put_untallied_rows(header.zone_id, wrong)
     writer.close()
     with pytest.raises(InputError) as caught:
-        verify(str(backup_of(node, tmp_path / "b")))
+        verify(altered(file, lambda _: (node / "store/1/data.mdb").read_bytes()))
     assert "example.com" in str(caught.value)
 
 

@@ -55,7 +55,9 @@ def set_schema(directory, schema):
     tables = Tables(directory / "store" / "1", may_write=True)
     with tables.environment.begin(write=True) as transaction:
         state = transaction.get(b"state", db=tables.meta)
-        transaction.put(b"state", schema.to_bytes(2, "big") + state[2:], db=tables.meta)
+        tables.verified(transaction).put(
+            b"state", schema.to_bytes(2, "big") + state[2:], db=tables.meta
+        )
     tables.close()
 
 

@@ -15,3 +15,7 @@ def test_the_latest_backups_are_kept_during_and_after_a_wrong_clock(wrong_year):
         kept.difference_update(find_surplus(kept, name, 3))
         if number % 3 == 0:
             assert kept == set(made[number - 3 : number])
+
+
+def test_damaged_backups_do_not_push_out_the_last_good_one_before_them():
+    assert sorted(find_surplus("abcde", "e", 3, is_good=lambda name: name in "ab")) == ["a", "c"]
