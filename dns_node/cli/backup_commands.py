@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from dns_node.config.launch import prepare
 from dns_node.config.node_options import member_arguments
 from dns_node.config.option_parser import add_node_options, new_parser
+from dns_node.config.typed_values import for_node
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import say
@@ -122,8 +123,9 @@ def recover_command(words: list[str]) -> int:
     return the exit status."""
     parser = new_parser(
         "dns-node recover",
-        "The last resort when a majority of the voters is lost: start a new cluster with the data\n"
-        "of this stopped node. Without --yes, only explain the consequences and do nothing.\n"
+        "The last resort when a majority of the voters is lost, or no member has sound data:\n"
+        "start a new cluster with all that is sound in the data of this stopped node.\n"
+        "Without --yes, only explain the consequences and do nothing.\n"
         "Exit status: 0 done, 1 nothing was done, 78 not possible.",
     )
     add_node_options(parser)
@@ -149,7 +151,9 @@ def _first_node(options: argparse.Namespace) -> "FirstNode":
     raft_loc, user = str(node.raft_loc), launch.settings.user
     given = (("-n", options.node), ("-c", options.config), ("--data-dir", options.data_dir))
     words = "".join(f" {name} {shlex.quote(value)}" for name, value in given if value)
-    return FirstNode(node.id, node.data_dir, raft_loc, user, options.serial_gap, words)
+    named = launch.settings.backups.directory
+    backups = named and for_node(named, node.id)
+    return FirstNode(node.id, node.data_dir, raft_loc, user, options.serial_gap, words, backups)
 
 
 def _add_key(parser: argparse.ArgumentParser) -> None:

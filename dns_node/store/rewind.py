@@ -22,7 +22,7 @@ from dns_node.wire.rrtypes import SOA, ZONEMD
 RESTORE_MARK = b"restored as of revision "
 """Occurs in the encoded history row of every restore, so it can serve as a fast prefilter."""
 _RESTORED = re.compile(r"restored as of revision (\d+) from a backup at revision (\d+) ")
-_UNKNOWN_TO_PRIMARY = 1 << 30
+UNKNOWN_TO_PRIMARY = 1 << 30
 """The distance to an earlier serial for which no primary server has the changes."""
 
 
@@ -118,7 +118,7 @@ def rewind(
     if has_old_blocks and transaction.meta().schema >= ROWS_SINCE:
         drop_lifted_blocks(transaction)  # Whole lists are from before the migration.
     for apex in rewound:
-        _forget_primary_serial(transaction, apex)
+        forget_primary_serial(transaction, apex)
     _rewind_dead_zones(transaction, revision)
 
 
@@ -171,14 +171,14 @@ def _find_withdrawals(
     return dict(found)
 
 
-def _forget_primary_serial(transaction: WriteTransaction, apex: WireName) -> None:
+def forget_primary_serial(transaction: WriteTransaction, apex: WireName) -> None:
     """If the zone at *apex* is a secondary zone with serials of its own, make its next transfer a
     full one. The history does not say which of the primary's serials its contents have."""
     if (header := transaction.zone(apex)) is None:
         return
     owner = owner_of(header)
     if isinstance(owner, Secondary) and owner.primary_serial is not None:
-        earlier = (owner.primary_serial - _UNKNOWN_TO_PRIMARY) % (1 << 32)
+        earlier = (owner.primary_serial - UNKNOWN_TO_PRIMARY) % (1 << 32)
         origin = compose_owner(owner.with_primary_serial(earlier))
         transaction.put_zone(apex, msgspec.structs.replace(header, origin=origin))
 

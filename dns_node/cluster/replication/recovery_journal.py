@@ -3,7 +3,8 @@ existing store."""
 
 import os
 import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -12,8 +13,11 @@ from dns_node.cluster.operations.codec import CodecError, parse_payload
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.replication.executor import SynchronousExecutor
 from dns_node.cluster.replication.journal import Journal
-from dns_node.cluster.replication.journal_disk import JournalDisk
+from dns_node.cluster.replication.journal_check import find_fatal_damage
+from dns_node.cluster.replication.journal_repair import read_sound
+from dns_node.cluster.replication.raft_messages import LogEntry
 from dns_node.diagnostics.errors import StoreError
+from dns_node.store import damaged_files
 from dns_node.store.private_files import sync_directory
 from dns_node.store.writer import StoreWriter
 
@@ -47,54 +51,62 @@ def begin_journal(data_directory: Path, node: str, index: int, term: int) -> Non
         raise StoreError(f"{fresh} can't be put in place: {error.strerror}.") from error
 
 
-def set_journal_aside(data_directory: Path) -> Path:
-    """Durably move the journal out of the way, and return its new path. It is not an error if an
-    interrupted attempt has already moved it. Raises StoreError if there is no journal."""
+@dataclass(frozen=True, slots=True)
+class OldJournal:
+    """The journal at *path*, which may be missing: its *term*, and the sound *entries* that the
+    store has not applied. Unless it *is_whole*, it may have had later ones."""
+
+    path: Path
+    entries: Sequence[LogEntry] = ()
+    term: int = 0
+    is_whole: bool = False
+
+
+def find_journal(data_directory: Path, applied: tuple[int, int]) -> OldJournal:
+    """Return what is left of the journal, for a store that has *applied* (index, term). An
+    interrupted recovery may have set it aside. Raises OSError and StoreError."""
+    found = (_read(data_directory / name, applied) for name in (JOURNAL, SET_ASIDE))
+    return max(found, key=lambda each: (len(each.entries), each.term))
+
+
+def _read(path: Path, applied: tuple[int, int]) -> OldJournal:
+    if not (path / "data.mdb").exists():
+        return OldJournal(path)
+    if (damage := find_fatal_damage(path, applied)) and not damage.is_readable:
+        return OldJournal(path)
+    sound = read_sound(path, applied)
+    term, _ = sound.values.get(b"term") or (0, None)
+    if sound.entries and sound.entries[0][2] < applied[1]:
+        return OldJournal(path)  # An earlier recovery gave up these entries behind a gap.
+    is_whole = sound.end is not None and sound.end[1] <= applied[0] + len(sound.entries)
+    return OldJournal(path, sound.entries, term, is_whole)
+
+
+def set_journal_aside(data_directory: Path, old: OldJournal) -> Path | None:
+    """Durably move the journal out of the way, and return where it is kept, if there is one. Raises
+    OSError."""
     journal, aside = data_directory / JOURNAL, data_directory / SET_ASIDE
-    try:
-        if (aside / "data.mdb").exists() and _is_new(journal):
-            # A failed start after an interrupted attempt has left an empty journal.
-            shutil.rmtree(journal, ignore_errors=True)
-        if (journal / "data.mdb").exists():
+    kept = None
+    if journal.exists():
+        if not old.is_whole:
+            kept = damaged_files.set_aside(data_directory, journal)
+        if old.path == journal:
             shutil.rmtree(aside, ignore_errors=True)
             os.rename(journal, aside)
-            sync_directory(data_directory)
-    except OSError as error:
-        raise StoreError(f"{journal} can't be set aside: {error.strerror}.") from error
-    if not (aside / "data.mdb").exists():
-        raise StoreError(f"there is no journal in {data_directory}.")
-    return aside
+        else:  # A failed start after an interrupted attempt has left it.
+            shutil.rmtree(journal)
+        sync_directory(data_directory)
+    return kept or (aside if aside.exists() else None)
 
 
-def _is_new(journal: Path) -> bool:
-    disk = JournalDisk(journal)
-    try:
-        return disk.is_new
-    finally:
-        disk.close()
+def replay(journal: OldJournal, writer: StoreWriter) -> None:
+    """Apply the entries of *journal* to the store.
 
-
-def unapplied(journal: Path, applied_index: int) -> int:
-    """Return how many entries of *journal* the store has not applied. Raises StoreError if the
-    journal can't be read."""
-    disk = JournalDisk(journal)
-    try:
-        return sum(index > applied_index for index, *_ in disk.scan())
-    finally:
-        disk.close()
-
-
-def replay(journal: Path, writer: StoreWriter) -> int:
-    """Apply the entries of *journal* that are missing in the store, and return the journal's term.
-
-    Some of these entries may never have been committed, but they include every committed entry that
-    this node acknowledged. Raises StoreError.
+    Some of these entries may never have been committed, but in a whole journal they include every
+    committed entry that this node acknowledged. Raises StoreError.
     """
-    disk = JournalDisk(journal)
     try:
-        with writer.begin() as transaction:
-            applied_index, _ = transaction.applied()
-        for group in _groups(disk, applied_index):
+        for group in _groups(journal.entries):
             with writer.begin() as transaction:
                 for command, index, term in group:
                     payload = parse_payload(command)
@@ -102,22 +114,17 @@ def replay(journal: Path, writer: StoreWriter) -> int:
                         transaction.put_applied(index, term)
                     else:
                         apply_entry(transaction, index, term, payload)
-        term, _ = disk.get(b"term") or (0, None)
-        return int(term)
     except (CodecError, UnknownSchemaError) as error:
-        raise StoreError(f"{journal}: {error}. Run the release that wrote it.") from error
-    finally:
-        disk.close()
+        raise StoreError(f"{journal.path}: {error}. Run the release that wrote it.") from error
 
 
-def _groups(disk: JournalDisk, applied_index: int) -> Iterator[list[tuple[bytes, int, int]]]:
-    indexes = [index for index, *_ in disk.scan() if index > applied_index]
-    if indexes and indexes[0] != applied_index + 1:
-        raise StoreError(f"the journal lacks entry {applied_index + 1}, which the store needs.")
-    while indexes and applied_index < indexes[-1]:
-        group = disk.read(applied_index + 1, indexes[-1], GROUP_OCTETS)
-        yield group
-        applied_index = group[-1][1]
+def _groups(entries: Sequence[LogEntry]) -> Iterator[Sequence[LogEntry]]:
+    start = octets = 0
+    for end, (command, _, _) in enumerate(entries, 1):
+        octets += len(command)
+        if octets >= GROUP_OCTETS or end == len(entries):
+            yield entries[start:end]
+            start, octets = end, 0
 
 
 def _call_now(function: Callable[..., Any], *arguments: Any) -> None:

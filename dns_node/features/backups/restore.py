@@ -18,39 +18,43 @@ import lmdb
 from dns_node.cluster.members.identity import (
     FILE_NAME,
     NodeIdentity,
+    find_node,
     open_identity,
     replace_identity,
 )
 from dns_node.cluster.members.key_exchange import FILE_NAME as KEYS
-from dns_node.cluster.members.key_exchange import read_keys
+from dns_node.cluster.members.key_exchange import StoredKeys, read_keys
 from dns_node.cluster.members.node_key import FILE_NAME as NODE_KEY
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.replication import write_ahead
 from dns_node.cluster.replication.recovery_journal import (
     JOURNAL,
-    SET_ASIDE,
+    OldJournal,
     begin_journal,
+    find_journal,
     replay,
     set_journal_aside,
-    unapplied,
 )
 from dns_node.config.cached_settings import CHANGES_NAME, compose_cached_settings
 from dns_node.config.cached_settings import FILE_NAME as SETTINGS_COPY
 from dns_node.config.cluster_settings import QUIET
 from dns_node.config.shared_settings import LIVE
-from dns_node.diagnostics.errors import InputError, Problem, StoreError, user_name
+from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError, user_name
 from dns_node.diagnostics.printable import counted
 from dns_node.features.backups.backup import authenticate_backup, describe
+from dns_node.features.backups.restored_signatures import RestoredSignatures
 from dns_node.features.backups.restored_store import (
     FOREIGN,
     renew_keys,
     restore_authenticated,
     take_rows,
 )
+from dns_node.features.backups.sound_store import SoundStore, install, sound_store
 from dns_node.service.changes.compose import serial_floor
-from dns_node.store.audit import audit
+from dns_node.store import damaged_files
 from dns_node.store.backup_file import BackupManifest, read_tail
 from dns_node.store.generation import generation_path, point_at, store_directory
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.private_files import save_file, sync_directory
 from dns_node.store.reader import LmdbReader
 from dns_node.store.reseed import GAP_MAX, Seed, gap_after, known_serials, reseed
@@ -60,6 +64,7 @@ from dns_node.system import data_directory
 from dns_node.system.privileges import acting_as, service_user
 
 BUT_SIGNED = "but secondary zones and zones that were signed elsewhere keep theirs"
+NOT_CONFIRMED = "Nothing was done. Repeat the command with --yes to proceed."
 
 IGNORED_FILES = {"lock", "lost+found"}
 """Files that an "empty" data directory may contain."""
@@ -71,7 +76,8 @@ class FirstNode:
 
     *user* is the user that it switches to when started as root. *serial_gap* is the amount added to
     all SOA serials; None derives it from the age of the data. *options* are the command-line
-    options that select this node, for use in printed commands.
+    options that select this node, for use in printed commands. *backups* is the directory of its
+    kept backups, if that is not the default.
     """
 
     node: str
@@ -80,6 +86,7 @@ class FirstNode:
     user: str | None = None
     serial_gap: int | None = None
     options: str = ""
+    backups: str | None = None
 
 
 def restore(
@@ -165,31 +172,72 @@ def _copy_settings(directory: Path) -> None:
 def recover(place: FirstNode, is_agreed: bool) -> tuple[list[str], bool]:
     """Turn the store of the stopped node *place* into the store of a new cluster with this node as
     its only member. Return a report, and whether the store was changed. Unless *is_agreed* is true,
-    nothing is changed and the report only warns of the consequences.
+    nothing is changed and the report only warns of the consequences. Of damaged files, all that is
+    sound is saved.
 
     Raises InputError if the options or the data directory are unsuitable, and StoreError on a disk
     or LMDB error. After an interrupted attempt the node does not start until the command is
     repeated.
     """
     _check_gap(place)
-    if not data_directory.has_store(place.data_dir):
+    if not os.path.isdir(store_directory(Path(place.data_dir))):
         raise InputError([Problem(place.data_dir, "holds no store; there is nothing to recover.")])
     with _locked_directory(place) as directory, _as_store_error(directory):
-        open_identity(directory, place.node)
-        warning = _warning(directory, place)
-        if not is_agreed:
-            return [*warning, "Nothing was done. Repeat the command with --yes to proceed."], False
-        return [*warning, *_recover(directory, place)], True
+        if _has_identity(directory):
+            open_identity(directory, place.node)
+        backups = Path(place.backups or directory / "backups").glob(f"{place.node}-*.backup")
+        kept = sorted(backups, reverse=True)
+        try:
+            with sound_store(directory, kept) as store:
+                with closing(LmdbReader(store.directory)) as snapshot:
+                    if (keyring := snapshot.keyring()) and keyring.voters:
+                        StoredKeys(directory).search(keyring.voters)  # It corrects a flipped bit.
+                    journal = find_journal(directory, snapshot.applied())
+                    warning = _warning(snapshot, place, journal)
+                    warning += _damage_warning(snapshot, store, journal)
+                if not is_agreed:
+                    return [*warning, NOT_CONFIRMED], False
+                return [*warning, *_recover(directory, place, store, journal)], True
+        except DamageError as error:
+            what = f"holds a store from which nothing can be saved: {error.what}."
+            raise InputError([Problem(place.data_dir, what, _restore_hint(place, kept))]) from None
 
 
-def _recover(directory: Path, place: FirstNode) -> list[str]:
+def _restore_hint(place: FirstNode, kept: list[Path]) -> str:
+    newest = f" The newest kept backup is {kept[0]}." if kept else ""
+    command = f"dns-node restore BACKUP --key FILE{place.options}"
+    return f"Move the directory away, and run: {command} (or --unverified without a key).{newest}"
+
+
+def _has_identity(directory: Path) -> bool:
+    try:
+        return bool(find_node(directory))
+    except InputError:
+        return False
+
+
+def _open_key(directory: Path) -> str:
+    """Return the fingerprint of the node's key. A new cluster may replace a damaged one."""
+    try:
+        return open_key(directory).fingerprint
+    except InputError:
+        damaged_files.set_aside(directory, directory / NODE_KEY)
+        (directory / NODE_KEY).unlink()
+        return open_key(directory).fingerprint
+
+
+def _recover(
+    directory: Path, place: FirstNode, store: SoundStore, journal: OldJournal
+) -> list[str]:
     now_ms = time.time_ns() // 1_000_000
     written_ms = _last_written_ms(directory)
-    writer = StoreWriter(directory)
+    if (directory / FILE_NAME).exists() and not _has_identity(directory):
+        damaged_files.set_aside(directory, directory / FILE_NAME)
+    writer = StoreWriter(store.directory)
     try:
-        aside = set_journal_aside(directory)
-        journal_term = replay(aside, writer)
-        fingerprint = open_key(directory).fingerprint
+        aside = set_journal_aside(directory, journal)
+        replay(journal, writer)
+        fingerprint = _open_key(directory)
         seed = _new_seed(place, fingerprint, "recover", now_ms, now_ms - written_ms)
         with writer.begin() as transaction:
             was = transaction.meta().cluster_uuid
@@ -197,36 +245,37 @@ def _recover(directory: Path, place: FirstNode) -> list[str]:
                 raise StoreError(f"the store in {directory} belongs to no cluster yet.")
             text = f"cluster of node {place.node} alone, by force, from cluster {was}"
             notes = renew_keys(transaction, directory, read_keys(directory))
-            reseed(transaction, replace(seed, text=text), known_serials(transaction))
+            serials = known_serials(transaction)
+            reseed(transaction, replace(seed, text=text), serials)
+            if store.salvaged:
+                signer = RestoredSignatures(transaction, seed, read_keys(directory), store.salvaged)
+                notes += tuple(signer.sign_damaged(serials))
             index, term = transaction.applied()
             revision = transaction.revision()
         writer.sync()
     finally:
         writer.close()
+    if store.salvaged:
+        notes += (f"the damaged store is kept in {install(store, directory)}",)
+        _copy_settings(directory)
     replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node))
-    begin_journal(directory, place.node, index, max(term, journal_term, 1))
+    begin_journal(directory, place.node, index, max(term, journal.term, 1))
     return [
         f"node {place.node} is the only member of the new cluster {seed.cluster_uuid}, at revision "
         f"{revision}; every serial was raised by at least {seed.serial_gap}, {BUT_SIGNED}",
         *notes,
-        f"the old journal is kept in {aside}; remove it when all is well",
+        *([f"the old journal is kept in {aside}; remove it when all is well"] if aside else []),
+        f"export the new cluster key: dns-node key export FILE{place.options}",
         _join_hint(place),
     ]
 
 
-def _warning(directory: Path, place: FirstNode) -> list[str]:
-    reader = LmdbReader(directory)
-    try:
-        meta, members, keyring = reader.meta(), reader.members(), reader.keyring()
-        damages = [f"  The store is DAMAGED: {finding}." for finding in audit(reader)[:5]]
-    finally:
-        reader.close()
-    at = next((directory / name for name in (JOURNAL, SET_ASIDE)
-               if (directory / name / "data.mdb").exists()), None)  # fmt: skip
-    tail = 0 if at is None else unapplied(at, meta.applied_index)
+def _warning(snapshot: LmdbSnapshot, place: FirstNode, journal: OldJournal) -> list[str]:
+    meta, members, tail = snapshot.meta(), snapshot.members(), len(journal.entries)
     others = ", ".join(member.node for member in members if member.node != place.node) or "none"
     return [
-        "WARNING: the last resort, for when a majority of the voters is lost for good.",
+        "WARNING: the last resort, for when a majority of the voters is lost for good, or no "
+        "member has sound data.",
         f"  Node {place.node} is at revision {meta.revision} (entry {meta.applied_index}) of "
         f"cluster {meta.cluster_uuid}; its journal has {tail} further entries, which will be "
         "applied.",
@@ -235,13 +284,25 @@ def _warning(directory: Path, place: FirstNode) -> list[str]:
         "would keep the old cluster running alongside the new one.",
         "  The new cluster replaces the old one at once, including for secondary servers "
         "and backends. To practise, restore a backup instead.",
-        *_key_warning(directory, keyring),
-        *damages,
+        *_key_warning(Path(place.data_dir), snapshot.keyring()),
     ]
 
 
+def _damage_warning(snapshot: LmdbSnapshot, store: SoundStore, journal: OldJournal) -> list[str]:
+    lines, last = [], snapshot.applied()[0] + len(journal.entries)
+    if store.salvaged:
+        losses = list(store.salvaged.losses)
+        if last < store.salvaged.latest_index:
+            losses.append(f"the changes after entry {last} are LOST")
+        losses = losses or ["all its rows can be saved"]
+        lines = [f"  The store is DAMAGED: {loss}." for loss in losses]
+    if not journal.is_whole:
+        lines.append(f"  The journal can't be verified: any changes after entry {last} are LOST.")
+    return lines
+
+
 def _key_warning(directory: Path, keyring: Keyring | None) -> list[str]:
-    if keyring is None or keyring.voters in read_keys(directory):
+    if keyring is None or not keyring.voters or keyring.voters in read_keys(directory):
         return []
     return [
         "  The cluster key is missing here: secrets that only voters can open will be LOST. If it "

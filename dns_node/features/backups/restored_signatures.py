@@ -24,6 +24,7 @@ from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.node_row import compose_node
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.zone_parts import join_hashes
+from dns_node.features.backups.salvage import Salvage
 from dns_node.features.dnssec.hosted_parent import find_cut
 from dns_node.features.dnssec.signing_plans import find_zone, keep_primary_serial
 from dns_node.service.changes.restored_zones import needs_our_keys
@@ -63,9 +64,17 @@ REASON = "signed after a restore"
 
 class RestoredSignatures:
     """Signs the zones in *transaction* for the new cluster *seed*. *keys* are the cluster keys that
-    open the zones' keys. Create it before the store is rewound."""
+    open the zones' keys. Create it before the store is rewound. *salvaged* names the zones that
+    were damaged."""
 
-    def __init__(self, transaction: WriteTransaction, seed: Seed, keys: Mapping[str, bytes]):
+    def __init__(
+        self,
+        transaction: WriteTransaction,
+        seed: Seed,
+        keys: Mapping[str, bytes],
+        salvaged: Salvage,
+    ):
+        self._salvaged = salvaged
         self._transaction, self._seed, self._cluster_keys = transaction, seed, keys
         self._now = SigningTime.at(seed.at_ms)
         self._zone_keys: dict[WireName, ZoneKeys] = {}
@@ -109,7 +118,16 @@ class RestoredSignatures:
                     self._replace_ds(apex, edits[apex])
             except (BadSignatureError, StoreError) as error:
                 yield f"{name_text(apex)} may NOT VALIDATE: {error}"
+        for apex in sorted(self._salvaged.damaged - ours.keys()):
+            if self._transaction.zone(apex) and is_signed(self._apex_node(apex)):
+                yield f"{name_text(apex)} may NOT VALIDATE: it is damaged, and has no keys here"
         yield from self._note_superseded()
+
+    def sign_damaged(self, serials: Mapping[WireName, KnownSerial]) -> Iterator[str]:
+        """Like `sign`, but only for the damaged zones."""
+        damaged = self._salvaged.damaged
+        self._zone_keys = {apex: keys for apex, keys in self._zone_keys.items() if apex in damaged}
+        return self.sign(serials)
 
     def _note_superseded(self) -> Iterator[str]:
         """Note which deleted zones were signed with keys that have been replaced since. Only the
@@ -135,6 +153,8 @@ class RestoredSignatures:
     def _is_ours(self, apex: WireName, keys: ZoneKeys) -> bool:
         if self._transaction.zone(apex) is None:
             return False
+        if apex in self._salvaged.without_dnskey:
+            return True
         return self._needs_keys(apex, keys, self._apex_node(apex))
 
     def _needs_keys(self, apex: WireName, keys: ZoneKeys, restored: Node) -> bool:
@@ -172,7 +192,8 @@ class RestoredSignatures:
         is_whole = apex in self._versions or any(
             is_due(each, lifetime, self._now) for _, each in transaction.walk(header.zone_id)
         )
-        if is_whole and header.names > SIGNED_AT_ONCE:
+        # Only signing in parts rebuilds the NSEC3 chain, instead of updating it.
+        if apex in self._salvaged.damaged or (is_whole and header.names > SIGNED_AT_ONCE):
             self._apply(*self._sign_large(apex, keys, changed), *others)
             return
         if is_whole:
@@ -189,8 +210,8 @@ class RestoredSignatures:
         transaction, header = self._transaction, find_zone(self._transaction, apex)
         rows = {owner: compose_node(owner, node) for owner, node in changed.items()}
         request = SigningRequest(
-            apex, header.zone_id, header.names, compose_keys(keys), self._now, is_afresh=False,
-            apex_row=rows[apex], changed=rows,
+            apex, header.zone_id, header.names, compose_keys(keys), self._now,
+            is_afresh=apex in self._salvaged.damaged, apex_row=rows[apex], changed=rows,
         )  # fmt: skip
         stage = self._new_id()
         for octets in _sign_parts(ZoneReader(transaction, request), PartSigner(request)):
@@ -199,7 +220,7 @@ class RestoredSignatures:
         assert staged is not None
         at_apex = sign_nodes(
             transaction, apex, staged.zone_id, keys, {apex: changed[apex]}, self._now,
-            has_digest=ZONEMD in changed[apex],
+            has_digest=ZONEMD in changed[apex], is_afresh=request.is_afresh,
         )  # fmt: skip
         return PublishRows(stage, apex, "sign", staged.tally.digest, "", header.origin), at_apex
 

@@ -2,7 +2,7 @@
 otherwise only the parts that are safe to take from an untrusted file."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -10,12 +10,15 @@ from dns_node.cluster.members.key_exchange import read_keys, write_keys
 from dns_node.cluster.members.new_cluster_keys import fresh_keys
 from dns_node.cluster.operations.keyring import renew_keyring
 from dns_node.config.cluster_settings import QUIET
+from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.backups.as_of import wanted_revision
 from dns_node.features.backups.restored_signatures import RestoredSignatures
+from dns_node.features.backups.salvage import Salvage, salvage
 from dns_node.features.backups.untrusted_rows import printable_start
-from dns_node.features.backups.untrusted_store import import_rows
+from dns_node.features.backups.untrusted_store import import_rows, summary_of
+from dns_node.store.audit_process import AuditProcess
 from dns_node.store.backup_file import BackupManifest, copy_out
 from dns_node.store.generation import generation_path
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
@@ -31,7 +34,7 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 FOREIGN = "unverified.mdb"
-"""File name of the temporary copy of an unverified backup that a separate process reads."""
+"""File name of the temporary copy of a backup that is unverified or damaged."""
 NOT_VERIFIED = "not verified: zones, the key-value store and settings were restored, but no secrets"
 NAMED_MAX = 20
 """Maximum number of zones that a note names."""
@@ -63,14 +66,20 @@ def restore_authenticated(
     generation = generation_path(directory, 1)
     make_directory(generation)
     _copy(path, manifest, generation / "data.mdb")
+    salvaged, warning = Salvage(), tuple[str, ...]()
+    if findings := AuditProcess(generation / "data.mdb").wait():
+        copy = (generation / "data.mdb").rename(directory / FOREIGN)
+        salvaged = salvage(copy, generation, {})
+        copy.unlink()
+        warning = _damage_warning(salvaged.losses or [each.text for each in findings])
     tables = Tables(generation, may_write=True)
     try:
         check_schema(tables)
         with WriteTransaction(WriteBuffer(tables), lambda: None) as transaction:
             revision = wanted_revision(transaction, as_of)
             serials = known_serials(transaction)
-            notes = renew_keys(transaction, directory, keys)
-            signatures = RestoredSignatures(transaction, seed, read_keys(directory))
+            notes = warning + renew_keys(transaction, directory, keys)
+            signatures = RestoredSignatures(transaction, seed, read_keys(directory), salvaged)
             rewind(transaction, revision, signatures.note_version)
             _reseed(transaction, manifest, revision, seed, serials)
             notes += tuple(signatures.sign(serials))
@@ -87,6 +96,11 @@ def take_rows(
     """Build a new store from the zones and the key-value store of a backup of unknown origin."""
     copy = directory / FOREIGN
     _copy(path, manifest, copy)
+    try:
+        findings = summary_of(copy, str(path)).findings
+    except InputError:
+        findings = ("some of its pages can't be read",)  # The import may not need them.
+    warning = _damage_warning(list(map(printable_start, findings))) if findings else ()
     writer = StoreWriter(directory)
     try:
         imported = import_rows(copy, str(path), as_of, writer, seed.at_ms)
@@ -94,12 +108,17 @@ def take_rows(
         with writer.begin() as transaction:
             transaction.put_applied(1, 1)
             _reseed(transaction, manifest, imported.revision, seed, imported.serials)
-            notes = (NOT_VERIFIED, *_describe_missing_keys(transaction))
+            notes = (*warning, NOT_VERIFIED, *_describe_missing_keys(transaction))
             done = _summarize(transaction, imported.revision, notes)
         writer.sync()
     finally:
         writer.close()
     return done
+
+
+def _damage_warning(faults: Sequence[str]) -> tuple[str, ...]:
+    what = "WARNING: the backup was made from a DAMAGED store. Use an earlier one, or check these:"
+    return what, *(f"  {fault}" for fault in faults)
 
 
 def _describe_missing_keys(snapshot: LmdbSnapshot) -> tuple[str, ...]:

@@ -3,6 +3,7 @@
 import json
 import os
 
+import lmdb
 import msgspec
 import pytest
 
@@ -10,12 +11,12 @@ from dns_node.cluster.members.identity import open_identity
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.operations.codec import NO_OP, REGULAR_TYPE, parse_payload
 from dns_node.cluster.operations.command import compose_entry
-from dns_node.cluster.replication import recovery_journal
 from dns_node.cluster.replication.journal import Journal
 from dns_node.config.cluster_settings import QUIET
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.features.backups import restore as restoring
 from dns_node.features.backups.restore import recover
+from dns_node.store.damaged_files import kept_versions
 from dns_node.store.writer import StoreWriter
 from dns_node.system import data_directory
 from dns_node.wire.names import parse_name
@@ -150,17 +151,36 @@ def test_a_directory_without_a_store_has_nothing_to_recover(tmp_path):
         recover(place(tmp_path), True)
 
 
-def test_a_journal_with_a_hole_after_the_store_is_refused():
-    with pytest.raises(StoreError, match="lacks entry"):
-        list(recovery_journal._groups(_Disk([(9, 1, 1, b"")]), 3))
+def test_entries_behind_a_hole_in_the_journal_are_not_applied(node):
+    with reading(node) as snapshot:
+        index = snapshot.applied()[0]
+    with lmdb.open(str(node / "journal"), max_dbs=3, lib_version=0) as journal:
+        log = journal.open_db(b"log")
+        with journal.begin(log, write=True) as transaction:
+            assert transaction.delete((index + 2).to_bytes(8))
+    assert recover(place(node), True)[1] and addresses(node) == [1]
+    assert kept_versions(node, "journal")
 
 
-class _Disk:
-    def __init__(self, rows):
-        self._rows = rows
+@pytest.mark.parametrize("name", ["store/CURRENT", "node.key", "node.json", "journal/data.mdb"])
+@pytest.mark.parametrize("is_missing", [False, True])
+def test_a_new_cluster_needs_no_other_file_than_the_store(node, name, is_missing):
+    (node / name).unlink()
+    if not is_missing:
+        (node / name).write_bytes(b"\xff garbage")
+    assert recover(place(node), True)[1]
+    assert addresses(node) == ([1] if "journal" in name else [1, 2, 3])
+    with starting(node) as (machine, _):
+        assert machine.members() == {"0": (open_key(node).fingerprint, "voter")}
+    kept = [path.read_bytes() for path in node.glob("damaged/**/*") if path.is_file()]
+    assert is_missing or b"\xff garbage" in kept
 
-    def scan(self):
-        return iter(self._rows)
+
+def test_the_restore_command_is_named_if_nothing_can_be_saved(node):
+    os.truncate(node / "store/1/data.mdb", 100)
+    with pytest.raises(InputError, match="dns-node restore"):
+        recover(place(node), True)
+    assert (node / "journal").exists()
 
 
 def test_the_command_line_wants_both_words(node):

@@ -1,0 +1,109 @@
+"""Reads what is left of a damaged LMDB file (format 0.9, 64 bits) without the library.
+
+LMDB itself refuses a file whose first page is damaged, crashes on missing or malformed pages, and
+can't reach the sound pages below a damaged one.
+"""
+
+import mmap
+import os
+import struct
+from collections.abc import Iterator
+from typing import BinaryIO, Final, NamedTuple
+
+_PAGE: Final = struct.Struct("=Q2xHH2x")
+"""The header of a page: its number, its kind, and the end of its list of node offsets."""
+_NODE: Final = struct.Struct("=IHH")
+"""The header of a node: the size of the value or a child's page, flags, and the size of the key."""
+_TABLE: Final = struct.Struct("=32xQQ")
+_META: Final = struct.Struct("=128xQ")
+_NUMBER: Final = struct.Struct("=Q")
+_MAGIC: Final = struct.pack("=I", 0xBEEFC0DE)
+_BRANCH, _LEAF = 1, 2
+_HAS_OVERFLOW, _IS_TABLE = 1, 2
+_KEY_OCTETS_MAX: Final = 511
+
+
+class Table(NamedTuple):
+    """The number of *rows* that a table should have, and its *root* page."""
+
+    rows: int = 0
+    root: int = 0
+
+
+class Pages:
+    """The pages of *file*. Whatever is missing, unreadable or malformed is skipped. The rows that
+    remain may still be damaged."""
+
+    def __init__(self, file: BinaryIO):
+        self._descriptor = file.fileno()
+        self.size_octets = os.fstat(self._descriptor).st_size
+        sizes = (4096 << shift for shift in range(4))
+        found = (size for size in sizes if self._read(size + _PAGE.size, 4) == _MAGIC)
+        self._page_octets = next(found, mmap.PAGESIZE)
+        self._numbers = range(2, -(-self.size_octets // self._page_octets))
+
+    def committed_versions(self) -> list[dict[bytes, Table]]:
+        """Return the tables of the last two transactions, by name, as the meta pages list them."""
+        roots = (_META.unpack_from(self._page(number))[0] for number in (0, 1))
+        return list(filter(None, map(self._tables, roots)))
+
+    def all_versions(self) -> list[dict[bytes, Table]]:
+        """Return every list of tables in the file. Their pages may have been reused since."""
+        return list(filter(None, map(self._tables, self._numbers)))
+
+    def rows(self, table: Table) -> Iterator[tuple[bytes, bytes]]:
+        """Yield (key, value) for the rows of *table* that can be reached from its root."""
+        waiting, seen = [table.root], set[int]()
+        while waiting:
+            if (number := waiting.pop()) in self._numbers and number not in seen:
+                seen.add(number)
+                page = self._page(number)
+                waiting += reversed([child for child, *_ in _nodes(page, _BRANCH)])
+                yield from self._leaf_rows(page)
+
+    def all_rows(self) -> Iterator[tuple[bytes, bytes]]:
+        """Yield the rows of all tables, including earlier versions on free pages."""
+        for number in self._numbers:
+            yield from self._leaf_rows(self._page(number))
+
+    def _tables(self, number: int) -> dict[bytes, Table]:
+        page = self._page(number)
+        return {
+            key: Table(*_TABLE.unpack_from(page, at))
+            for _, flags, key, at in _nodes(page, _LEAF)
+            if flags == _IS_TABLE and at + _TABLE.size <= len(page)
+        }
+
+    def _leaf_rows(self, page: bytes) -> Iterator[tuple[bytes, bytes]]:
+        for size, flags, key, at in _nodes(page, _LEAF):
+            if not 0 < len(key) <= _KEY_OCTETS_MAX:
+                continue
+            if at + size <= len(page) and (flags != _HAS_OVERFLOW or size < len(page) // 4):
+                yield key, page[at : at + size]
+            elif flags & _HAS_OVERFLOW and at + _NUMBER.size <= len(page):
+                first = _NUMBER.unpack_from(page, at)[0]
+                yield key, self._read(first * self._page_octets + _PAGE.size, size)
+
+    def _page(self, number: int) -> bytes:
+        size = self._page_octets
+        return self._read(number * size, size).ljust(size, b"\0")
+
+    def _read(self, at: int, size: int) -> bytes:
+        if at >= self.size_octets:
+            return b""
+        try:
+            return os.pread(self._descriptor, min(size, self.size_octets - at), at)
+        except OSError:  # A bad sector
+            return b""
+
+
+def _nodes(page: bytes, kind: int) -> Iterator[tuple[int, int, bytes, int]]:
+    """If *page* is of this *kind*, yield (size or child, flags, key, offset of the value)."""
+    _, found, end = _PAGE.unpack_from(page)
+    if found & (_BRANCH | _LEAF) != kind:
+        return
+    for at in memoryview(page)[_PAGE.size : end & ~1].cast("H"):
+        if _PAGE.size < at <= len(page) - _NODE.size:
+            size, flags, key_octets = _NODE.unpack_from(page, at)
+            value_at = at + _NODE.size + key_octets
+            yield size, flags, page[at + _NODE.size : value_at], value_at
