@@ -155,6 +155,10 @@ class WriteTransaction(LmdbSnapshot):
         """Record the revision and the next free zone id."""
         self._meta = replace(self._meta, revision=revision, next_zone_id=next_zone_id)
 
+    def put_digest(self, digest: bytes) -> None:
+        """Replace the digest of a store that has lost rows."""
+        self._meta = replace(self.meta(), digest=digest)
+
     def put_schema(self, schema: int) -> None:
         """Record that the cluster has switched to *schema*, and migrate the rows to it."""
         source, target = rows.notes_table(self._meta.schema), rows.notes_table(schema)

@@ -279,11 +279,12 @@ def _signed(head: bytes, owner: WireName, rrset: RRset) -> bytes:
     return b"".join(parts)
 
 
-def verifies(key: ZoneKey, apex: WireName, rrset: RRset) -> bool:
-    """Return whether *key* has made one of the signatures of *rrset* at *apex*."""
+def verifies(key: ZoneKey, apex: WireName, rrset: RRset, owner: WireName = b"") -> bool:
+    """Return whether *key* has made one of the signatures of *rrset*, which is at *owner* or else
+    at the *apex* of its zone."""
     end = _HEAD.size + len(apex)
     return any(
-        key.verifies_signature(rdata[end:], _signed(rdata[:end], apex, rrset))
+        key.verifies_signature(rdata[end:], _signed(rdata[:end], owner or apex, rrset))
         for rdata in rrset.signatures
         if signer_of(rdata) == name_of(key.rdata)
     )
