@@ -172,12 +172,11 @@ class StoreMachine:
     def find_lost(self, copy: Path, is_forked: bool) -> tuple[int, int] | None:
         """Return the first and the last revision that will be lost when `install` replaces this
         store with *copy*; None when there are none."""
-        if self.damage():
-            return None  # Its history may be unreadable, and the whole store is set aside.
-        with open_copy(copy) as other:
+        last = revision = 0
+        # Damage ends the comparison. `install` then sets the whole store aside.
+        with open_copy(copy) as other, suppress(DamageError), self.writer.reader() as own:
             if other.applied()[0] <= self._index and not is_forked:
                 return None
-            own = self.snapshot()
             last = revision = own.revision()
             while (row := own.history(revision)) is not None:
                 theirs = other.history(revision)
@@ -186,7 +185,6 @@ class StoreMachine:
                 if revision <= other.revision() and theirs in (row, None):
                     break
                 revision -= 1
-            own.reset()
         return (revision + 1, last) if revision < last else None
 
     def snapshot_index_min(self) -> int:

@@ -245,7 +245,7 @@ class TestTransfer(LinkCase):
         octets = compressible(4)
         await self.pair(octets)
         manifest = SnapshotManifest(
-            "ab", 7, 3, "c", ("0", "1"), len(octets), make_chunk(0, octets).sha256
+            "ab", 7, 3, "c", ("0", "1"), len(octets), make_chunk(0, octets).sha256, is_audited=True
         )
         offsets = []
 

@@ -19,7 +19,7 @@ import dns.message
 import dns.query
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.store.audit_process import AuditProcess
+from dns_node.store.audit_process import audit_directory
 from dns_node.store.generation import current_generation, generation_path
 from tests.end_to_end import dns_client
 from tests.end_to_end.cluster import HEALTHY, Cluster, environment
@@ -38,12 +38,21 @@ class Trials:
     """A running cluster of *size* nodes, with the addresses that it has acknowledged."""
 
     def __init__(self, folder, size):
-        self.http_ports = free_ports(size)
-        places = {n: {"http_loc": f"127.0.0.1:{port}"} for n, port in enumerate(self.http_ports)}
+        ports = free_ports(2 * size)
+        self.http_ports, self.metrics_ports = ports[:size], ports[size:]
+        places = {
+            n: {
+                "http_loc": f"127.0.0.1:{http}",
+                "metrics_loc": f"127.0.0.1:{self.metrics_ports[n]}",
+            }
+            for n, http in enumerate(self.http_ports)
+        }
         settings = {"transfers": {"notify_ns": False}}
         self.cluster = Cluster(folder, size, settings=settings, node_settings=places)
         self.addresses = {}
-        self.key_file = folder / "key.json"
+        self.key_file, self.backup = folder / "key.json", folder / "latest.backup"
+        self.losses = []
+        """The lines in which `recover` has named what is lost."""
 
     def begin(self):
         cluster = self.cluster.start_all(zones=False)
@@ -58,7 +67,7 @@ class Trials:
         self.command(0, "key", "export", self.key_file)
         return self
 
-    def command(self, n, *words):
+    def command(self, n, *words, may_fail=False):
         done = subprocess.run(
             [
                 sys.executable,
@@ -76,7 +85,7 @@ class Trials:
             text=True,
             timeout=DEADLINE_S,
         )
-        assert done.returncode == 0, done
+        assert done.returncode == 0 or may_fail, done
         return done.stdout + done.stderr
 
     def run(self, seed, role):
@@ -91,6 +100,9 @@ class Trials:
         elif state == "stopped":
             self.stop(n)
         file = self.choose_file(n, rng)
+        if role == "lone" and file.parent == self.store_of(n):
+            self.backup.unlink(missing_ok=True)
+            self.command(n, "backup", self.backup)
         what = f"{harm.__name__} at {harm(file, rng)} of {file.relative_to(cluster.data_dir(n))}"
         what = f"seed {seed}: {state} {role}, {what}"
         try:
@@ -100,7 +112,7 @@ class Trials:
                 cluster.down(n)
             return what, self.restart(n, seed)
         except Exception as error:
-            error.add_note(f"{what}\n" + self.log_of(n))
+            error.add_note("\n".join((what, *self.losses, self.log_of(n))))
             raise
 
     def find(self, role):
@@ -165,12 +177,17 @@ class Trials:
             return f"remedied ({', '.join(remedies)})"
         return "repaired" if (cluster.data_dir(n) / "damaged").exists() else "harmless"
 
+    def alarms(self, n):
+        url = f"http://127.0.0.1:{self.metrics_ports[n]}/metrics"
+        with urllib.request.urlopen(url, timeout=10) as reply:
+            return re.findall(r'_alarm{subject="(.*)"}', reply.read().decode())
+
     def is_sound(self, n):
         with suppress(OSError, StoreError):
             if self.cluster.say(n, "STATUS").status == HEALTHY:
                 url = f"http://127.0.0.1:{self.http_ports[n]}/health/ready"
                 urllib.request.urlopen(url, timeout=5).close()
-                return not AuditProcess(self.store_of(n)).wait()
+                return not audit_directory(self.cluster.data_dir(n))
         return False
 
     def follow_remedy(self, n):
@@ -207,12 +224,23 @@ class Trials:
 
     def recover(self, n):
         self.stop(n)
-        self.report = self.command(n, "recover", "--force-new-cluster", "--yes")
+        report = self.command(n, "recover", "--force-new-cluster", "--yes", may_fail=True)
+        if "dns-node restore" in report:
+            return self.restore(n)
+        self.losses = [line for line in report.splitlines() if "DAMAGED" in line and "LOST" in line]
         self.cluster.restart(n)
-        return "recover"
+        return "recover, with named losses" if self.losses else "recover"
+
+    def restore(self, n):
+        shutil.rmtree(self.cluster.data_dir(n))
+        self.command(n, "restore", self.backup, "--key", self.key_file)
+        self.cluster.restart(n)
+        self.cluster.done_with_keys(n, "SETTINGS quiet false")
+        return "restore"
 
     def check_answers(self, n):
-        """Every acknowledged address is served, and has a valid signature if its zone is signed."""
+        """Every acknowledged address is served, and has a valid signature if its zone is signed.
+        Only a name whose loss was reported may be missing."""
 
         def ask(name, rrtype):
             query = dns.message.make_query(name, rrtype, want_dnssec=True)
@@ -221,6 +249,8 @@ class Trials:
         keys = ask(SIGNED, "DNSKEY").answer[0]
         for name, address in self.addresses.items():
             reply = ask(name, "A")
+            if not reply.answer and any(f" {name}." in line for line in self.losses):
+                continue
             assert dns_client.values(reply) == [address], f"node {n} answers {reply}"
             if name.endswith(SIGNED):
                 dns.dnssec.validate(*reply.answer, {keys.name: keys})
