@@ -454,7 +454,9 @@ class LmdbSnapshot:
             if known.version == version:
                 return known
         # In a process that only reads, the latest revision is usually all that is missing.
-        found, latest = next(recall(name), EntryList(name)), self.history(self.revision())
+        found, latest = next(recall(name), EntryList(name)), None
+        with suppress(DamageError):
+            latest = self.history(self.revision())
         diffs = by_setting(latest.settings if latest else ()).get(name, ())
         found = found.with_rows({each.key: each.after for each in diffs if is_row(each.key)})
         if found.version != version:

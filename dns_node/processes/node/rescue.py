@@ -6,7 +6,7 @@ The workers go on answering as well as they can. Once the store is sound, the pr
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from twisted.internet.task import deferLater
 from twisted.internet.threads import deferToThread
@@ -16,11 +16,11 @@ from dns_node.cluster.members.store_rescue import StoreRescue
 from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.storage.alarms import UNFIT, describe_unrepaired, summarize
+from dns_node.features.storage.audits import AGAIN_S_FIRST, AGAIN_S_MAX
 from dns_node.service.node import NodeApi
 from dns_node.store.audit_process import audit_directory
 
 RETRY_S_FIRST, RETRY_S_MAX = 1.0, 15.0
-AUDIT_EVERY_S: Final = 600.0
 
 
 async def find_damage(data_directory: Path) -> str:
@@ -53,12 +53,14 @@ class Rescue:
     async def run(self) -> None:
         """Return when the store has been replaced, or has become readable again."""
         pause_s, audited_s = RETRY_S_FIRST, self._reactor.seconds()
+        audit_pause_s = AGAIN_S_FIRST
         sd_notify.notify(f"READY=1\nSTATUS={self.alarm().splitlines()[0]}")
         while True:
             self._api.alarms.note(UNFIT, self.alarm())
             if await self._store.attempt():
                 break
-            if self._reactor.seconds() - audited_s >= AUDIT_EVERY_S:
+            if self._reactor.seconds() - audited_s >= audit_pause_s:
+                audit_pause_s = min(2 * audit_pause_s, AGAIN_S_MAX)
                 audited_s = self._reactor.seconds()
                 with suppress(StoreError):
                     if not await find_damage(self._directory):
