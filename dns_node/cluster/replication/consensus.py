@@ -92,6 +92,9 @@ class Consensus:
         """Set this while the journal's disk hangs, so that entries don't pile up in memory."""
         self._vote_began_s: float | None = None
         """Since when the term or the vote has been waiting for the disk."""
+        self._vote_wait_s = self._vote_factor = 0.0
+        """The time to allow for an election if the last vote was slow to write, and its random
+        ratio to the duration of that write."""
         self.core: RaftCore | None = None
         self._up: dict[str, bool] = {}
         self._outbox: deque[tuple[int, int, str, RaftMessage]] = deque()
@@ -144,7 +147,7 @@ class Consensus:
         """Handle a message that *node* sent while its term was *envelope_term*."""
         if self.is_log_stalled and isinstance(message, AppendEntries):
             message = Quiet(message.term, message.commit_index)
-        if isinstance(message, RequestPreVote) and self._vote_delay_s():
+        if isinstance(message, RequestPreVote) and not self.journal.is_term_durable:
             return  # An election is still under way.
         if self.core is not None:
             facts = self.core.facts()
@@ -187,9 +190,8 @@ class Consensus:
         # Without other voters, the core counts its own copy as the majority at once.
         if core.is_voter and not facts.voters and not self.journal.is_durable:
             return
-        if (delay_s := self._vote_delay_s()) and facts.voters:
-            # The others may take just as long to record their votes.
-            core.postpone_election(ELECTION_MIN_S + min(2 * delay_s, STALL_S))
+        if facts.voters:
+            self._allow_for_slow_votes(core)
         if core.take_election_timeout():
             self._do(self.guard.begin_pre_vote(facts, self.journal, self._without_pre_vote()))
         core.tick()
@@ -198,15 +200,18 @@ class Consensus:
         if self.journal.violation:
             self._on_stop(self.journal.violation)
 
-    def _vote_delay_s(self) -> float:
-        """Return how long a slow disk has been writing the term or the vote; 0 if it is not."""
+    def _allow_for_slow_votes(self, core: RaftCore) -> None:
+        """Extend the election timeout while a slow disk is writing the term or the vote, because
+        the others may take just as long. Equal timeouts would split the vote again and again."""
         if self.journal.is_term_durable:
             self._vote_began_s = None
-            return 0.0
-        if self._vote_began_s is None:
+        elif self._vote_began_s is None:
             self._vote_began_s = self._seconds()
-        delay_s = self._seconds() - self._vote_began_s
-        return delay_s if delay_s >= SLOW_S else 0.0
+            self._vote_wait_s = self._vote_factor = 0.0
+        elif (delay_s := self._seconds() - self._vote_began_s) >= SLOW_S:
+            self._vote_factor = self._vote_factor or 2 + self._rng()
+            self._vote_wait_s = self._vote_factor * min(delay_s, STALL_S)
+            core.postpone_election(self._vote_wait_s)
 
     def step_down(self, successor: str) -> None:
         """Stop leading at once, and tell *successor* to stand for election."""
@@ -262,7 +267,9 @@ class Consensus:
                 case Campaign():
                     self.core.campaign()
                 case PostponeElection(delay_s):
-                    self.core.postpone_election(delay_s)
+                    # Wait for the candidate's disk only once, since it may never stand.
+                    self.core.postpone_election(delay_s + self._vote_wait_s)
+                    self._vote_wait_s = 0.0
 
     def _post(self, node: str, message: RaftMessage, is_held: bool) -> None:
         if not is_held or self.journal.is_durable:
