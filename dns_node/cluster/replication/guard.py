@@ -186,7 +186,7 @@ class Guard:
         self._streams: defaultdict[str, _Stream] = defaultdict(_Stream)
         self._heard_s: dict[str, float] = {}
         self._leader: str | None = None
-        self._leader_heard_s = float("-inf")
+        self.leader_heard_s = float("-inf")
         self._leader_commit = self._verified = 0
         self._transfer_until_s = float("-inf")
         self.lagging: set[str] = set()
@@ -342,7 +342,7 @@ class Guard:
                 )
             )  # fmt: skip
         self._leader = node
-        self._leader_heard_s = facts.now_s
+        self.leader_heard_s = facts.now_s
         self._pre_votes = None
 
     def _commit_index(self, log: TermLog) -> int:
@@ -405,7 +405,7 @@ class Guard:
         return 0.9 * self.election_min_s
 
     def _hears_leader(self, facts: RaftState) -> bool:
-        return facts.now_s - self._leader_heard_s < self._sticky_s
+        return facts.now_s - self.leader_heard_s < self._sticky_s
 
     def _on_request_pre_vote(
         self, node: str, request: RequestPreVote, facts: RaftState, log: TermLog

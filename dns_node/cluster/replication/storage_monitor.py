@@ -71,8 +71,9 @@ class StorageMonitor:
         parts, now_s = self._parts, self._seconds()
         for disk in self._disks:
             disk.look(now_s)
-        if parts.leadership.leader is not None:
-            self._had_leader_s = now_s
+        # `leadership.leader` would not do: only an election makes the core forget a leader.
+        heard_s = now_s if parts.leadership.is_leading else parts.consensus.guard.leader_heard_s
+        self._had_leader_s = max(self._had_leader_s, heard_s)
         self._repair_store(now_s)
         self._repair_log()
         report = self._report()
@@ -187,6 +188,8 @@ class StorageMonitor:
             voters = corrected_voters(journal.base_voters, members)
             if is_certain or voters != journal.base_voters:
                 journal.correct_base_voters(voters, is_certain=is_certain)
+                if parts.consensus.core is not None:
+                    parts.consensus.core.has_work = True  # Its next tick adopts the voters.
         if journal.gap is None:
             return
         if journal.gap.end is not None:
