@@ -9,6 +9,7 @@ import shutil
 from collections.abc import Mapping
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
+from functools import reduce
 from itertools import count, takewhile
 from pathlib import Path
 from typing import Any, Final
@@ -103,7 +104,11 @@ def corrected_voters(
 ) -> frozenset[str]:
     """Return *voters* without contradictions to the member table *members*. The table does not tell
     whether a learner has just got its vote, or a leaving member has lost it."""
-    return frozenset(n for n, (_, role) in members.items() if role == "voter" or n in voters)
+    return frozenset(
+        node
+        for node, (_, role) in members.items()
+        if role == "voter" or (node in voters and role != "edge")
+    )
 
 
 def repair_journal(
@@ -122,7 +127,9 @@ def repair_journal(
     end = sound.end
     if end is not None and (earlier := sound.values[b"gap"]) is not None:
         end = max(end, tuple(earlier)) if earlier else None
-    is_whole, is_alone = end is not None and end <= last, voters == {node}
+    changes = (command for command, _, _ in sound.entries if command[0] == MEMBERSHIP_TYPE)
+    is_alone = {node} in (voters, reduce(change_voters, changes, frozenset(voters)))
+    is_whole = end is not None and end <= last
     has_gap = not is_whole and not is_alone and members.get(node, ("", ""))[1] != "edge"
     vote = sound.values.get(b"term")
     values = {

@@ -271,6 +271,8 @@ class RaftCore:
             )
             core._SyncObj__raftMatchIndex = Indexes(core._SyncObj__raftMatchIndex, lambda: 0)
             self._core.doTick()
+            if self._load_error is not None:
+                raise self._load_error  # The core only logs it.
             while self._core.raftLastApplied < self._core.raftCommitIndex:
                 before = self._core.raftLastApplied
                 self._core.doTick()
@@ -280,7 +282,7 @@ class RaftCore:
         if is_voter and not self._others:
             # There is no other voter to wait for.
             self._core._SyncObj__raftElectionDeadline = _AT_ONCE
-        if self._load_error is not None or journal.violation:
+        if journal.violation:
             raise RuntimeError(f"the raft core did not start: {_CoreLog.last} {journal.violation}")
         write_file(self._manifest, b"")
 

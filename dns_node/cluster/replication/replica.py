@@ -241,7 +241,7 @@ class Replica:
         try:
             if self._opening is opening:
                 call(*arguments)
-        except DamageError as error:
+        except (DamageError, JournalDamageError) as error:
             self._fail(error)
 
     def _open_sound_journal(
