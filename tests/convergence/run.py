@@ -9,12 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from dns_node.store.audit import audit
 from tests.convergence import clock_steps, recovery_steps, signing_steps
 from tests.convergence.model import Model
 from tests.convergence.names import FIRM, LAB, SHOP
 from tests.convergence.oracle import belongs_to_alias
 from tests.convergence.steps import STEPS, set_up
-from tests.convergence.verdicts import NotDoneError, ViolationError
+from tests.convergence.verdicts import NotDoneError, ViolationError, check
 
 OPENING = (
     "recursion",
@@ -110,6 +111,12 @@ def _take_step(model: Model, name: str, *arguments: str) -> bool:
 ZONES = Part("zones", Model, set_up, draw, _take_step)
 
 
+def _audit_store(model: Model) -> None:
+    with model.cluster.machine.writer.reader() as snapshot:
+        faults = audit(snapshot)
+    check(not faults, "the audit passes", "; ".join(faults))
+
+
 def play(lines: list[str], part: Part = ZONES) -> Outcome:
     """Play *lines* on a new cluster, up to the first violation."""
     outcome = Outcome(part)
@@ -122,7 +129,9 @@ def play(lines: list[str], part: Part = ZONES) -> Outcome:
                 outcome.played.append(line)
                 outcome.transcript.append(line)
                 outcome.done[line.split()[0]] += part.take_step(model, *line.split())
+                _audit_store(model)
             model.rest()
+            _audit_store(model)
         except ViolationError as violation:
             outcome.invariant, outcome.details = violation.args
         except Exception as error:

@@ -15,6 +15,7 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.store import layout
+from dns_node.store.audit import audit
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.soa import soa_serial
@@ -176,6 +177,7 @@ def test_every_command_is_answered_and_done_as_the_naive_store_does(asked):
             assert real.reader.revision() == naive.revision
             assert contents(real.reader) == {a: zone.sets for a, zone in naive.zones.items()}
             assert {k: real.reader.value(k) for k in naive.keys} == naive.keys
+            assert audit(real.reader) == []
         check_headers(real.reader)
         assert real.reader.digest() == digest_from_scratch(real.reader, real.writer._tables)
 
@@ -186,6 +188,7 @@ def test_replay_on_another_store_gives_the_same_digest_history_and_outcomes(aske
     with store() as one, store() as other:
         outcomes = [one.apply(command) for command in asked]
         other.replay(one.log)
+        assert audit(other.reader) == []
         assert other.reader.digest() == one.reader.digest()
         assert list(other.reader.histories()) == list(one.reader.histories())
         for command, outcome in zip(asked, outcomes, strict=True):
