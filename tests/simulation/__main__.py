@@ -18,7 +18,8 @@ from tests.simulation.seeds import run_seed
 HASH_SEED = "0"
 SUMMED = (
     "entries", "calls", "done", "refused", "unknown", "reads", "crashes", "power_losses",
-    "snapshots", "rollbacks", "forks", "changes", "terms", "decisions", "frames",
+    "snapshots", "rollbacks", "forks", "changes", "terms", "decisions", "frames", "hangs",
+    "slowdowns", "corruptions",
 )  # fmt: skip
 DOCUMENT = Path(__file__).resolve().parents[2] / "docs" / "development/simulation.md"
 

@@ -15,6 +15,7 @@ from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.cluster.replication.proposer import DEADLINE_S
+from dns_node.diagnostics.errors import DamageError
 from dns_node.dns.zone.apex import template
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import parse_rdata
@@ -174,8 +175,11 @@ class Client:
         if not replica.is_open or not replica.is_formed:
             return
         snapshot = machine.snapshot()
-        values = tuple((key, snapshot.value(key)) for key in KEYS)
-        header = snapshot.zone(ZONE)
+        try:
+            values = tuple((key, snapshot.value(key)) for key in KEYS)
+            header = snapshot.zone(ZONE)
+        except DamageError:
+            return
         serial = None if header is None else header.serial
         self.reads.append(Read(node, snapshot.revision(), values, serial, cluster.now_s, at_least))
         snapshot.reset()

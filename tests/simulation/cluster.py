@@ -9,11 +9,15 @@ from twisted.internet.task import Clock
 
 from dns_node.cluster.operations.command import Command, Operation, new_operation_id
 from dns_node.cluster.operations.key_values import PutKey
-from dns_node.cluster.operations.members import FormCluster
+from dns_node.cluster.operations.members import FormCluster, RaiseSchema
 from dns_node.cluster.replication.executor import Executor, SynchronousExecutor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.memory import LostRevisions
+from dns_node.cluster.replication.proposer import StoreQueries
 from dns_node.cluster.replication.replica import Replica
+from dns_node.store import damaged_files
+from dns_node.store.audit import audit
+from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.rows import Member
 from tests.cluster.replication.store_queries import PLAIN_STORE
 from tests.simulation.appends import serve_appends
@@ -26,6 +30,7 @@ from tests.simulation.promises import Promises
 from tests.simulation.through_leader import serve
 
 NOW_MS = 1_790_000_000_000
+THREADS = "journal", "store"
 NEVER_OLD = 1 << 47
 """The applied index of operations that may be tried again at any time."""
 
@@ -69,6 +74,9 @@ class Host:
         self.is_wiped = False
         self.went_back = False
         """Whether its disk was ever replaced by an older state of itself."""
+        self.had_store_damage = self.had_log_damage = False
+        self.flush_s: dict[str, float] = {}
+        """The time that a flush takes in each `DiskThread`."""
         self.clock_ms = 0
         """How wrong its wall clock is."""
 
@@ -86,7 +94,7 @@ class Cluster:
         spare: int = 0,
     ):
         self.directory, self.random = directory, random.Random(seed)
-        self.now_s = 0.0
+        self.now_s, self.turn_s = 0.0, 0.005
         self.oracle = Oracle()
         self.promises = Promises(self)
         self.trace: list[tuple[float, str]] = []
@@ -103,6 +111,7 @@ class Cluster:
         self.new_executor, self.settings = new_executor, settings
         self.failures: list[str] = []
         self.may_fail = False
+        self.corruptions = 0
         self.acknowledged = 0
         """The highest revision that any client was told of."""
         self.on_behind: Callable[[str, str], None] = lambda node, leader: None
@@ -167,7 +176,9 @@ class Cluster:
             self.settings,
             rng=self.random.random,
             new_executor=new_executor,
-            store=PLAIN_STORE,
+            store=StoreQueries(
+                lambda: host.machine.schema, PLAIN_STORE.missing_right, PLAIN_STORE.cost_octets
+            ),
             on_behind=lambda leader: self.on_behind(node, leader),
             on_frame=lambda peer, kind, body: None,
             on_expel=lambda peer, why: self._stopped(node, f"{peer} {why}"),
@@ -185,6 +196,10 @@ class Cluster:
                 replica.form(self.voters if voters is None else voters)
         if host.replica is None:
             return None
+        if not host.had_log_damage and any(
+            host.disk.directory.glob(f"{damaged_files.DIRECTORY}/*journal.*")
+        ):
+            raise Violation(f"node {node} has repaired a journal that nobody damaged")
         if replica.is_open:
             # With the power went what was applied, and which entries were committed.
             held = max(host.machine.applied()[0], replica.journal.getRaftCommitIndex())
@@ -254,6 +269,21 @@ class Cluster:
         replica = self.hosts[node].replica
         replica.set_losses((*replica.losses, LostRevisions(*revisions, "aside")))
         self.note(f"{node} sets aside revisions {revisions[0]} to {revisions[1]}")
+
+    def set_flush_time(self, node: str, flush_s: float, threads: tuple[str, ...] = THREADS):
+        """Let each flush in the *threads* of *node* take *flush_s*; infinity makes them hang."""
+        self.hosts[node].flush_s = dict.fromkeys(threads, flush_s)
+        self.note(f"flushes of {node} take {flush_s} s ({', '.join(threads)})")
+
+    def audit(self, node: str) -> bool:
+        """Audit the store as the background task of *node* does; return whether it is sound."""
+        host = self.hosts[node]
+        if host.replica is None or not host.replica.is_open:
+            return False
+        with host.machine.writer.reader() as snapshot:
+            for fault in audit(snapshot):
+                host.machine.writer.tables.damage.report(fault)
+        return not host.machine.damage()
 
     def pause(self, node: str, seconds: float):
         self.hosts[node].paused_until_s = self.now_s + seconds
@@ -361,12 +391,12 @@ class Cluster:
         while not condition():
             if self.now_s >= end:
                 raise Violation(f"not within {seconds_max} s:\n{self.describe()}")
-            self.turn()
+            self.turn(self.turn_s)
 
     def run(self, seconds: float):
         end = self.now_s + seconds
         while self.now_s < end:
-            self.turn()
+            self.turn(self.turn_s)
 
     def run_disks(self):
         """Let every executor that waits for it do all that it has to do."""
@@ -402,12 +432,14 @@ class Cluster:
         self.run_until(is_followed)
         return self.leader()
 
-    def form(self):
+    def form(self, *, has_checksums: bool = False):
         """Have the cluster's first command bind the nodes' data directories."""
         members = tuple(
             Member(n, self.hosts[n].fingerprint, "voter", "") for n in sorted(self.voters)
         )
         self.do(self.elect(), FormCluster("cluster", members))
+        if has_checksums:
+            self.do(self.elect(), RaiseSchema(STORE_SCHEMA))
 
     def command(self, *operations: Operation, **fields) -> Command:
         """Return a command with an operation id of its own."""
@@ -441,6 +473,13 @@ class Cluster:
         """Whether every running node has applied the same."""
         return len({machine.applied() for machine in self.machines.values()}) == 1 and (
             len({machine.digest() for machine in self.machines.values()}) == 1
+        )
+
+    def is_fit(self) -> bool:
+        """Whether every running node finds its own storage fit, and its store passes the audit."""
+        return all(
+            self.audit(node) and replica.journal.gap is None and not replica.storage.of(node).cause
+            for node, replica in self.replicas.items()
         )
 
     def is_log_empty(self) -> bool:

@@ -13,10 +13,11 @@ from unittest.mock import patch
 
 import lmdb
 
-from dns_node.cluster.replication import journal_disk, write_ahead
-from dns_node.store import generation, private_files
+from dns_node.cluster.replication import journal_disk, journal_repair, write_ahead
+from dns_node.store import damaged_files, generation, private_files
 from dns_node.store import lmdb_snapshot as lmdb_view
 from tests.simulation import memory_lmdb
+from tests.simulation.disk_thread import kill_paused_jobs, wait_for_flush
 from tests.simulation.memory_file import File, Handle
 from tests.simulation.memory_lmdb import Content, Crashed
 
@@ -77,6 +78,9 @@ class Disk:
             if self.crash_in < 0:
                 self.crash_in, self.crashed_at = None, step
                 raise Crashed(step)
+
+    def flush(self):
+        wait_for_flush()
 
     def check_space(self):
         if self.full_in is not None:
@@ -237,12 +241,14 @@ class Disk:
         self.point(f"after the replacement of {target.name}")
 
     def sync_file(self, path: Path):
+        self.flush()
         self.point(f"before the sync of {path.name}")
         self._synced.add(path)
         self._empty.discard(path)
         self._unwritten.discard(path.read_text())
 
     def sync_directory(self, path: Path):
+        self.flush()
         self.point("before the sync of a directory")
         self._entries = [entry for entry in self._entries if entry.directory != path]
 
@@ -265,6 +271,12 @@ def _sync_directory(directory):
 def _sync_file(handle: int):
     path = Path(os.readlink(f"/proc/self/fd/{handle}"))
     find_disk(path).sync_file(path)
+
+
+def _replace_environment(source: Path, target: Path):
+    disk = find_disk(target)
+    disk.sync_file(source)  # The file only names the content, which has syncs of its own.
+    disk.replace(source, target)
 
 
 class _Os(SimpleNamespace):
@@ -300,6 +312,9 @@ def simulated_disks():
             (generation, "sync_directory", _sync_directory),
             (private_files, "sync_directory", _sync_directory),
             (journal_disk, "sync_directory", _sync_directory),
+            (journal_repair, "os", _Os(replace=_replace_environment)),
+            (journal_repair, "sync_directory", _sync_directory),
+            (damaged_files, "sync_directory", _sync_directory),
             (journal_disk, "is_cut", lambda environment, file: False),
             (lmdb_view, "is_cut", lambda environment, file: False),
         ):
@@ -307,6 +322,7 @@ def simulated_disks():
         try:
             yield
         finally:
+            kill_paused_jobs()
             _disks.clear()
 
 

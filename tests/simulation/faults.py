@@ -6,14 +6,17 @@ from pathlib import Path
 
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.operations.members import RaiseSchema
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store import outcomes
-from tests.cluster.replication.manual_executor import ManualExecutor
+from dns_node.store.layout import STORE_SCHEMA
+from tests.simulation.bad_disks import BAD_DISKS_EVERY, BadDisks
 from tests.simulation.checker import check
 from tests.simulation.clients import Client
 from tests.simulation.cluster import Cluster
 from tests.simulation.disk import everything
+from tests.simulation.disk_thread import DiskThread
 from tests.simulation.distance import FAR_EVERY, Distance
 from tests.simulation.members import Operator
 from tests.simulation.network import Weather
@@ -55,6 +58,9 @@ class Report:
     changes: int = 0
     terms: int = 0
     decisions: int = 0
+    hangs: int = 0
+    slowdowns: int = 0
+    corruptions: int = 0
 
 
 class Faults:
@@ -66,9 +72,7 @@ class Faults:
         kinds = ("kill", "power", "steps", "cut", "oneway", "weather", "stall", "full", "pause",
                  "clock", "members", "wipe", "snapshot", "cap")  # fmt: skip
         self.kinds = {kind for kind in kinds if rng.random() < 0.55}
-        self.cluster = Cluster(
-            directory, size, rng.random(), lambda name: ManualExecutor(), self._settings()
-        )
+        self.cluster = Cluster(directory, size, rng.random(), DiskThread, self._settings())
         cluster = self.cluster
         cluster.may_fail = True
         cluster.on_failure = self._failed
@@ -84,6 +88,14 @@ class Faults:
         self.distance = Distance(cluster, seed) if seed % FAR_EVERY == 0 else None
         if self.distance is not None:
             self.kinds |= self.distance.kinds
+        self.disks = BadDisks(cluster, seed, self.kinds) if seed % BAD_DISKS_EVERY == 0 else None
+        if self.disks is not None:
+            self.kinds |= self.disks.kinds
+        if self.kinds & {"store", "log"}:
+            self.kinds -= {"wipe", "back"}  # They could take the last sound copy.
+        if "log" in self.kinds and size < 5:
+            # A voter that loses its log while the voters shrink to two would block all elections.
+            self.kinds.discard("members")
         self.scales = random.Random(f"clocks {seed}")
         self.stalled: set[str] = set()
         self.report = Report(seed, size=size, trace=cluster.trace)
@@ -95,6 +107,8 @@ class Faults:
         return ReplicaSettings(log_octets_max=octets, absent_s_max=absent_s)
 
     def _failed(self, node: str, why: str):
+        if "journal is damaged" in why and self.cluster.hosts[node].had_log_damage:
+            return
         if "No space" not in why and "the disk is full" not in why:
             raise Violation(f"node {node} stops: {why}")
 
@@ -103,6 +117,8 @@ class Faults:
         cluster, rng = self.cluster, self.rng
         self._pass(lambda: cluster.leader() is not None, 30.0, "no leader at first")
         self.operator.form()
+        if self.disks is not None and "older" not in self.kinds:
+            self._raise_schema()
         if "weather" in self.kinds:
             cluster.network.weather = Weather(
                 rng.choice((0, 0, 0.02, 0.2)),
@@ -117,6 +133,8 @@ class Faults:
                 self._go_wrong()
             if self.distance is not None:
                 self.distance.step(has_appends=outcomes.OUTCOMES_MAX >= OUTCOMES_MIN)
+            if self.disks is not None:
+                self.disks.step()
             if "back" in self.kinds:
                 self.rollbacks.step()
             for client in self.clients:
@@ -134,12 +152,22 @@ class Faults:
             self.report.decisions = sum(each.seen is not None for each in requests)
         return self._count(calls, reads)
 
+    def _raise_schema(self):
+        """Give the stores and the entries checksums."""
+        cluster = self.cluster
+        self._pass(self._is_whole, HEALING_S_MAX, "not formed")
+        answers = cluster.submit(cluster.leader(), cluster.command(RaiseSchema(STORE_SCHEMA)))
+        self._pass(lambda: answers and self._is_whole(), HEALING_S_MAX, "no checksums")
+        assert isinstance(answers[0], Applied), answers
+
     # What goes wrong
 
     def _go_wrong(self):
         cluster, rng = self.cluster, self.rng
         self._go_right()
         if self.distance is not None and rng.random() > self.distance.calm:
+            return
+        if self.disks is not None and rng.random() > self.disks.calm:
             return
         running = list(cluster.replicas)
         roll = rng.random()
@@ -242,7 +270,8 @@ class Faults:
             for executor in list(host.executors):
                 if self.rng.random() < rng:
                     with cluster.dying(node):
-                        executor.run(self.rng.choice((1, 1, 3, 100)))
+                        flush_s = host.flush_s.get(executor.name, 0.0)
+                        executor.advance(cluster.now_s, flush_s, self.rng.choice((1, 1, 3, 100)))
 
     # Healing
 
@@ -259,6 +288,8 @@ class Faults:
         cluster = self.cluster
         cluster.note("everything heals")
         self.stalled.clear()
+        if self.disks is not None:
+            self.disks.heal()
         self.operator.rest_no_more()
         cluster.network.weather = Weather()
         cluster.network.late.clear()
@@ -269,6 +300,7 @@ class Faults:
             host.clock_ms = 0
             if host.replica is None:
                 cluster.boot(node)
+            cluster.audit(node)
         cluster.heal()
         self._pass(self._is_whole, HEALING_S_MAX, "not equal")
         for node in cluster.nodes:
@@ -285,10 +317,13 @@ class Faults:
             return False
         if self.operator.mend():
             return False
+        if len({replica.journal.voters() for replica in cluster.replicas.values()}) > 1:
+            return False
         times_ms = [replica.progress.now_ms() for replica in cluster.replicas.values()]
         if any(abs(now_ms - cluster.now_ms()) > CLOCKS_AGREE_MS for now_ms in times_ms):
             return False
-        return cluster.is_equal() and cluster.is_log_empty() and not self._is_waiting()
+        is_settled = cluster.is_equal() and cluster.is_log_empty() and not self._is_waiting()
+        return is_settled and cluster.is_fit()
 
     def _is_waiting(self) -> bool:
         if self.distance is not None and self.distance.appends.waiting:
@@ -312,5 +347,8 @@ class Faults:
         report.forks = int(cluster.oracle.is_forked)
         report.rollbacks = 0 if self.rollbacks is None else self.rollbacks.count
         report.snapshots, report.changes = self.transfers.installed, self.operator.changes
+        report.corruptions = cluster.corruptions
+        if self.disks is not None:
+            report.hangs, report.slowdowns = self.disks.hangs, self.disks.slowdowns
         report.terms = len(cluster.oracle.leaders)
         return report

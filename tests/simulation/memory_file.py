@@ -42,6 +42,8 @@ class Handle:
 
     def pwrite(self, octets: bytes, offset: int) -> int:
         file = self._file
+        if self._is_synced:
+            self._disk.flush()
         self._disk.point(f"before a write to {self._name}")
         try:
             self._disk.check_space()  # as on a file system that copies on write

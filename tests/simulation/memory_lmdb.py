@@ -201,7 +201,7 @@ class Cursor:
 
 
 class Environment:
-    """One open environment on *disk*, an object with `point(step)` and `check_space()`."""
+    """One open environment on *disk*, an object with `point`, `flush` and `check_space`."""
 
     def __init__(self, path: Path, disk, content: Content, is_synced: bool):
         self.path, self._disk, self.content, self._is_synced = path, disk, content, is_synced
@@ -219,6 +219,7 @@ class Environment:
 
     def commit(self, writes: list[tuple[Table, bytes, bytes | None]]):
         what = self.path.name
+        self._disk.flush()
         self._disk.point(f"before a commit to {what}")
         self._disk.check_space()
         self.content.transactions += 1
@@ -233,6 +234,7 @@ class Environment:
         self._disk.point(f"after a commit to {what}")
 
     def sync(self, force=False):
+        self._disk.flush()
         self._disk.point(f"before a sync of {self.path.name}")
         self._disk.check_space()
         self.content.undurable.clear()

@@ -21,6 +21,7 @@ from dns_node.cluster.replication import (
     raft,
     replica,
     sequencer,
+    write_ahead,
 )
 from dns_node.cluster.replication.applier import Applier
 from dns_node.cluster.replication.consensus import Consensus
@@ -28,12 +29,20 @@ from dns_node.cluster.replication.deadline_clock import DeadlineClock
 from dns_node.cluster.replication.guard import Campaign, Deliver, Guard, SendMessage
 from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.leader_calls import LeaderCalls
+from dns_node.cluster.replication.log_gap import LogGap
 from dns_node.cluster.replication.member_progress import ProgressTracker
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.peer_permissions import PeerPermissions
 from dns_node.cluster.replication.raft import RaftCore
-from dns_node.cluster.replication.raft_messages import Ack, PreVote, RequestVote, ResponseVote
+from dns_node.cluster.replication.raft_messages import (
+    Ack,
+    PreVote,
+    RequestPreVote,
+    RequestVote,
+    ResponseVote,
+)
 from dns_node.cluster.replication.read_index import ReadIndex
+from dns_node.cluster.replication.storage_monitor import StorageMonitor
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.store import transaction
 from tests.simulation.unsynced import SYNCS, Mutation, method
@@ -334,6 +343,24 @@ def _stay(self, leader):
     """Go on with another history than the leader's."""
 
 
+# Damaged logs
+
+_admits, _parse_records = LogGap.admits, write_ahead.parse_records
+
+
+def _admit_candidates(self, message, term, others):
+    return isinstance(message, RequestVote | RequestPreVote) or _admits(self, message, term, others)
+
+
+def _admit_leaders(self, message, term, others):
+    is_candidate = isinstance(message, RequestVote | RequestPreVote)
+    return not is_candidate or _admits(self, message, term, others)
+
+
+def _ignore_trailers(octets, mark, reached):
+    return _parse_records(octets.replace(mark[::-1], bytes(len(mark))), mark, reached)
+
+
 # Slow links
 
 _tick, _decide = proposer.Proposer.tick, sequencer._decide
@@ -479,6 +506,14 @@ MUTATIONS = (
              method(raft, "next_election_term", lambda term, now_ms: term + 1)),
     Mutation("M6", "a node that has applied other entries than its leader takes a snapshot",
              method(replica.Replica, "_forked", _stay)),
+    Mutation("R1", "a voter whose log has lost entries does not stand for election",
+             method(StorageMonitor, "may_campaign", lambda self: True)),
+    Mutation("R2", "a voter refuses candidates that lack the entries which it has lost",
+             method(LogGap, "admits", _admit_candidates)),
+    Mutation("R3", "a voter that has lost its term hears the others before it follows a leader",
+             method(LogGap, "admits", _admit_leaders)),
+    Mutation("trailer", "a damaged last record in the write-ahead file is not taken for a torn one",
+             method(write_ahead, "parse_records", _ignore_trailers)),
     Mutation("own apply", "a node answers done after its own apply",
              method(proposer.Proposer, "next_entry", _answer_at_append)),
     Mutation("confirmed reads", "a leader answers a read after a majority has confirmed it",

@@ -101,7 +101,7 @@ class Promises:
 
     def check_frame(self, node: str, target: str, octets: bytes):
         """*node* sends a frame: what it says must be on its disk already."""
-        if b"raft" not in octets[:64]:
+        if b"raft" not in octets[:64] or self._cluster.hosts[node].had_log_damage:
             return
         envelope = parse_envelope(octets)
         if envelope.kind != "raft":
@@ -177,7 +177,7 @@ class Promises:
     def _count_votes(self, node: str, term: int, voters: frozenset[str]) -> int:
         count = 0
         for voter in voters:
-            if self._cluster.hosts[voter].went_back:
+            if self._cluster.hosts[voter].went_back or self._cluster.hosts[voter].had_log_damage:
                 count += 1  # It has forgotten for whom it voted.
                 continue
             disk = self._cluster.hosts[voter].disk
@@ -209,6 +209,8 @@ class Promises:
     def check_node(self, node: str, replica):
         """*node* has done a step."""
         self._check_durable(node, replica)
+        if (damage := replica.machine.damage()) and not self._cluster.hosts[node].had_store_damage:
+            raise Violation(f"node {node} has a sound disk, and finds its store damaged: {damage}")
         core, journal = replica.consensus.core, replica.journal
         is_innocent = not self._cluster.hosts[node].went_back and not self._cluster.oracle.is_forked
         if replica.memory.rollback is not None and is_innocent:
@@ -225,7 +227,9 @@ class Promises:
             )
         voters = journal.voters(facts.commit_index)
         other, known = node, voters
-        if not self._cluster.hosts[node].is_wiped:
+        host = self._cluster.hosts[node]
+        # A repair may have to guess the voters. They are compared when everything has healed.
+        if not host.is_wiped and not host.had_log_damage:
             # Who has joined begins with the voters of that day, at entry 1.
             at = facts.commit_index, None
             if self._cluster.oracle.may_fork:

@@ -9,7 +9,7 @@ from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import FormCluster
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.store.rows import Member
-from tests.simulation import scripted_links
+from tests.simulation import scripted_disks, scripted_links
 from tests.simulation.cluster import Cluster
 from tests.simulation.disk import WRITE_AHEAD_OCTETS, everything
 from tests.simulation.links import Link
@@ -436,5 +436,9 @@ SCRIPTED = {
     "M4": what_a_disk_has_lost_counts_for_no_majority,
     "M5": a_cluster_that_went_on_without_a_change_says_so,
     "M6": a_cluster_that_went_on_without_a_change_says_so,
+    "R1": scripted_disks.the_only_sound_copy_of_an_entry_is_awaited,
+    "R2": scripted_disks.the_only_sound_copy_of_an_entry_is_awaited,
+    "R3": scripted_disks.a_voter_that_lost_its_term_follows_no_deposed_leader,
+    "trailer": scripted_disks.the_only_sound_copy_of_an_entry_is_awaited,
 }
 """By the mutation that they kill."""

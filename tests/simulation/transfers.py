@@ -38,7 +38,7 @@ class Transfers:
         cluster.on_turn = self.step
 
     def want(self, node: str, leader: str):
-        """*node* can't be served from *leader*'s log."""
+        """*node* can't be served from *leader*'s log, or has a damaged store."""
         cluster = self._cluster
         host = cluster.hosts[node]
         is_busy = self._busy.get(node) == host.lives
@@ -49,7 +49,9 @@ class Transfers:
         if source is None or not source.is_open or not host.replica.is_open:
             return
         index, _ = machine.applied()
-        if index <= host.replica.status().applied_index and not host.replica.is_forked:
+        is_damaged = cluster.hosts[leader].had_store_damage and not cluster.audit(leader)
+        if is_damaged or (index < host.machine.snapshot_index_min() and not host.replica.is_forked):
+            host.replica.monitor.note_failed_snapshot(leader)
             return
         self._number += 1
         pin = f"snapshot {self._number}"
