@@ -51,7 +51,8 @@ def watch(cluster, node):
     """Return the alarms of *node*, and the watch that raises them."""
     host, alarms = cluster.hosts[node], Alarms()
     members = SimpleNamespace(is_removed=False)
-    member = SimpleNamespace(replica=host.replica, members=members, missing=dict)
+    links = SimpleNamespace(clones=SimpleNamespace(is_on_standby=False))
+    member = SimpleNamespace(replica=host.replica, members=members, links=links, missing=dict)
     settings = parse_settings(
         {"nodes": {node: {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}},
         base_dir="/",

@@ -147,7 +147,9 @@ def test_dependent_requests_are_linearizable_across_a_change_of_leader(new_clust
         case "can't receive":
             block(cluster, others, [old])
         case "hands over":
-            cluster.replicas[old].transfer_leadership()
+            for _ in range(3):  # A stall of the link can outlast one attempt.
+                cluster.replicas[old].transfer_leadership()
+                keep_asking(1.0)
     keep_asking(12.0)
     cluster.heal()
     cluster.run_until(lambda: not appends.waiting and cluster.is_equal())
