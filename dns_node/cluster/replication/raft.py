@@ -410,6 +410,9 @@ class RaftCore:
 
     def postpone_election(self, delay_s: float) -> None:
         """Let the election timeout end no sooner than in *delay_s*."""
+        if self.election_s == _AT_ONCE:
+            # Otherwise two winners of a pre-vote could give way to each other forever.
+            self._restart_election_timer()
         self._core._SyncObj__raftElectionDeadline = max(self.election_s, self._seconds() + delay_s)
 
     def campaign(self) -> None:
