@@ -436,6 +436,7 @@ SCRIPTED = {
     "M4": what_a_disk_has_lost_counts_for_no_majority,
     "M5": a_cluster_that_went_on_without_a_change_says_so,
     "M6": a_cluster_that_went_on_without_a_change_says_so,
+    "outbox term": scripted_disks.a_vote_that_waited_beyond_its_term_is_not_sent,
     "R1": scripted_disks.the_only_sound_copy_of_an_entry_is_awaited,
     "R2": scripted_disks.the_only_sound_copy_of_an_entry_is_awaited,
     "R3": scripted_disks.a_voter_that_lost_its_term_follows_no_deposed_leader,

@@ -1,4 +1,4 @@
-"""Runs in which a damaged log must not decide anything (the rules in `log_gap`)."""
+"""Runs with a damaged log (the rules in `log_gap`), or with a disk that hangs."""
 
 from collections.abc import Callable
 from functools import partial
@@ -99,3 +99,15 @@ def a_voter_that_lost_its_term_follows_no_deposed_leader(new: New):
     assert not isinstance(answers[0], Applied), "a deposed leader has committed a change"
     cluster.boot(c)
     recover(cluster, "new term")
+
+
+def a_vote_that_waited_beyond_its_term_is_not_sent(new: New):
+    """The lead changes twice while the journal of the third voter hangs."""
+    cluster = start(new, 3)
+    a, b, hanging = lead(cluster)
+    cluster.set_flush_time(hanging, 3600.0, ("journal",))
+    for old, successor in ((a, b), (b, a)):
+        assert cluster.replicas[old].transfer_leadership(successor)
+        cluster.run(1.0)
+    cluster.set_flush_time(hanging, 0.0)
+    recover(cluster, "first")
