@@ -369,6 +369,10 @@ class RaftCore:
         present connection."""
         return min(self.commit_index, self.match_index(node))
 
+    def wake(self) -> None:
+        """Let the next tick run without waiting for `IDLE_S`."""
+        self.has_work = True
+
     def tick(self) -> None:
         """Run the core's elections, commit and queued commands. Without pending work, it runs at
         most every `IDLE_S`."""

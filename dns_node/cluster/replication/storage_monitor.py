@@ -189,7 +189,7 @@ class StorageMonitor:
             if is_certain or voters != journal.base_voters:
                 journal.correct_base_voters(voters, is_certain=is_certain)
                 if parts.consensus.core is not None:
-                    parts.consensus.core.has_work = True  # Its next tick adopts the voters.
+                    parts.consensus.core.wake()  # Its next tick adopts the voters.
         if journal.gap is None:
             return
         if journal.gap.end is not None:
