@@ -128,7 +128,7 @@ def reseed(
         # restored.
         transaction.put_source(key, msgspec.structs.replace(header, is_listed=False))
     transaction.put_cluster_uuid(seed.cluster_uuid)
-    transaction.put_applied(max(meta.applied_index, INDEX_MIN), meta.applied_term)
+    transaction.put_applied(max(meta.applied_index, INDEX_MIN), max(meta.applied_term, 1))
     revision = meta.revision + 1
     # List no zones in the history row: their contents may have changed without a recorded diff.
     row = HistoryRow(revision, seed.at_ms, seed.interface, seed.actor, "", (), (), (seed.text,))

@@ -52,6 +52,8 @@ class RowLosses:
     moved: list[tuple[str, bytes, bytes, bytes]] = field(default_factory=list)
     """(table, key, other key, value) for a few lost rows whose checksum matches a value under
     another key. The other key is empty if that row was not copied."""
+    unlisted_rows: int = 0
+    """The number of rows of `names` that are lost together with their checksums."""
     may_be_outdated: bool = False
     """Whether the tables were found without the help of a meta page."""
     latest_index: int = 0
@@ -236,8 +238,11 @@ class _Copy:
         transaction, target = self._transaction, self._target
         self._put("meta", b"state", version.state)
         for table in CHECKSUM_TAGS:
-            if transaction.stat(getattr(target, table))["entries"] < version.tables[table].rows:
+            found = transaction.stat(getattr(target, table))["entries"]
+            if (missing := version.tables[table].rows - found) > 0:
                 self._losses.incomplete.add(table)
+                if table == "names" and not self._has_all_checksums:
+                    self._losses.unlisted_rows = max(0, missing - len(self._losses.keys(table)))
         transaction.drop(target.checksums, delete=False)
         transaction.delete(TOTALS, db=target.meta)
         if version.meta.schema >= layout.CHECKSUMS_SINCE:

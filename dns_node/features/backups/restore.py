@@ -141,7 +141,7 @@ def _restore(
     point_at(directory, 1)
     _copy_settings(directory)
     index, term = done.applied
-    begin_journal(directory, place.node, index, max(term, 1))
+    begin_journal(directory, place.node, index, term)
     with suppress(PermissionError):
         sync_directory(directory.parent)
     return [
@@ -251,6 +251,7 @@ def _recover(
                 signer = RestoredSignatures(transaction, seed, read_keys(directory), store.salvaged)
                 notes += tuple(signer.sign_damaged(serials))
             index, term = transaction.applied()
+            transaction.put_applied(index, term := max(term, journal.term))
             revision = transaction.revision()
         writer.sync()
     finally:
@@ -259,7 +260,7 @@ def _recover(
         notes += (f"the damaged store is kept in {install(store, directory)}",)
         _copy_settings(directory)
     replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node))
-    begin_journal(directory, place.node, index, max(term, journal.term, 1))
+    begin_journal(directory, place.node, index, term)
     return [
         f"node {place.node} is the only member of the new cluster {seed.cluster_uuid}, at revision "
         f"{revision}; every serial was raised by at least {seed.serial_gap}, {BUT_SIGNED}",
@@ -296,6 +297,8 @@ def _damage_warning(snapshot: LmdbSnapshot, store: SoundStore, journal: OldJourn
             losses.append(f"the changes after entry {last} are LOST")
         losses = losses or ["all its rows can be saved"]
         lines = [f"  The store is DAMAGED: {loss}." for loss in losses]
+        if store.salvaged.unlisted_rows:
+            lines.append("  If you have a recent backup, dns-node restore may lose less.")
     if not journal.is_whole:
         lines.append(f"  The journal can't be verified: any changes after entry {last} are LOST.")
     return lines

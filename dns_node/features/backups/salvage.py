@@ -42,6 +42,7 @@ class Salvage:
     latest_index: int = 0
     damaged: Set[WireName] = frozenset()
     without_dnskey: Set[WireName] = frozenset()
+    unlisted_rows: int = 0
 
 
 def salvage(
@@ -66,6 +67,8 @@ def salvage(
             lines = list(zones.repair(has_right_headers=is_whole))
             if losses.may_be_outdated or "names" in losses.incomplete:
                 _require_records(transaction)
+            if losses.unlisted_rows:
+                lines.append(f"up to {losses.unlisted_rows} unknown names are LOST, in any zone")
             if losses.may_be_outdated:
                 lines.append(f"any changes after revision {transaction.revision()} may be LOST")
             if not is_whole:
@@ -81,7 +84,9 @@ def salvage(
             transaction.put_digest(bytes.fromhex(compute_digest(transaction)))
         tables.environment.sync(True)
     shown = tuple(map(printable, lines))
-    return Salvage(shown, losses.latest_index, zones.damaged, zones.without_dnskey)
+    return Salvage(
+        shown, losses.latest_index, zones.damaged, zones.without_dnskey, losses.unlisted_rows
+    )
 
 
 def _require_records(transaction: WriteTransaction) -> None:

@@ -23,6 +23,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from tests.cluster.operations.commands import add, candidates, command
 from tests.cluster.replication.test_journal import open_journal
+from tests.end_to_end.damage.harms import zero_pages_with
 from tests.features.backups.places import (
     CLUSTER,
     is_sound,
@@ -126,6 +127,24 @@ def test_a_store_whose_rows_do_not_fit_its_digest_is_said_to_be_damaged(node):
     writer.close()
     lines, is_done = recover(place(node), False)
     assert not is_done and any("DAMAGED: zone example.com." in line for line in lines)
+
+
+def test_a_node_starts_whose_last_election_brought_no_entry(node):
+    journal = open_journal(node / "journal")
+    journal.setCurrentTerm(9, "0")
+    journal.close()
+    assert recover(place(node), True)[1]
+    with starting(node) as (machine, journal):
+        assert machine.applied() == (journal.last_index, journal.getCurrentTerm())
+
+
+def test_a_backup_is_recommended_if_the_lost_names_are_unknown(tmp_path):
+    with store_in(tmp_path) as store:
+        store.do(*(add(f"h{n}x.example.com A 192.0.2.1") for n in range(900)), candidates=EXAMPLE)
+        store.do(add("www.example.com A 192.0.2.1"))
+    make_node(tmp_path)
+    zero_pages_with(tmp_path / "store/1/data.mdb", b"h500x")
+    assert "dns-node restore" in "".join(recover(place(tmp_path), False)[0])
 
 
 def test_it_is_done_again_without_harm(node):
