@@ -8,6 +8,8 @@ import mmap
 import os
 import struct
 from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple
 
 _PAGE: Final = struct.Struct("=Q2xHH2x")
@@ -16,6 +18,9 @@ _NODE: Final = struct.Struct("=IHH")
 """The header of a node: the size of the value or a child's page, flags, and the size of the key."""
 _TABLE: Final = struct.Struct("=32xQQ")
 _META: Final = struct.Struct("=128xQ")
+_EXTENT: Final = struct.Struct("=40xI92xQ")
+"""The page size and the number of the last page, in a meta page."""
+_UNWRITTEN_OCTETS_MAX: Final = 64 << 20
 _NUMBER: Final = struct.Struct("=Q")
 _MAGIC: Final = struct.pack("=I", 0xBEEFC0DE)
 _BRANCH, _LEAF = 1, 2
@@ -41,6 +46,15 @@ class Pages:
         found = (size for size in sizes if self._read(size + _PAGE.size, 4) == _MAGIC)
         self._page_octets = next(found, mmap.PAGESIZE)
         self._numbers = range(2, -(-self.size_octets // self._page_octets))
+
+    def has_impossible_extent(self) -> bool:
+        """Return whether a meta page has a wrong page size, or far more pages than the file."""
+        limit_octets = 2 * self.size_octets + _UNWRITTEN_OCTETS_MAX
+        extents = (_EXTENT.unpack_from(self._page(number)) for number in (0, 1))
+        return any(
+            size not in (0, self._page_octets) or size * last > limit_octets
+            for size, last in extents
+        )
 
     def committed_versions(self) -> list[dict[bytes, Table]]:
         """Return the tables of the last two transactions, by name, as the meta pages list them."""
@@ -95,6 +109,14 @@ class Pages:
             return os.pread(self._descriptor, min(size, self.size_octets - at), at)
         except OSError:  # A bad sector
             return b""
+
+
+def has_damaged_header(path: Path) -> bool:
+    """Return whether damage explains why LMDB can't map the file *path*. The library reports that
+    as a lack of memory or an invalid argument."""
+    with suppress(OSError), open(path, "rb") as file:
+        return Pages(file).has_impossible_extent()
+    return False
 
 
 def _nodes(page: bytes, kind: int) -> Iterator[tuple[int, int, bytes, int]]:

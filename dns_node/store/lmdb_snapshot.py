@@ -27,6 +27,7 @@ from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, EntryList, is_ro
 from dns_node.store.growing_map import GrowingMap, first_map_octets
 from dns_node.store.history import HistoryRow, parse_history
 from dns_node.store.key_history import KeyHistory, parse_key_history
+from dns_node.store.lmdb_pages import has_damaged_header
 from dns_node.store.private_files import FILE_MODE
 from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, find_entry
 from dns_node.wire.rrset import Node, WireName
@@ -71,6 +72,12 @@ def _texts(found: Iterator[tuple[bytes, bytes]], prefix: bytes) -> Iterator[tupl
         yield key[1:].decode(), value.decode()
 
 
+def _open_error(path: Path, file: Path, error: Exception) -> StoreError:
+    if has_damaged_header(file):
+        return DamageError("the header of its file is wrong")
+    return StoreError(f"cannot open the store {path}: {error}.")
+
+
 class DamageReport:
     """Remembers the *first* damage that this process meets in the store at *path*."""
 
@@ -99,12 +106,13 @@ class Tables:
         self.has_all_tables = self._is_verified = False
         self._checksums: Checksums | None = None
         self._opening = threading.Lock()
+        file = path if is_file else path / FILE_NAME
         try:
             self.environment = lmdb.open(
                 str(path),
                 mode=FILE_MODE,
                 lib_version=0,
-                map_size=first_map_octets(path if is_file else path / FILE_NAME),
+                map_size=first_map_octets(file),
                 metasync=False,
                 sync=True,
                 max_dbs=16,
@@ -114,7 +122,7 @@ class Tables:
                 readonly=not may_write,
                 lock=not is_file,
             )
-            if may_write and not is_file and is_cut(self.environment, path / FILE_NAME):
+            if may_write and not is_file and is_cut(self.environment, file):
                 self.environment.close()
                 raise DamageError("its file is truncated")
             self.map = GrowingMap(self.environment, may_write=may_write)
@@ -124,7 +132,7 @@ class Tables:
         except BAD_PAGE as error:
             raise DamageError(str(error)) from error
         except lmdb.Error as error:
-            raise StoreError(f"cannot open the store {path}: {error}.") from error
+            raise _open_error(path, file, error) from error
         try:
             for table in _TABLES_OF_EVERY_SCHEMA:
                 handle = self.environment.open_db(table.encode(), create=may_write)
@@ -135,7 +143,7 @@ class Tables:
             raise DamageError(f"{path} lacks the tables of a store: {error}") from error
         except lmdb.Error as error:
             self.environment.close()
-            raise StoreError(f"cannot open the store {path}: {error}.") from error
+            raise _open_error(path, file, error) from error
 
     def open_later_tables(self, *, may_create: bool = False) -> None:
         """Open the tables `notes` and `checksums` if they exist, for later transactions.

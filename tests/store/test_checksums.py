@@ -1,6 +1,7 @@
 """Damage to a store's file is noticed by whoever reads it, and by the audit."""
 
 import asyncio
+import mmap
 import shutil
 from contextlib import closing
 
@@ -162,3 +163,13 @@ def test_a_flipped_bit_in_the_commands_of_an_entry_is_noticed():
     assert is_intact(payload)
     for bit in range(8 * (len(payload) - 1)):
         assert not is_intact((int.from_bytes(payload) ^ 1 << bit).to_bytes(len(payload)))
+
+
+@pytest.mark.parametrize("offset", [43, 141, 143], ids=["page size", "last page", "overflow"])
+def test_a_header_that_asks_for_an_impossible_map_is_damage(directory, offset):
+    octets = bytearray(file_in(directory).read_bytes())
+    for page in 0, mmap.PAGESIZE:
+        octets[page + offset] ^= 0x80
+    file_in(directory).write_bytes(octets)
+    with pytest.raises(DamageError):
+        StoreWriter(directory)

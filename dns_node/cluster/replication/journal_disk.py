@@ -31,6 +31,7 @@ from dns_node.store import checksums
 from dns_node.store.checksums import BAD_PAGE, Checksums, VerifiedTransaction
 from dns_node.store.cut_file import FILE_NAME, is_cut
 from dns_node.store.growing_map import GrowingMap, first_map_octets
+from dns_node.store.lmdb_pages import has_damaged_header
 from dns_node.store.private_files import FILE_MODE, make_directory, sync_directory
 from dns_node.store.write_buffer import CHECK_DISK
 
@@ -140,6 +141,8 @@ class JournalDisk:
         except _DAMAGE as error:
             raise JournalDamageError(error) from error
         except (lmdb.Error, OSError) as error:
+            if has_damaged_header(path / FILE_NAME):
+                raise JournalDamageError("the header of its file is wrong") from error
             raise StoreError(f"{path}: the journal can't be opened: {error}") from error
 
     def _is_empty(self) -> bool:

@@ -14,14 +14,13 @@ from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.replication.executor import SynchronousExecutor
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.journal_check import find_fatal_damage
-from dns_node.cluster.replication.journal_repair import read_sound
+from dns_node.cluster.replication.journal_repair import JOURNAL, read_sound
 from dns_node.cluster.replication.raft_messages import LogEntry
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store import damaged_files
 from dns_node.store.private_files import sync_directory
 from dns_node.store.writer import StoreWriter
 
-JOURNAL = "journal"
 SET_ASIDE = "journal.before-recover"
 GROUP_OCTETS = 1 << 20
 
