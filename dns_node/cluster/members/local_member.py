@@ -375,6 +375,7 @@ class LocalMember:
             on_behind=self._want_snapshot,
             on_frame=self._framed,
             on_expel=lambda node, why: self.links.refuse(node, "misconduct", why),
+            exclusion=lambda: self.links.clones.own_refusal(),
         )
 
     def _build_links(self, listen_at: str) -> PeerLinks:

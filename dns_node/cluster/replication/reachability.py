@@ -8,11 +8,12 @@ WAY_OUT = "If the majority is lost for good, dns-node recover makes a new cluste
 @dataclass(frozen=True, slots=True)
 class Reachability:
     """The voters reachable from *node*. *voters* is the total number; *missing* lists the voters
-    that have been silent lately."""
+    that have been silent lately. *exclusion* is the reason why the others refuse this machine."""
 
     node: str
     missing: tuple[str, ...]
     voters: int
+    exclusion: str = ""
 
     @property
     def has_majority(self) -> bool:
@@ -27,6 +28,8 @@ class Reachability:
         """Return a sentence explaining why a change got no answer, and a hint. *refusal* is the
         reason that *leader* gave, if any. If *leader* is None, there has been no leader for
         *leaderless_s*."""
+        if self.exclusion:
+            return f"{self.exclusion}.", "Ask another node."
         count = f"{self.voters - len(self.missing)} of {self.voters} voters reachable"
         hint = "Try again."
         if not self.has_majority:

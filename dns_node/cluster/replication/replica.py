@@ -84,6 +84,7 @@ class Replica:
       is damaged. It is repeated about every heartbeat until a snapshot is installed.
     - *on_frame(node, kind, body)*: a frame has arrived that *node* sent with `send`.
     - *on_expel(node, why)*: *node* has violated the protocol and must be disconnected.
+    - *exclusion()*: returns why the other members refuse this machine, or ''.
     """
 
     # These exist once the replica `is_open`.  After a failure it opens its disks again.
@@ -112,8 +113,9 @@ class Replica:
         on_behind: Callable[[str], None],
         on_frame: Callable[[str, str, bytes], None],
         on_expel: Callable[[str, str], None],
+        exclusion: Callable[[], str] = lambda: "",
     ):
-        self.node = node
+        self.node, self._exclusion = node, exclusion
         self._directory = Path(data_directory)
         self._reactor, self._open_machine = reactor, open_machine
         self._settings = settings or ReplicaSettings()
@@ -573,7 +575,7 @@ class Replica:
         voters = self.journal.voters() if self.is_open else frozenset()
         others = sorted(voters - {self.node})
         missing = tuple(node for node in others if not self.progress.is_heard(node, REACH_S))
-        return Reachability(self.node, missing, len(voters))
+        return Reachability(self.node, missing, len(voters), self._exclusion())
 
     def _forward(self, node: str, kind: str, body: bytes) -> bool:
         # Don't forward to a silent leader: it may be partitioned, and the outcome would be unknown.

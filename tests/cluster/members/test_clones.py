@@ -134,6 +134,8 @@ class TestCluster(MemberCase):
         clone = await self.start("2", configured, *free_locations(1))
         await until(lambda: clone.links.clones.is_on_standby)
         assert list(CloneAlarms(clone).problems()) == ["clone"]
+        why, hint = clone.replica.proposer.explain("")
+        assert clone.links.clones.own_refusal() in why and "recover" not in hint
         await until(lambda: "clone of 2" in CloneAlarms(members[0]).problems())
         await self.stop(members[2])
         dials = clone.links.counts["dials"]
