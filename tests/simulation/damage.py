@@ -27,9 +27,9 @@ class Damage:
             self._host.had_store_damage = True
             self._note(f"a row of {name.decode()} in the store")
 
-    def journal_row(self, name: bytes):
-        """Change or remove a row in the journal's table *name*."""
-        if key := self._damage_row(self._journal_table(name)):
+    def journal_row(self, name: bytes, key: bytes = b""):
+        """Change or remove the row *key*, or a random one, in the journal's table *name*."""
+        if key := self._damage_row(self._journal_table(name), key):
             self._host.had_log_damage = True
             self._note(f"the row {key!r} of {name.decode()} in the journal")
 
@@ -69,10 +69,10 @@ class Damage:
         file.durable = file.octets
         self._host.had_log_damage = True
 
-    def _damage_row(self, table: Table) -> bytes:
+    def _damage_row(self, table: Table, key: bytes = b"") -> bytes:
         if not table.rows:
             return b""
-        key = self._rng.choice(table.keys())
+        key = key or self._rng.choice(table.keys())
         is_removed = not table.rows[key] or self._rng.random() < 0.2
         table.set(key, None if is_removed else self._flip(table.rows[key]))
         return key

@@ -164,12 +164,15 @@ def test_if_all_stores_are_damaged_other_rows_can_still_be_changed(new_cluster, 
 def test_damage_to_the_log_that_the_repair_of_the_store_meets_is_repaired_too(new_cluster):
     cluster = start(new_cluster, 3)
     cluster.may_fail = True
-    _, node, _ = lead(cluster)
+    leader, node, absent = lead(cluster)
+    cluster.crash(absent)  # The log is kept for it.
     cluster.replicas[node].stop()  # After a restart, the entries are no longer cached.
     cluster.crash(node)
     cluster.boot(node)
+    write(cluster, leader, "second")
     cluster.run(2.0)
-    Damage(cluster, node).journal_row(b"log")
+    first_key = cluster.replicas[node].journal.first_index.to_bytes(8)
+    Damage(cluster, node).journal_row(b"log", first_key)
     Damage(cluster, node).store_row(b"kv")
     assert not cluster.audit(node)
     recover(cluster, "first")
