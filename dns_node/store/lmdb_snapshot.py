@@ -219,7 +219,7 @@ class LmdbSnapshot:
 
     @property
     def damage(self) -> DamageReport:
-        """What this process knows about damage to the store."""
+        """The damage that this process has met in the store."""
         return self._tables.damage
 
     def _cursor(self, table: Any) -> Any:

@@ -41,7 +41,7 @@ CountEntries = Callable[[tuple[int, int]], int]
 
 @dataclass(slots=True)
 class RowLosses:
-    """What a copy lacks. Rows are named by (table, key)."""
+    """The rows that a copy lacks. Rows are named by (table, key)."""
 
     lost: dict[tuple[str, bytes], set[bytes]] = field(default_factory=dict)
     """The lost rows, each with the other versions of it that were found."""

@@ -42,7 +42,8 @@ class Salvage:
     latest_index: int = 0
     damaged: Set[WireName] = frozenset()
     without_dnskey: Set[WireName] = frozenset()
-    unlisted_rows: int = 0
+    is_severe: bool = False
+    """Whether secrets or unknown names are lost, which nobody can simply enter again."""
 
 
 def salvage(
@@ -84,9 +85,8 @@ def salvage(
             transaction.put_digest(bytes.fromhex(compute_digest(transaction)))
         tables.environment.sync(True)
     shown = tuple(map(printable, lines))
-    return Salvage(
-        shown, losses.latest_index, zones.damaged, zones.without_dnskey, losses.unlisted_rows
-    )
+    is_severe = bool(losses.unlisted_rows) or "secrets" in losses.incomplete
+    return Salvage(shown, losses.latest_index, zones.damaged, zones.without_dnskey, is_severe)
 
 
 def _require_records(transaction: WriteTransaction) -> None:
