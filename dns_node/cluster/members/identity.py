@@ -85,11 +85,11 @@ def open_identity(data_directory: Path, node: str = "") -> NodeIdentity:
 
 
 def repair_identity(data_directory: Path, identity: NodeIdentity) -> None:
-    """Write *identity* to its file if that has no valid checksum. Raises InputError."""
+    """Write *identity* to its file unless that has a valid checksum. Raises InputError."""
     path = data_directory / FILE_NAME
     with _writing:
-        octets = read_from_disk(path)
-        if octets is not None and not _is_verified(octets):
+        octets = read_from_disk(path) or b""
+        if not _is_verified(octets):
             _rewrite(path, octets, identity)
 
 

@@ -106,10 +106,9 @@ def read_key(data_directory: Path) -> NodeKey:
 
 
 def repair_key(data_directory: Path, key: NodeKey) -> None:
-    """Write *key* to its file if that is damaged. Raises InputError."""
+    """Write *key* to its file if that is damaged or missing. Raises InputError."""
     path = data_directory / FILE_NAME
-    octets = read_from_disk(path)
-    if octets is not None and _parse(octets) is None:
+    if _parse(read_from_disk(path) or b"") is None:
         replace_damaged(path, key.pem)
 
 

@@ -15,6 +15,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.scheduler import task
 from dns_node.store.file_repair import read_from_disk, replace_damaged
+from dns_node.store.generation import store_directory
 from dns_node.system.daemon_threads import run_in_thread
 from dns_node.transports.certificate import FILE_NAME as CERTIFICATE
 from dns_node.transports.server_certificate import is_intact
@@ -54,6 +55,8 @@ class FileChecks:
         thread.join(STOP_WAIT_S)
 
     def _repair(self) -> None:
+        if not store_directory(self._directory).exists():
+            return  # The data directory was emptied on purpose.
         with self._lock:
             self._member.keys.file.repair()
             repair_key(self._directory, self._member.key)

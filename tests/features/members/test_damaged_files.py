@@ -1,6 +1,7 @@
 """The keys and the identity of a node survive damage to their files."""
 
 import json
+import shutil
 from functools import partial
 from queue import SimpleQueue
 from types import SimpleNamespace
@@ -164,6 +165,7 @@ def test_a_running_node_rewrites_a_damaged_file_from_memory(cluster, name):
     )
     calls = SimpleQueue()
     reactor = SimpleNamespace(callFromThread=lambda *call: calls.put(partial(*call)))
+    (directory / "store").mkdir(exist_ok=True)
     checks = FileChecks(reactor, member, str(directory))
 
     def check():
@@ -177,3 +179,11 @@ def test_a_running_node_rewrites_a_damaged_file_from_memory(cluster, name):
         (directory / name).write_bytes(octets)
         check()
         assert (directory / name).read_bytes() == good and octets in kept_aside(directory)
+    if name != "https.pem":  # Deleting it asks for a new certificate.
+        (directory / name).unlink()
+        check()
+        assert (directory / name).read_bytes() == good
+    shutil.rmtree(directory)
+    directory.mkdir()
+    check()
+    assert not list(directory.iterdir())
