@@ -120,7 +120,7 @@ def _findings(path: Path, copy_to: str | None, is_paced: bool) -> Iterator[Findi
     except DamageError as error:
         yield Finding(error.what)
     except BAD_PAGE as error:
-        yield Finding(str(error))
+        yield Finding(f"a page of its file is malformed: {error}")
 
 
 def main() -> None:

@@ -323,7 +323,10 @@ class Proposer:
         is the reason that the leader gave, if any."""
         if self.paused:
             return self.paused, "Try again, or ask another node."
-        why, hint = self._reach().explain(self._leader, self._leaderless_duration_s(), refusal)
+        reach = self._reach()
+        if reach.exclusion:
+            return f"{reach.exclusion}.", "Ask another node."
+        why, hint = reach.explain(self._leader, self._leaderless_duration_s(), refusal)
         return f"NOT LEADER YET: {why}", hint
 
     def _leaderless_duration_s(self) -> float:

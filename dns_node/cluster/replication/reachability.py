@@ -28,8 +28,6 @@ class Reachability:
         """Return a sentence explaining why a change got no answer, and a hint. *refusal* is the
         reason that *leader* gave, if any. If *leader* is None, there has been no leader for
         *leaderless_s*."""
-        if self.exclusion:
-            return f"{self.exclusion}.", "Ask another node."
         count = f"{self.voters - len(self.missing)} of {self.voters} voters reachable"
         hint = "Try again."
         if not self.has_majority:

@@ -273,16 +273,19 @@ def _recover(
 
 def _warning(snapshot: LmdbSnapshot, place: FirstNode, journal: OldJournal) -> list[str]:
     meta, members, tail = snapshot.meta(), snapshot.members(), len(journal.entries)
-    others = ", ".join(member.node for member in members if member.node != place.node) or "none"
+    others = ", ".join(member.node for member in members if member.node != place.node)
+    about_others = (
+        "  Changes that others acknowledged and this node never received are LOST.",
+        f"  The other members ({others}) must never run again on their data directories: they "
+        "would keep the old cluster running alongside the new one.",
+    )
     return [
         "WARNING: the last resort, for when a majority of the voters is lost for good, or no "
         "member has sound data.",
         f"  Node {place.node} is at revision {meta.revision} (entry {meta.applied_index}) of "
         f"cluster {meta.cluster_uuid}; its journal has {tail} further entries, which will be "
         "applied.",
-        "  Changes that others acknowledged and this node never received are LOST.",
-        f"  The other members ({others}) must never run again on their data directories: they "
-        "would keep the old cluster running alongside the new one.",
+        *(about_others if others else ()),
         "  The new cluster replaces the old one at once, including for secondary servers "
         "and backends. To practise, restore a backup instead.",
         *_key_warning(Path(place.data_dir), snapshot.keyring()),

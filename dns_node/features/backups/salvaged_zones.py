@@ -199,7 +199,7 @@ class SalvagedZones:
         """If the damaged zone has an original elsewhere, have it copied again, or say how."""
         match owner_of(header):
             case File(path):
-                yield f"to get the records of its file back, run LOAD {path} replace"
+                yield f"LOAD {path} replace brings back the file's records, and deletes all others"
             case Secondary(primary_serial=None):
                 node = self._node(header.zone_id, apex)
                 soa = with_serial(node[SOA], (header.serial - UNKNOWN_TO_PRIMARY) % (1 << 32))

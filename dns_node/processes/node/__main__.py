@@ -306,7 +306,7 @@ class NodeProcess:
 
     def _print_start_hint(self) -> None:
         hint = next_steps.start_hint(self._launch, self._member.missing_voters())
-        if hint and not is_run_by_cluster_script():
+        if hint and not is_run_by_cluster_script() and not self._member.links.clones.own_refusal():
             self._print(hint)
 
     def _waiting_status(self) -> str:

@@ -1,4 +1,4 @@
-"""What the node process does instead of starting, if damage to the store keeps it from running.
+"""Runs in place of the node if damage to the store keeps it from running.
 
 The workers go on answering as well as they can. Once the store is sound, the process starts again.
 """
@@ -45,7 +45,7 @@ class Rescue:
 
     def alarm(self) -> str:
         """Return the text that names the damage and the remedy."""
-        effect = "The node can't read or change its data."
+        effect = "The node accepts no changes, and some queries may fail."
         if failure := self._store.receiver.failure:
             effect += f" The last attempt to repair it failed: {failure.removesuffix('.')}."
         return describe_unrepaired(self._damage, effect, self._api.launch, is_alone=self.is_alone)
