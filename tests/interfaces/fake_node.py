@@ -18,6 +18,7 @@ from twisted.internet.defer import ensureDeferred, succeed
 from twisted.internet.task import Clock
 
 from dns_node.cluster.event import Event
+from dns_node.cluster.members.clones import Clones
 from dns_node.cluster.members.membership import check_removal
 from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.cluster.operations.command import Command, Outcome, Unknown, compose_entry
@@ -183,6 +184,7 @@ class FakeMember:
         self.keys, self.leading = SimpleNamespace(keys={}), SimpleNamespace(move=self._move)
         self.serve_statistics = lambda *_: SimpleNamespace(ask=self._ask)
         self.kept_out = dict
+        self.links = SimpleNamespace(clones=Clones(lambda: 0.0))
         self.progress = ""
 
     @property
