@@ -160,6 +160,23 @@ class VerifiedCursor:
         """Yield the rows from the current one on, or from the first if there is no current one."""
         return self.scan(self._key, b"")
 
+    def iterprev(self) -> Iterator[Row]:
+        """Yield the current row, which must exist, and then those before it."""
+        key, found_keys = self._key, self._rows.iterprev(values=False)
+        try:
+            for tagged, stored in self._sums.iterprev():
+                if tagged[:1] != self._tag or not (key := tagged[1:]):
+                    break
+                value = self._get(key, None, self._table)
+                is_sound = value is not None and crc32(value).to_bytes(4) == stored
+                if not is_sound or next(found_keys, b"") != key:
+                    raise self._report(_MISMATCH, key)
+                yield key, value
+            if key := next(found_keys, b""):
+                raise self._report(_MISMATCH, key)
+        except BAD_PAGE as error:
+            raise self._report(str(error), key) from error
+
     def scan(self, start: bytes, prefix: bytes) -> Iterator[Row]:
         """Yield the rows from *start* on, as long as their keys have *prefix*. A damaged value
         beyond them is no error."""

@@ -367,9 +367,7 @@ class LmdbSnapshot:
         """Yield (key, value) from the last row before *end* (b'': the last of all) backwards."""
         cursor = self._cursor(table)
         is_there = cursor.prev() if end and cursor.set_range(end) else cursor.last()
-        while is_there:
-            yield cursor.key(), cursor.value()
-            is_there = cursor.prev()
+        return iter(cursor.iterprev() if is_there else ())
 
     def zones(self) -> Iterator[tuple[WireName, ZoneHeader]]:
         """Yield (apex, header) for every zone that is being served, in canonical order of the
@@ -527,10 +525,10 @@ class LmdbSnapshot:
 
     def stored_histories(self, before: int | None = None) -> Iterator[bytes]:
         """Like `histories`, but yield encoded rows, for searches that parse only some of them."""
-        horizon = self.meta().history_horizon
+        horizon = rows.compose_u64(self.meta().history_horizon)
         end = b"" if before is None else rows.compose_u64(max(before, 0))
         for key, value in self._before(self._tables.history, end):
-            if rows.parse_u64(key) < horizon:
+            if key < horizon:
                 return
             yield value
 

@@ -98,6 +98,20 @@ def test_a_damaged_zone_is_not_transferred(directory):
             transfer(snapshot, "example.org")
 
 
+@pytest.mark.parametrize("fault", ["changed", "missing", "extra"])
+def test_reading_backwards_meets_a_wrong_row(directory, fault):
+    with closing(StoreWriter(directory)) as writer:
+        table = writer.tables.zones
+        with writer.tables.map.write() as transaction:
+            key, value = next(iter(transaction.cursor(table)))
+            if fault == "missing":
+                transaction.delete(key, db=table)
+            else:
+                transaction.put(key if fault == "changed" else key[:1], value + b"x", db=table)
+        with writer.reader() as snapshot, pytest.raises(DamageError):
+            list(snapshot.search_zones(b"absent", is_backwards=True))
+
+
 def test_the_query_path_does_not_verify(directory):
     replace_octets(file_in(directory), GOOD, BAD)
     with closing(LmdbReader(directory, verifies=False)) as snapshot:
