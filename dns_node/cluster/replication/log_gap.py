@@ -1,4 +1,4 @@
-"""What a voter may do after damage has taken entries from its log.
+"""Election rules for a voter whose log has lost entries to damage.
 
 It may have acknowledged those entries, so its shorter log must not decide an election. See
 "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018). The code refers to the rules by

@@ -43,7 +43,7 @@ class Salvage:
     damaged: Set[WireName] = frozenset()
     without_dnskey: Set[WireName] = frozenset()
     is_severe: bool = False
-    """Whether secrets or unknown names are lost, which nobody can simply enter again."""
+    """Whether the losses include secrets or unknown names, which only a backup can restore."""
 
 
 def salvage(
