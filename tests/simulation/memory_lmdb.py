@@ -199,6 +199,13 @@ class Cursor:
     def iternext(self, values=True):
         return iter(self) if values else (key for key, _ in self)
 
+    def iterprev(self, values=True):
+        if self._key is None:
+            self.last()
+        while self._key is not None:
+            yield self.item() if values else self._key
+            self.prev()
+
 
 class Environment:
     """One open environment on *disk*, an object with `point`, `flush` and `check_space`."""
