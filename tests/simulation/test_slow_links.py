@@ -147,15 +147,29 @@ def test_dependent_requests_are_linearizable_across_a_change_of_leader(new_clust
         case "can't receive":
             block(cluster, others, [old])
         case "hands over":
-            for _ in range(3):  # A stall of the link can outlast one attempt.
-                cluster.replicas[old].transfer_leadership()
-                keep_asking(1.0)
+            cluster.replicas[old].transfer_leadership()
     keep_asking(12.0)
     cluster.heal()
     cluster.run_until(lambda: not appends.waiting and cluster.is_equal())
     appends.check()
     assert terms(cluster) != before
     assert any(each.seen for each in appends.requests[-20:])
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_busy_leader_hands_over_across_a_satellite_link(new_cluster, seed):
+    cluster = form(new_cluster, Link(0.325, 20e6), seed=seed)
+    old, successor, _ = lead(cluster)
+
+    def keep_writing(seconds):
+        for _ in range(int(seconds / 0.1)):
+            cluster.submit(old, cluster.command(PutKey("key", "value")))
+            cluster.run(0.1)
+
+    keep_writing(1.0)
+    assert cluster.replicas[old].transfer_leadership(successor)
+    keep_writing(4.0)
+    assert cluster.leader() == successor
 
 
 @pytest.mark.parametrize("seed", range(4))

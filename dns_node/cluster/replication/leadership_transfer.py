@@ -4,20 +4,23 @@ The target can only win the election with the complete log, so the leader append
 transfer.
 """
 
-from collections.abc import Container
+from collections.abc import Callable, Container
 
-from dns_node.cluster.replication.raft import RaftCore
+from dns_node.cluster.replication.raft import SLACK_ROUND_TRIPS, SLACK_S_MAX, RaftCore
 
 LAG_ENTRIES_MAX = 256
 """Maximum number of entries by which the target of a transfer may lag behind."""
 TIMEOUT_S = 0.5
-"""Timeout after which the leader abandons the transfer and resumes appending."""
+"""Timeout after which the leader abandons the transfer and resumes appending. A distant target gets
+several round trips more."""
 
 
 class LeadershipTransfer:
-    """The state of this node's most recent leadership transfer."""
+    """The state of this node's most recent leadership transfer. *round_trip_s(node)* returns the
+    distance to a voter."""
 
-    def __init__(self) -> None:
+    def __init__(self, round_trip_s: Callable[[str], float]):
+        self._round_trip_s = round_trip_s
         self._target: str | None = None
         """The target voter, which is sent TimeoutNow once it has the complete log."""
         self._term, self._until_s = 0, float("-inf")
@@ -37,7 +40,8 @@ class LeadershipTransfer:
         if target is None or lags[target] > LAG_ENTRIES_MAX:
             return False
         if not self.go_on(core, now_s):  # A repeated request must not extend the pause.
-            self._term, self._until_s = core.term, now_s + TIMEOUT_S
+            slack_s = min(SLACK_ROUND_TRIPS * self._round_trip_s(target), SLACK_S_MAX)
+            self._term, self._until_s = core.term, now_s + TIMEOUT_S + slack_s
         self._target = target
         return self.go_on(core, now_s)
 

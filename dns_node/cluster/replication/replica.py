@@ -35,6 +35,7 @@ from dns_node.cluster.replication.journal_reconciliation import reconcile_journa
 from dns_node.cluster.replication.journal_repair import JOURNAL, repair_journal
 from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.leadership import Leadership
+from dns_node.cluster.replication.leadership_transfer import LeadershipTransfer
 from dns_node.cluster.replication.log_compaction import REACH_S
 from dns_node.cluster.replication.member_progress import ProgressTracker, Visible
 from dns_node.cluster.replication.memory import LostRevisions, VoterMemory
@@ -332,6 +333,7 @@ class Replica:
             self._seconds,
             self.leader_changed.emit,
             self.monitor.may_campaign,
+            LeadershipTransfer(self._round_trips.shortest_s),
         )
         self._housekeeping = Housekeeping(self._parts, self._settings)
         self._incoming = Incoming(

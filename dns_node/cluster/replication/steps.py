@@ -27,6 +27,7 @@ class Steps:
         seconds: Callable[[], float],
         on_leader: Callable[[str | None, int], None],
         may_campaign: Callable[[], bool],
+        hand_over: LeadershipTransfer,
     ):
         self._may_campaign = may_campaign
         self._parts, self._participants, self._proposer = parts, participants, proposer
@@ -36,7 +37,7 @@ class Steps:
         self._batches = 0
         """The value of `Sequencer.batches` when the proposer last had a chance to append. It lets
         the proposer and the sequencer take turns."""
-        self.hand_over = LeadershipTransfer()
+        self.hand_over = hand_over
 
     def step(self) -> None:
         """Advance replication: append proposals, tick the Raft core, and pass committed entries to
