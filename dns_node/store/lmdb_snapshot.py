@@ -511,8 +511,12 @@ class LmdbSnapshot:
         """Return the history row of *revision*, None when trimmed or in the future."""
         if revision < self.meta().history_horizon:
             return None
-        value = self._get(rows.compose_u64(revision), self._tables.history)
+        value = self.stored_history(revision)
         return None if value is None else parse_history(value)
+
+    def stored_history(self, revision: int) -> bytes | None:
+        """Return the encoded history row of *revision*, or None if there is none."""
+        return self._get(rows.compose_u64(revision), self._tables.history)
 
     def key_history(self) -> KeyHistory:
         """Return the size and number of the history rows that change only the key-value store."""

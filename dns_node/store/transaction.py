@@ -111,6 +111,12 @@ class WriteTransaction(LmdbSnapshot):
             self._transaction.abort()
             self._end()
 
+    def roll_back(self) -> None:
+        """Like `abort`, for a trial of changes that will soon read the same rows again."""
+        if self._transaction is not None:
+            self._transaction.roll_back()
+            self._end()
+
     def _end(self) -> None:
         self._transaction = None
         self._on_end()

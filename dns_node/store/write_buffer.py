@@ -61,23 +61,35 @@ class WriteBuffer(RowCache):
         self.tables = tables
         self.summary: Summary | None = None
         """The `Summary` of the last commit, which the next transaction starts from."""
-        super().__init__()
-
-    def _forget(self) -> None:
-        super()._forget()
         self._changed: defaultdict[Any, dict[bytes, bytes | None]] = defaultdict(dict)
-        """The cached rows that have not been written to LMDB yet."""
+        """The rows that have not been written to LMDB yet. They hide those in the cache."""
+        self._written: set[Any] = set()
+        """The tables that this transaction has changed in LMDB."""
+        self._statistics: dict[Any, dict[str, int]] = {}
+        super().__init__()
 
     def begin(self) -> None:
         """Begin a transaction."""
+        self._written, self._statistics = set(), {}
         try:
             self._transaction = self.tables.begin_verified(self.tables.map.write)
         except lmdb.Error as error:
             raise failure(self.tables, error) from error
 
+    def get(self, key: bytes, default: None, table: Any) -> bytes | None:
+        """Return the value of a row, or None if there is none."""
+        changed = self._changed.get(table, _NO_ROWS)
+        return changed[key] if key in changed else RowCache.get(self, key, None, table)
+
+    def stat(self, table: Any) -> dict[str, int]:
+        """Return LMDB's statistics of *table*, which leave out the buffered rows."""
+        if table in self._written or table not in self._statistics:
+            self._statistics[table] = self._transaction.stat(table)
+        return self._statistics[table]
+
     def put(self, key: bytes, value: bytes | None, table: Any) -> None:
         """Write a row, or delete it (None)."""
-        self._known[table][key] = self._changed[table][key] = value
+        self._changed[table][key] = value
         self._octets += ROW_OCTETS + len(value or b"")
         if self._octets > CACHE_OCTETS_MAX:
             self._flush()
@@ -85,7 +97,6 @@ class WriteBuffer(RowCache):
     def put_all(self, tables: TableRows, octets: int) -> None:
         """Write or delete rows of several *tables*; *octets* is the size of their values."""
         for table, rows in tables:
-            self._known[table] |= rows
             self._changed[table] |= rows
             octets += ROW_OCTETS * len(rows)
         self._octets += octets
@@ -95,6 +106,7 @@ class WriteBuffer(RowCache):
     def put_new(self, rows: list[tuple[bytes, bytes]], table: Any) -> None:
         """Bulk-insert *rows* into *table*. The keys must be sorted and must not exist yet."""
         self._write(table)
+        self._written.add(table)
         self._known.pop(table, None)
         try:
             self._transaction.cursor(table).putmulti(rows)
@@ -105,6 +117,7 @@ class WriteBuffer(RowCache):
         """Give every row a checksum, and verify rows from now on. The records whose zone id prefix
         is *doubtful* get none that matches."""
         self._flush()
+        self._forget()
         verified = self._transaction = self.tables.verified(self._transaction)
         try:
             for table in CHECKSUM_TAGS:
@@ -128,13 +141,24 @@ class WriteBuffer(RowCache):
         self._transaction = None
 
     def abort(self) -> None:
-        """Discard everything since `begin`."""
+        """Discard everything since `begin`, and empty the cache."""
         self._forget()
+        self.roll_back()
+
+    def roll_back(self) -> None:
+        """Discard everything since `begin`, but keep the cached rows that are still current."""
+        self._changed.clear()
+        for table in self._written:
+            self._known.pop(table, None)
+        self._limit_cache()
         self._transaction.abort()
         self._transaction = None
 
     def _flush(self) -> None:
         self._write(*self._changed)
+        self._limit_cache()
+
+    def _limit_cache(self) -> None:
         if self._octets > CACHE_OCTETS_MAX:
             self._forget()
 
@@ -142,7 +166,10 @@ class WriteBuffer(RowCache):
         take, put = self._changed.pop, self._transaction.put
         try:
             for table in tables:
-                for key, value in sorted(take(table, _NO_ROWS).items()):
+                if rows := take(table, _NO_ROWS):
+                    self._written.add(table)
+                    self._known[table] |= rows
+                for key, value in sorted(rows.items()):
                     if value is None:
                         self._transaction.delete(key, db=table)
                     else:

@@ -2,6 +2,7 @@
 
 from unittest.mock import patch
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -17,7 +18,9 @@ STEPS = st.lists(
         st.tuples(st.just("put"), KEYS, st.one_of(st.none(), st.binary(max_size=9))),
         st.tuples(st.just("put new"), st.just(b""), st.binary(max_size=9)),
         st.tuples(st.just("get"), KEYS, st.none()),
-        st.tuples(st.sampled_from(["walk", "commit", "abort"]), st.just(b""), st.none()),
+        st.tuples(
+            st.sampled_from(["walk", "commit", "abort", "roll_back"]), st.just(b""), st.none()
+        ),
     ),
     max_size=40,
 )
@@ -43,7 +46,7 @@ def test_a_buffer_is_the_table_with_all_writes_so_far(tmp_path_factory, script, 
                 rows = {**rows, b"n": value}
             elif kind == "get":
                 assert buffer.get(key, None, tables.kv) == rows.get(key)
-            elif kind in ("commit", "abort"):
+            elif kind in ("commit", "abort", "roll_back"):
                 getattr(buffer, kind)()
                 committed = rows = rows if kind == "commit" else committed
                 buffer.begin()
@@ -52,6 +55,28 @@ def test_a_buffer_is_the_table_with_all_writes_so_far(tmp_path_factory, script, 
     buffer.commit()
     with tables.environment.begin() as transaction:
         assert list(transaction.cursor(tables.kv)) == present(rows)
+    tables.close()
+
+
+@pytest.mark.parametrize("reaches_lmdb", ["never", "for a cursor", "in bulk"])
+def test_a_trial_leaves_nothing_behind(tmp_path, reaches_lmdb):
+    tables = Tables(tmp_path, may_write=True)
+    buffer = WriteBuffer(tables)
+    buffer.begin()
+    assert buffer.stat(tables.kv)["entries"] == 0
+    if reaches_lmdb == "in bulk":
+        buffer.put_new([(b"key", b"tried")], tables.kv)
+    else:
+        buffer.put(b"key", b"tried", tables.kv)
+    if reaches_lmdb == "for a cursor":
+        buffer.cursor(tables.kv)
+    assert buffer.get(b"key", None, tables.kv) == b"tried"
+    assert buffer.stat(tables.kv)["entries"] == (reaches_lmdb != "never")
+    buffer.roll_back()
+    buffer.begin()
+    assert buffer.get(b"key", None, tables.kv) is None
+    assert buffer.stat(tables.kv)["entries"] == 0
+    buffer.abort()
     tables.close()
 
 

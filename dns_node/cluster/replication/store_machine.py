@@ -100,7 +100,7 @@ class StoreMachine:
         try:
             return work(transaction)
         finally:
-            transaction.abort()
+            transaction.roll_back()
 
     def digests(self) -> list[tuple[int, bytes]]:
         """Return (index, digest of the store after it) for the entries applied last."""

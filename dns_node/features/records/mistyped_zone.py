@@ -8,8 +8,7 @@ from dns_node.diagnostics.messages import warning_line
 from dns_node.service.actions.arguments import find_similar_zone
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.changes.answer import Done
-from dns_node.store.history import parse_history
-from dns_node.store.rows import StoreSnapshot, compose_u64
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text, parse_name, reverse_name
 from dns_node.wire.private_domains import LAN_ZONES
 from dns_node.wire.rrset import WireName
@@ -22,8 +21,8 @@ def warn_of_mistyped_zone(call: Call, answer: Done, owner: WireName) -> Iterator
     if not (answer.has_changed and answer.notes and call.read_filter().may_read_all):
         return
     with suppress(StoreError), call.api.store.snapshot() as snapshot:
-        row = next(iter(snapshot.rows_of("history", compose_u64(answer.revision))), None)
-        for zone in parse_history(row[1]).zones if row else ():
+        row = snapshot.history(answer.revision)
+        for zone in row.zones if row else ():
             if zone.zone_id_before:
                 continue
             name = name_text(owner).removesuffix(".")

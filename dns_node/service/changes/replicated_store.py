@@ -93,7 +93,6 @@ from dns_node.service.changes.validation import (
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.store.history import HistoryRow, parse_history
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rows import compose_u64
 from dns_node.wire.rrset import WireName
 
 reactor: Any = _reactor
@@ -519,9 +518,8 @@ class ReplicatedStore:
 
     async def _examine(self, actor: Actor, answer: Done, options: Options) -> Done:
         """Add to *answer* what follows from its history row, in another thread if that is slow."""
-        shared, key = self.shared_snapshot(), compose_u64(answer.revision)
-        first, stored = next(shared.rows_of("history", key), (None, b""))
-        if first != key:
+        shared = self.shared_snapshot()
+        if (stored := shared.stored_history(answer.revision)) is None:
             return answer
         settings, now_ms = self._settings(), self.now_ms()
 
