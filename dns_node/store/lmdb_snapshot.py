@@ -352,16 +352,16 @@ class LmdbSnapshot:
     ) -> Iterator[tuple[bytes, bytes]]:
         """Yield (key, value) of a table from *start* on, as long as the keys have *prefix*. Nothing
         may be written meanwhile."""
-        cursor = self._cursor(getattr(self._tables, table))
+        return self._from(getattr(self._tables, table), start, prefix)
+
+    def _from(
+        self, table: Any, start: bytes = b"", prefix: bytes = b""
+    ) -> Iterator[tuple[bytes, bytes]]:
+        cursor = self._cursor(table)
         if isinstance(cursor, VerifiedCursor):
             return cursor.scan(start, prefix)
         is_there = cursor.set_range(start) if start else cursor.first()
         return takewhile(lambda row: row[0].startswith(prefix), cursor if is_there else ())
-
-    def _from(self, table: Any, start: bytes = b"") -> Iterator[tuple[bytes, bytes]]:
-        cursor = self._cursor(table)
-        if cursor.set_range(start) if start else cursor.first():
-            yield from cursor
 
     def _before(self, table: Any, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         """Yield (key, value) from the last row before *end* (b'': the last of all) backwards."""
