@@ -11,6 +11,7 @@ STALL_S: Final = 7.0
 """A write without progress for this long counts as hanging, unless the disk is usually slow."""
 STALL_S_MAX: Final = 60.0
 USUAL_FACTOR: Final = 3
+"""On a slow disk, a write may take this many times as long as the recent ones."""
 WAITS_REMEMBERED: Final = 8
 LOOK_S_MAX: Final = 0.5
 """At most this much of the time between two looks counts. The process may have been paused."""
