@@ -36,8 +36,8 @@ class AuditProcess:
     writes to, such as a backup. Raises StoreError.
 
     With *copy_to*, a compacted copy is written to that file, and the copy is audited. If it
-    *is_paced*, the audit has a low priority and rests for half of the time. The process ends with
-    the calling thread.
+    *is_paced*, the audit has a low priority and rests for half of the time, until it finds damage.
+    The process ends with the calling thread.
     """
 
     def __init__(self, path: Path, *, copy_to: Path | None = None, is_paced: bool = False):
@@ -102,7 +102,9 @@ def _audit(tables: Tables, is_paced: bool) -> Iterator[Finding]:
             began_s = time.monotonic()
 
     with snapshot:
-        yield from Audit(snapshot, pause).findings()
+        for finding in Audit(snapshot, pause).findings():
+            is_paced = False  # The repair waits for the end of the audit.
+            yield finding
 
 
 def _findings(path: Path, copy_to: str | None, is_paced: bool) -> Iterator[Finding]:
