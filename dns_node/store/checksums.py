@@ -8,7 +8,7 @@ as the query path, never touch its pages.
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain, islice, repeat, takewhile
-from operator import eq
+from operator import eq, itemgetter
 from typing import Any, Final
 from zlib import crc32
 
@@ -43,8 +43,8 @@ def _count_sound(
     """Return how many rows precede the first damaged one. *keys* are those of the checksums *sums*,
     and *values* were looked up by them. *found_keys* yields the keys that the table really has."""
     present = values[: values.index(None)] if None in values else values
-    computed = [crc32(value).to_bytes(4) for value in present]
-    sound = _common_length(computed, [checksum for _, checksum in sums])
+    computed = list(map(int.to_bytes, map(crc32, present), repeat(4)))
+    sound = _common_length(computed, list(map(itemgetter(1), sums)))
     return _common_length(list(islice(found_keys, sound)), keys)
 
 
