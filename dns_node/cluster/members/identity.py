@@ -68,13 +68,14 @@ def open_identity(data_directory: Path, node: str = "") -> NodeIdentity:
         identity = NodeIdentity(node=node)
         _write(path, identity)
         return identity
+    stored = None
     try:
         identity = _parse(path, octets)
     except InputError:
-        if (rebuilt := _from_store(data_directory)) is None or _is_verified(octets):
+        if _is_verified(octets) or (stored := _from_store(data_directory)) is None:
             raise
-        identity = rebuilt
-    if node and not _is_verified(octets) and (stored := _from_store(data_directory)):
+        identity = stored
+    if node and not _is_verified(octets) and (stored := stored or _from_store(data_directory)):
         identity = replace(stored, has_begun_alone=identity.has_begun_alone)
         with suppress(InputError):  # The running node tries again, and reports a failure.
             _rewrite(path, octets, identity)

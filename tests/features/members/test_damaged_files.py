@@ -116,6 +116,7 @@ def test_a_flipped_bit_in_the_node_key_is_corrected_and_worse_damage_is_refused(
         assert path.read_bytes() == octets
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_checksum", [True, False])
 def test_a_damaged_identity_is_rebuilt_from_the_store(tmp_path, has_checksum):
     own = Member("1", open_key(tmp_path).fingerprint, "voter", "h:1")
