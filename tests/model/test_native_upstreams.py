@@ -56,7 +56,7 @@ KINDS = (ADDRESS_QUERIES, MINIMISED_NAMES, query_kind(AAAA))
 
 server_state = attrgetter(
     "server", "is_private", "rtt_s", "expected_s", "timeouts", "answered", "family.last_until_s",
-    "capabilities.is_heard", "overdue_s",
+    "capabilities.is_heard", "overdue_s", "line.delay_s",
 )  # fmt: skip
 delegation_fields = attrgetter(
     "apex", "scope", "names", "glue", "expires_s", "ds", "transport", "failures",
@@ -91,6 +91,8 @@ def change_server(rng, known, now_s):
         (30, lambda: known.note_failure(now_s, now_s - rng.choice((0, 2)), kind)),
         (8, lambda: known.note_reply(rng.random() ** 4, kind)),
         (1, known.forget_failures),
+        (0.5, capabilities.end_downgrade),
+        (2, lambda: known.line.reset(3 * rng.random())),
         (1, lambda: known.reopen(kind)),
         (2, lambda: known.note_lame(rng.choice(NAMES), now_s, kind)),
         (1, lambda: [known.note_lame(b"\1%c\0" % at, now_s) for at in range(15)]),
@@ -121,6 +123,8 @@ def server_operations(module, rng):
         yield [each and servers.index(each) for each in chosen]
         if probe := chosen[1]:
             probe.probed_s = now_s
+        if rng.random() < 0.005:
+            table.forget_verdicts()
 
 
 def random_delegation(rng, table, servers, now_s):

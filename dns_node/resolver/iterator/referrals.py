@@ -278,7 +278,7 @@ def _note_no_cut(state: ResolutionState, name: WireName, answer: ClassifiedRespo
     """Cache what the *answer* for a minimised *name* shows: that it has no delegation (RFC 9156
     section 3). The entry is not validated, and its credibility is too low for any client."""
     match answer:
-        case NoDataResponse(aliases=()):
+        case NoDataResponse(aliases=()) | NxDomainResponse(aliases=()):
             ttl_s = answer.ttl_s
         case PositiveAnswer(aliases=()):
             ttl_s = answer.answer[0].rrset.ttl_s

@@ -8,7 +8,7 @@ understands our queries.
 Replies to queries with fewer features are easier to forge. A trial therefore accepts a downgrade
 only after the downgraded query has succeeded twice and the normal query has failed before and
 between them. An attacker would have to win two races in a row, each with a new ID and port. The
-downgrade expires after a while.
+downgrade is then checked regularly (`downgrades`), and expires after a while.
 """
 
 from collections.abc import Sequence
@@ -41,6 +41,9 @@ SILENT_TRIAL_EVERY_S: Final = 5.0
 FAILED_TRIALS_MAX: Final = 8
 """Number of trials without improvement after which a public server is believed. Otherwise a server
 that mostly denies names, such as that of a block list, would get each query twice."""
+
+_TICK_S: Final = 0.001
+"""The least time between two changes of a downgrade. Workers keep the later one."""
 
 Result = Message | UnusableResponse | None
 """The result of one query; None if there was no reply."""
@@ -89,10 +92,16 @@ class Capabilities:
 
     __slots__ = (
         "_failed_trials", "_next_trial_s", "_settled_until_s", "_was_silent", "_without",
-        "has_edns", "is_heard", "until_s",
+        "has_edns", "is_heard", "until_s", "_changed_s",
     )  # fmt: skip
 
     def __init__(self) -> None:
+        self._changed_s = -_TICK_S
+        self.clear()
+
+    def clear(self) -> None:
+        """Forget everything."""
+        self._changed_s += _TICK_S
         self._without = self._failed_trials = 0
         self.until_s = self._next_trial_s = 0.0
         self._was_silent = self.is_heard = self.has_edns = False
@@ -108,6 +117,13 @@ class Capabilities:
         self._was_silent = was_silent or self._was_silent and now_s < self.until_s
         self._without = self.without(now_s) | without
         self.until_s = now_s + (AFTER_SILENCE_S if self._was_silent else REMEMBERED_S)
+        self._changed_s = max(now_s, self._changed_s + _TICK_S)
+
+    def end_downgrade(self) -> None:
+        """Use all features again."""
+        self.until_s, self._was_silent = 0.0, False
+        self._settled_until_s = None  # The answers to simpler queries no longer count.
+        self._changed_s += _TICK_S
 
     def settle(self, scope: WireName, now_s: float) -> None:
         """Record that the server has answered a normal query for the suffix *scope* with records.
@@ -121,12 +137,14 @@ class Capabilities:
         """Return the part that other workers get. It leaves out the scopes of routes."""
         settled = self._settled_until_s or {}
         settled_s = settled.get(b"", 0.0), settled.get(ROOT, 0.0)
-        return self._without, self.until_s, self._was_silent, self.is_heard, *settled_s
+        downgrade = self._changed_s, self._without, self.until_s, self._was_silent
+        return *downgrade, self.is_heard, *settled_s
 
     def merge(self, exported: Sequence[float]) -> None:
         """Add the `export` of another worker."""
-        without, until_s, was_silent, is_heard, *settled_s = exported
-        if until_s > self.until_s:
+        changed_s, without, until_s, was_silent, is_heard, *settled_s = exported
+        if changed_s > self._changed_s:
+            self._changed_s = changed_s
             self._without = int(without)
             self.until_s = until_s
             self._was_silent = bool(was_silent)

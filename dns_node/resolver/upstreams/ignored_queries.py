@@ -16,7 +16,7 @@ keeps the common types apart."""
 SILENT_MAX: Final = 4
 """Number of consecutive timeouts after which backoff starts."""
 PAUSE_S: Final = 1.0
-PAUSE_MAX_S: Final = 15.0
+PAUSE_MAX_S: Final = 8.0
 OTHERS_MIN: Final = 2
 """If a server drops queries of one type, this many queries of other types must also time out before
 the server is considered down."""

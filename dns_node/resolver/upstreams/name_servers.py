@@ -23,6 +23,7 @@ from dns_node.resolver.upstreams.ignored_queries import (
     IgnoredQueries,
     pause_s,
 )
+from dns_node.resolver.upstreams.line import Line
 from dns_node.wire.rrset import WireName
 
 SERVER_OCTETS: Final = 512
@@ -66,9 +67,13 @@ _PRIVATE: Final = Networks((
     "192.168.0.0/16", "::1", "fc00::/7", "fe80::/10",
 ))  # fmt: skip
 
-_SHARED: Final = struct.Struct("<11d")
+_SHARED: Final = struct.Struct("<12d")
 FAMILY_FAILURES_MAX: Final = 3
 FAMILY_PAUSE_S: Final = 60.0
+
+
+def _has_private_address(server: Server) -> bool:
+    return not server.is_named and _PRIVATE.lists(server.address.partition("%")[0])
 
 
 class Family:
@@ -122,6 +127,7 @@ class NameServer:
         "in_flight",
         "is_private",
         "lame_until_s",
+        "line",
         "capabilities",
         "over_tcp_until_s",
         "paused_until_s",
@@ -136,11 +142,16 @@ class NameServer:
     )
 
     def __init__(
-        self, server: Server, family: Family | None = None, shared: SharedTable | None = None
+        self,
+        server: Server,
+        family: Family | None = None,
+        shared: SharedTable | None = None,
+        line: Line | None = None,
     ):
         self._shared = shared
         self.server = server
         self.family = family or Family()
+        self.line = line or Line()
         self.rtt_s = -1.0
         self.rtt_variation_s = 0.0
         self.expected_s = UNKNOWN_RTT_S
@@ -152,7 +163,7 @@ class NameServer:
         self.lame_until_s: dict[tuple[WireName, int], float] | None = None
         self.client_cookie = self.server_cookie = b""
         self.capabilities = Capabilities()
-        self.is_private = not server.is_named and _PRIVATE.lists(server.address.partition("%")[0])
+        self.is_private = _has_private_address(server)
         self.asked = self.answered = self.in_flight = 0
         if shared is not None:
             # Workers that share a query must expect the same cookie in its reply.
@@ -190,23 +201,27 @@ class NameServer:
             timeout_s = FIRST_TIMEOUT_S
         else:
             timeout_s = max(TIMEOUT_MIN_S, self.rtt_s + 4 * self.rtt_variation_s)
+        timeout_s = max(timeout_s, 2 * self.line.delay_s)
         # Timeouts of any question count: the same short timeout would fail again.
         doublings = max(tries, self.timeouts)
-        if is_alone and not doublings and timeout_s < ALONE_TIMEOUT_S:
-            return ALONE_TIMEOUT_S
+        if is_alone and not doublings:
+            timeout_s = max(timeout_s, ALONE_TIMEOUT_S + self.line.delay_s)
         timeout_s *= 1 << min(doublings, 4)
-        return timeout_s if timeout_s < TIMEOUT_MAX_S else TIMEOUT_MAX_S
+        return min(timeout_s, max(TIMEOUT_MAX_S, 1.5 * self.line.delay_s))
 
     @property
     def overdue_s(self) -> float:
         """The time after which a query is more likely lost than slow."""
         if self.rtt_s < 0.0:
-            return UNKNOWN_OVERDUE_S
-        return self.rtt_s + max(self.rtt_s / 4, 4 * self.rtt_variation_s) + JITTER_S
+            own_s = UNKNOWN_OVERDUE_S
+        else:
+            own_s = self.rtt_s + max(self.rtt_s / 4, 4 * self.rtt_variation_s) + JITTER_S
+        return max(own_s, 1.25 * self.line.delay_s)
 
     def note_reply(self, rtt_s: float, kind: int = ADDRESS_QUERIES) -> None:
         """Record a reply to a query of *kind* after *rtt_s* (RFC 6298 section 2)."""
         self.answered += 1
+        self.line.note_reply(rtt_s)
         if self.ignored is not None and not self.ignored.note_reply(kind):
             self.ignored = None
         self.timeouts = 0
@@ -250,7 +265,8 @@ class NameServer:
         have been outstanding since *since_s*."""
         if self.rtt_s < 0.0:
             return self.timeouts > 0
-        return now_s - max(self.replied_s, since_s) > max(SILENCE_S, 2 * self.rtt_s)
+        rtt_s = max(self.rtt_s, self.line.delay_s)
+        return now_s - max(self.replied_s, since_s) > max(SILENCE_S, 2 * rtt_s)
 
     def forget_failures(self) -> None:
         """Clear the server's timeouts and backoff. Called when they had another cause, such as a
@@ -259,10 +275,10 @@ class NameServer:
         self.expected_s = min(self.expected_s, self.rtt_s if self.rtt_s >= 0.0 else UNKNOWN_RTT_S)
         self.failed_s = self.paused_until_s = 0.0
         self.ignored = None
+        self.family.note_reply()
 
     def note_lame(self, apex: WireName, now_s: float, kind: int = ADDRESS_QUERIES) -> None:
-        """Record that the server has replied to a query of *kind* as if it did not serve the zone
-        at *apex*."""
+        """Record that the server is of no use for queries of *kind* to the zone at *apex*."""
         lame = self.lame_until_s
         if lame is None:
             lame = self.lame_until_s = {}
@@ -313,6 +329,7 @@ class NameServers:
         self._servers_max = size_octets_max // SERVER_OCTETS
         self._known: dict[Server, NameServer] = {}
         self._families = Family(), Family()
+        self._lines = Line(), Line()
 
     def __len__(self) -> int:
         return len(self._known)
@@ -327,12 +344,24 @@ class NameServers:
             if len(self._known) >= self._servers_max:
                 self._evict()
             family = None if server.is_named else self._families[":" in server.address]
-            known = self._known[server] = NameServer(server, family, self._shared)
+            line = self._lines[_has_private_address(server)]
+            known = self._known[server] = NameServer(server, family, self._shared, line)
         return known
 
     def is_unreachable(self, is_ipv6: bool, now_s: float) -> bool:
         """Return whether an address family has recently seemed unreachable."""
         return self._families[is_ipv6].last_until_s > now_s
+
+    def forget_verdicts(self) -> None:
+        """End all verdicts about the servers. Their round-trip times and counters remain."""
+        for line in self._lines:
+            line.reset(0.0)
+        for known in self:
+            known.forget_failures()
+            known.lame_until_s = None
+            known.server_cookie = b""
+            known.over_tcp_until_s = 0.0
+            known.capabilities.clear()
 
     def _evict(self) -> None:
         # Evict the oldest, except those with outstanding queries; those that answered get a second
@@ -360,6 +389,18 @@ def choose(
     least-tried servers is chosen, and the first of them after a tie. So concurrent questions choose
     the same server, and can share one query.
     """
+    usable = least_tried(candidates, tries, apex, now_s, kind)
+    return min(usable, key=lambda candidate: candidate.expected_s, default=None)
+
+
+def least_tried(
+    candidates: Sequence[NameServer],
+    tries: dict[NameServer, int],
+    apex: WireName | None,
+    now_s: float,
+    kind: int,
+) -> list[NameServer]:
+    """Return the servers among which `choose` takes the nearest."""
     usable: list[NameServer] = []
     fewest = math.inf
     for candidate in candidates:
@@ -372,7 +413,7 @@ def choose(
             fewest, usable = number, [candidate]
         elif number == fewest:
             usable.append(candidate)
-    return min(usable, key=lambda candidate: candidate.expected_s, default=None)
+    return usable
 
 
 def choose_probe(candidates: Sequence[NameServer], now_s: float, random: int) -> NameServer | None:

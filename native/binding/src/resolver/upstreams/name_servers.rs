@@ -43,6 +43,10 @@ impl NameServers {
         self.0.is_unreachable(is_ipv6, now_s)
     }
 
+    fn forget_verdicts(&self) {
+        self.0.forget_verdicts();
+    }
+
     fn of(&self, server: &Object<'_>) -> PyResult<NameServer> {
         let host: String = field!(server, "address");
         let tls_name: String = field!(server, "tls_name");
@@ -127,6 +131,11 @@ methods_with_cells! {
     #[getter]
     fn family(&self) -> Family {
         Family(self.0.family.clone())
+    }
+
+    #[getter]
+    fn line(&self) -> Line {
+        Line(self.0.line.clone())
     }
 
     #[getter]
@@ -242,6 +251,22 @@ impl Family {
     }
 }
 
+/// The delay that servers have in common.
+#[pyclass(unsendable, frozen)]
+struct Line(Rc<native::Line>);
+
+#[pymethods]
+impl Line {
+    #[getter]
+    fn delay_s(&self) -> f64 {
+        self.0.delay_s.get()
+    }
+
+    fn reset(&self, rtt_s: f64) {
+        self.0.reset(rtt_s);
+    }
+}
+
 /// The query features that one server supports.
 #[pyclass(unsendable)]
 struct Capabilities(Rc<native::NameServer>);
@@ -265,6 +290,10 @@ methods_with_cells! {
     #[pyo3(signature = (without, now_s, *, was_silent=false))]
     fn remember(&self, without: u8, now_s: f64, was_silent: bool) {
         self.state().remember(without, now_s, was_silent);
+    }
+
+    fn end_downgrade(&self) {
+        self.state().end_downgrade();
     }
 
     fn settle(&self, scope: &[u8], now_s: f64) {

@@ -138,7 +138,9 @@ impl ResolutionState {
         };
         let query = compose_query(&qname, question.qtype, resolver.rng.bits() as u16, &options);
         let handshake_s = if transport == Transport::Udp { 0.0 } else { STREAM_TIMEOUT_S };
-        let left_s = self.began_s + resolver.strategy_s - sent_s;
+        let round_trips = if transport == Transport::Udp { 1.0 } else { 2.0 };
+        let strategy_s = resolver.strategy_s + round_trips * server.line.delay_s.get();
+        let left_s = self.began_s + strategy_s.min(self.budget.limits.time_max_s) - sent_s;
         let timeout_s = server.timeout_s(0, attempt.is_alone) + handshake_s;
         Ask {
             number: self.next_number(),

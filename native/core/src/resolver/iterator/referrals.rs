@@ -79,7 +79,7 @@ impl ResolutionState {
                 return Ok(Some(ServerAnswer { answer, delegation, asked }));
             }
             descent.minimises = shows_existence(&answer);
-            if descent.minimises {
+            if descent.minimises || is_absent {
                 self.note_no_cut(&asked.qname, &answer);
             }
             self.finish_step(start);

@@ -4,6 +4,7 @@
 
 mod capabilities;
 mod ignored_queries;
+mod line;
 mod shared_state;
 
 use std::any::Any;
@@ -21,6 +22,7 @@ use crate::transport::Transport;
 pub use capabilities::{Capabilities, CASE, COOKIE, EDNS};
 use ignored_queries::{pause_s, IgnoredQueries, SILENT_MAX};
 pub use ignored_queries::{query_kind, ADDRESS_QUERIES, MINIMISED_NAMES};
+pub use line::Line;
 
 const SERVER_OCTETS: usize = 512;
 const LAME_ZONES_MAX: usize = 16;
@@ -87,6 +89,8 @@ pub struct NameServer {
     pub endpoint: OnceCell<String>,
     /// The state of the server's address family.
     pub family: Rc<Family>,
+    /// The delay that the server has in common with others.
+    pub line: Rc<Line>,
     /// The query features that the server supports.
     pub capabilities: Capabilities,
     /// Whether the server has a private address or serves a configured route.
@@ -173,18 +177,21 @@ impl NameServer {
         let timeout_s = self.known_rtt_s().map_or(FIRST_TIMEOUT_S, |rtt_s| {
             TIMEOUT_MIN_S.max(rtt_s + 4.0 * self.rtt_variation_s.get())
         });
+        let delay_s = self.line.delay_s.get();
+        let mut timeout_s = timeout_s.max(2.0 * delay_s);
         let doublings = tries.max(self.timeouts.get());
-        if is_alone && doublings == 0 && timeout_s < ALONE_TIMEOUT_S {
-            return ALONE_TIMEOUT_S;
+        if is_alone && doublings == 0 {
+            timeout_s = timeout_s.max(ALONE_TIMEOUT_S + delay_s);
         }
-        TIMEOUT_MAX_S.min(timeout_s * f64::from(1 << doublings.min(4)))
+        TIMEOUT_MAX_S.max(1.5 * delay_s).min(timeout_s * f64::from(1 << doublings.min(4)))
     }
 
     /// Return the time after which a query is more likely lost than slow.
     pub fn overdue_s(&self) -> f64 {
-        self.known_rtt_s().map_or(UNKNOWN_OVERDUE_S, |rtt_s| {
+        let own_s = self.known_rtt_s().map_or(UNKNOWN_OVERDUE_S, |rtt_s| {
             rtt_s + (rtt_s / 4.0).max(4.0 * self.rtt_variation_s.get()) + JITTER_S
-        })
+        });
+        own_s.max(1.25 * self.line.delay_s.get())
     }
 
     /// Record a reply to a query of *kind* after *rtt_s* (RFC 6298 section 2).
@@ -192,6 +199,7 @@ impl NameServer {
         self.answered.set(self.answered.get() + 1);
         self.ignored.borrow_mut().note_reply(kind);
         self.family.note_reply();
+        self.line.note_reply(rtt_s);
         self.clear_timeouts();
         if let Some(smoothed_s) = self.known_rtt_s() {
             self.expected_s.set(rtt_s.min(self.expected_s.get() * RISE + JITTER_S / 100.0));
@@ -227,6 +235,7 @@ impl NameServer {
     /// Whether a reply is overdue, given that queries have been outstanding since *since_s*.
     pub fn is_silent(&self, since_s: f64, now_s: f64) -> bool {
         self.known_rtt_s().map_or(self.timeouts.get() > 0, |rtt_s| {
+            let rtt_s = rtt_s.max(self.line.delay_s.get());
             now_s - self.replied_s.get().max(since_s) > SILENCE_S.max(2.0 * rtt_s)
         })
     }
@@ -235,6 +244,7 @@ impl NameServer {
     pub fn forget_failures(&self) {
         self.clear_timeouts();
         self.ignored.take();
+        self.family.note_reply();
         self.expected_s.set(self.expected_s.get().min(self.known_rtt_s().unwrap_or(UNKNOWN_RTT_S)));
     }
 
@@ -334,6 +344,7 @@ type Known = LinkedHashMap<Key, Rc<NameServer>, RandomState>;
 pub struct NameServers {
     known: RefCell<Known>,
     families: [Rc<Family>; 2],
+    lines: [Rc<Line>; 2],
     servers_max: usize,
     shared: Option<Rc<SharedTable>>,
 }
@@ -351,6 +362,18 @@ impl NameServers {
     /// Whether an address family has recently seemed unreachable.
     pub fn is_unreachable(&self, is_ipv6: bool, now_s: f64) -> bool {
         self.families[usize::from(is_ipv6)].last_until_s.get() > now_s
+    }
+
+    /// End all verdicts about the servers. Their round-trip times and counters remain.
+    pub fn forget_verdicts(&self) {
+        self.lines.iter().for_each(|line| line.reset(0.0));
+        for server in self.known.borrow().values() {
+            server.forget_failures();
+            server.lame_until_s.take();
+            server.server_cookie.take();
+            server.over_tcp_until_s.set(0.0);
+            server.capabilities.clear();
+        }
     }
 
     /// Return the number of entries.
@@ -398,6 +421,7 @@ impl NameServers {
             address,
             transports: transports.into(),
             family: family.unwrap_or_default(),
+            line: self.lines[usize::from(ip.is_some_and(is_private))].clone(),
             is_private: Cell::new(ip.is_some_and(is_private)),
             rtt_s: Cell::new(-1.0),
             expected_s: Cell::new(UNKNOWN_RTT_S),

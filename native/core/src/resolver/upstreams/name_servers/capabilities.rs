@@ -14,6 +14,7 @@ pub const EDNS: u8 = 4;
 const REMEMBERED_S: f64 = 900.0;
 const AFTER_SILENCE_S: f64 = 3600.0;
 const SILENT_TRIAL_EVERY_S: f64 = 5.0;
+const TICK_S: f64 = 0.001;
 const FAILED_TRIALS_MAX: u8 = 8;
 
 /// The features that one server is known to support. For *scope*, see `Delegation::scope`.
@@ -25,6 +26,7 @@ pub struct Capabilities {
     pub has_edns: Cell<bool>,
     without: Cell<u8>,
     until_s: Cell<f64>,
+    changed_s: Cell<f64>,
     was_silent: Cell<bool>,
     next_trial_s: Cell<f64>,
     settled_until_s: RefCell<Vec<(Vec<u8>, f64)>>,
@@ -47,6 +49,24 @@ impl Capabilities {
         self.was_silent.set(was_silent);
         self.without.set(self.without(now_s) | without);
         self.until_s.set(now_s + if was_silent { AFTER_SILENCE_S } else { REMEMBERED_S });
+        self.changed_s.set(now_s.max(self.changed_s.get() + TICK_S));
+    }
+
+    /// Use all features again.
+    pub fn end_downgrade(&self) {
+        self.until_s.set(0.0);
+        self.settled_until_s.take();
+        self.was_silent.set(false);
+        self.changed_s.set(self.changed_s.get() + TICK_S);
+    }
+
+    /// Forget everything.
+    pub(super) fn clear(&self) {
+        self.end_downgrade();
+        self.is_heard.take();
+        self.has_edns.take();
+        self.next_trial_s.take();
+        self.failed_trials.take();
     }
 
     /// Record that the server has answered a normal query for *scope* with records.
@@ -57,10 +77,11 @@ impl Capabilities {
     }
 
     /// Return the part that other workers get; see `Capabilities.export` in Python.
-    pub(super) fn export(&self) -> [f64; 6] {
+    pub(super) fn export(&self) -> [f64; 7] {
         let was_silent = u8::from(self.was_silent.get()).into();
         let is_heard = u8::from(self.is_heard.get()).into();
         [
+            self.changed_s.get(),
             self.without.get().into(),
             self.until_s.get(),
             was_silent,
@@ -71,8 +92,10 @@ impl Capabilities {
     }
 
     /// Add the `export` of another worker.
-    pub(super) fn merge(&self, [without, until_s, was_silent, is_heard, settled_s @ ..]: [f64; 6]) {
-        if until_s > self.until_s.get() {
+    pub(super) fn merge(&self, exported: [f64; 7]) {
+        let [changed_s, without, until_s, was_silent, is_heard, settled_s @ ..] = exported;
+        if changed_s > self.changed_s.get() {
+            self.changed_s.set(changed_s);
             self.without.set(without as u8);
             self.until_s.set(until_s);
             self.was_silent.set(was_silent != 0.0);

@@ -14,7 +14,7 @@ pub const SILENT_MAX: u32 = 4;
 
 const KINDS: u16 = 61;
 const PAUSE_S: f64 = 1.0;
-const PAUSE_MAX_S: f64 = 15.0;
+const PAUSE_MAX_S: f64 = 8.0;
 const OTHERS_MIN: u32 = 2;
 
 /// Return the group in which the timeouts of a query are counted. Queries for minimised names
