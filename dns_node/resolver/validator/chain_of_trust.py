@@ -253,7 +253,7 @@ class ChainOfTrust:
             else:
                 made = yield from self._keys(zone, found, zone == anchor, asks)
             is_bad = self._suspect_zone == zone
-            if is_bad or status is None or made.security is not Security.BOGUS:
+            if is_bad or status is None or made.security is not Security.BOGUS or not made.is_cut:
                 status = made
             if not is_bad:
                 break
