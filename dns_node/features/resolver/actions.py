@@ -38,6 +38,7 @@ from dns_node.transports.worker_requests import (
     ManageCache,
     ResolverRequest,
 )
+from dns_node.wire.edns_codes import NETWORK_ERROR
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.soa import is_later
@@ -360,6 +361,11 @@ def _explain_failure(rcode: str, errors: list[tuple[int, str]]) -> tuple[str, st
         )
     if rcode == "REFUSED":
         return failure, "Check that access.query, access.recursion and the views admit this client."
+    if reason := dict(errors).get(NETWORK_ERROR):
+        return failure_text(rcode, reason), (
+            "That server can be reached, but reports an error. If only this domain fails, the "
+            "domain is probably broken. If all names fail, repair that server or choose another."
+        )
     return failure, "Check that this node can reach its upstreams, or the servers of the domain."
 
 
