@@ -8,6 +8,9 @@ import msgspec
 
 from dns_node.resolver.settings import Limits
 
+SLOW_ROUND_TRIPS = 8
+"""The number of round trips by which a slow line extends the work on a question."""
+
 _CONFIGURED = {
     "queries_max": "recursion.limits.queries",
     "octets_max": "recursion.limits.received_kib",
@@ -73,6 +76,17 @@ class Budget:
     def queries_max(self) -> int:
         """The limit on queries, given the aliases followed so far."""
         return self.limits.queries_max + self._alias_allowance
+
+    @property
+    def answer_by_s(self) -> float:
+        """The time by which the client gets its outcome, even if the work goes on."""
+        return self.began_s + self.limits.time_max_s
+
+    def allow_for_line(self, delay_s: float) -> None:
+        """Let the work go on after `answer_by_s`, because the line adds *delay_s* to each query.
+        Otherwise no question might ever get through a chain of trust."""
+        extra_s = min(SLOW_ROUND_TRIPS * delay_s, 2 * self.limits.time_max_s)
+        self.deadline_s = max(self.deadline_s, self.answer_by_s + extra_s)
 
     def charge_query(self, now_s: float) -> None:
         """Charge one query to a server, sent at *now_s*."""

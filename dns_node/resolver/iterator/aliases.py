@@ -8,6 +8,7 @@ from dns_node.resolver.budget import BudgetExceeded
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.iterator import local_data, referrals, stale_answers, upstream_filter
+from dns_node.resolver.iterator.downgrade_checks import lacks_edns, restore_edns
 from dns_node.resolver.iterator.lookup_result import (
     TTL_S_MAX,
     LookupResult,
@@ -16,7 +17,8 @@ from dns_node.resolver.iterator.lookup_result import (
 )
 from dns_node.resolver.iterator.recall import note_learnt, recall
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
-from dns_node.resolver.iterator.validation import as_insecure, validate
+from dns_node.resolver.iterator.retry_order import note_better_server
+from dns_node.resolver.iterator.validation import as_insecure, has_bogus_keys, validate
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.name_servers import NameServer
@@ -41,7 +43,7 @@ from dns_node.wire.names import ROOT, is_subdomain
 from dns_node.wire.rrset import WireName
 
 BOGUS_RETRIES_MAX: Final = 2
-"""How many more servers are asked after a bogus response."""
+"""How many more name servers are asked after a bogus response. Forwarders are all asked."""
 
 CD_TIMEOUTS_MAX: Final = 3
 """Number of timeouts after which a question with CD stops looking for a valid response."""
@@ -355,14 +357,18 @@ def _ask_and_validate(
             validated = as_insecure(asked, classified)
             break
         answered_by = state.answered_by
+        assert answered_by is not None, "somebody answered"
+        was_plain = lacks_edns(state, answered_by) and answered_by not in state.edns_checked
         validated = yield from validate(state, asked, classified, delegation, depth)
         if validated.security is not Security.BOGUS:
+            note_better_server(state, delegation, answered_by, avoided)
             break
+        if was_plain and (yield from restore_edns(state, delegation, answered_by, asked)):
+            continue
         state.is_bogus = True
         state.errors.clear()
         for error in validated.errors:
             state.explain(error.code, error.text)
-        assert answered_by is not None, "somebody answered"
         if (
             yield from upstream_filter.is_bogus_by_filter(
                 state, classified, delegation, answered_by
@@ -370,8 +376,7 @@ def _ask_and_validate(
         ):
             return _NO_ANSWER
         avoided |= {answered_by}
-        has_others = resolver.has_other_servers(delegation, avoided, state.now_s)
-        if len(avoided) > BOGUS_RETRIES_MAX or not has_others:
+        if not _note_bogus(state, delegation, answered_by, avoided):
             return _NO_ANSWER
         state.step("the response is bogus: trying other servers")
     if avoided:
@@ -391,6 +396,18 @@ def _ask_and_validate(
     return result
 
 
+def _note_bogus(
+    state: ResolutionState, zone: Delegation, server: NameServer, avoided: frozenset[NameServer]
+) -> bool:
+    """Record a bogus response of *server*, the latest of *avoided*. Return whether to ask another
+    server of *zone*."""
+    if not has_bogus_keys(state, zone.apex):  # Otherwise no server could have done better.
+        state.resolver.history.note_failure(zone.apex, server, state.now_s)
+    if len(avoided) > BOGUS_RETRIES_MAX and not zone.is_forwarder:
+        return False
+    return state.resolver.has_other_servers(zone, avoided, state.now_s)
+
+
 def _prefer_valid(
     state: ResolutionState, question: Question, first: referrals.Found
 ) -> Subtask[referrals.Found]:
@@ -405,14 +422,14 @@ def _prefer_valid(
     # The client may have set CD because the keys can't be had, so it must not wait long for them.
     state.timeouts_max = state.timeouts + CD_TIMEOUTS_MAX
     with suppress(BudgetExceeded):
-        while found is not None:
+        while found is not None and (server := state.answered_by):
             classified, delegation, asked = found
             validated = yield from validate(state, asked, classified, delegation, 0)
             if validated.security is not Security.BOGUS:
+                note_better_server(state, delegation, server, avoided)
                 first = found
                 break
-            has_others = resolver.has_other_servers(delegation, avoided, state.now_s)
-            if len(avoided) > BOGUS_RETRIES_MAX or not has_others:
+            if not _note_bogus(state, delegation, server, avoided):
                 break
             found = yield from referrals.follow(state, question, 0, avoided)
             avoided |= set(filter(None, [state.answered_by]))

@@ -8,6 +8,8 @@ when a server may not have understood the query (`capabilities`).
 
 from typing import Final
 
+import dns.rcode
+
 from dns_node.diagnostics import messages
 from dns_node.diagnostics.errors import WireError
 from dns_node.resolver.iterator.handover import Exchange
@@ -126,9 +128,9 @@ def send_query(
     case_bits = attempt.has = 0
     if attempt.transport is UDP and settings.mixes_case and not attempt.without & CASE:
         case_bits, attempt.has = bits >> 16, CASE
-        if attempt.scope is not None and not name_server.capabilities.is_settled(
-            attempt.scope, now_s
-        ):
+        scope = attempt.scope
+        is_untested = scope is not None and not name_server.capabilities.is_settled(scope, now_s)
+        if is_untested or attempt.needs_capital:
             # Force an upper-case letter, so that the reply shows how the server handles it.
             case_bits |= _first_letter_bit(qname)
     payload, cookie = None, b""
@@ -168,12 +170,14 @@ def send_query(
 
 def _timeout_s(name_server: NameServer, attempt: Attempt, tries: int, is_alone: bool) -> float:
     if attempt.has_case_mismatch and attempt.transport is TCP:
-        return MISMATCH_TIMEOUT_S
+        return MISMATCH_TIMEOUT_S + 2 * name_server.line.delay_s
+    if attempt.has_alternative and attempt.transport is TCP and not attempt.is_rd:
+        return 2 * name_server.timeout_s(0)  # It has just replied, and TCP takes two round trips.
     trial = attempt.trial
     if trial is None or trial.first is not None or _replaces_retry(name_server, attempt):
         timeout_s = name_server.timeout_s(tries, is_alone=is_alone)
     elif not trial.has_improved:
-        timeout_s = FIRST_TIMEOUT_S  # The server is probably just down.
+        timeout_s = FIRST_TIMEOUT_S + name_server.line.delay_s  # The server is probably just down.
     else:
         # The server has just replied, so the timeouts of concurrent questions don't count.
         timeout_s = max(TIMEOUT_MIN_S, 3 * name_server.rtt_s)
@@ -214,7 +218,7 @@ def process_event(
         result = _handle_failure(state, name_server, attempt, event)
     else:
         result = _handle_reply(state, name_server, question, attempt, event)
-    result = result is True or evaluate(state, name_server, attempt, result or None)
+    result = result is True or evaluate(state, name_server, question, attempt, result or None)
     name_server.write_shared()
     return result
 
@@ -289,7 +293,6 @@ def _handle_failure(
         # Either replies are being spoofed, or the server changes the case of the question.
         if attempt.has_case_mismatch and attempt.has & CASE and event.is_timeout:
             state.step("the server has changed the question twice: retrying in lower case")
-            name_server.capabilities.remember(CASE, now_s)
             attempt.without |= CASE
             return True
         name_server.note_failure(now_s, attempt.sent_s, attempt.kind)
@@ -387,8 +390,9 @@ def explain_unusable(
     extended error."""
     address = name_server.server.address
     if isinstance(classified, ErrorResponse):
-        state.explain(NETWORK_ERROR, f"{address} answers with rcode {classified.rcode}")
-        state.step("{host:found} answers with rcode {rcode:number}", address, classified.rcode)
+        rcode = dns.rcode.to_text(dns.rcode.Rcode.make(classified.rcode))
+        state.explain(NETWORK_ERROR, f"{address} answers with {rcode}")
+        state.step("{host:found} answers with {rcode:word}", address, rcode)
     else:
         state.step("{host:found} gave no usable response: {why}", address, classified.reason)
 

@@ -9,13 +9,14 @@ from dns_node.resolver.iterator.early_keys import ask_for_keys
 from dns_node.resolver.iterator.hedging import Race
 from dns_node.resolver.iterator.local_data import is_elsewhere
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.iterator.retry_order import RetryOrder, note_better_server
 from dns_node.resolver.iterator.server_search import Effort, ServerSearch
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.attempt import first_attempt
 from dns_node.resolver.upstreams.capabilities import SILENT_TRIAL_TIMEOUTS
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.ignored_queries import MINIMISED_NAMES, query_kind
-from dns_node.resolver.upstreams.name_servers import NameServer, choose
+from dns_node.resolver.upstreams.name_servers import NameServer, choose, least_tried
 from dns_node.resolver.upstreams.outage import EXPLANATION
 from dns_node.resolver.upstreams.response_classifier import classify_response
 from dns_node.resolver.upstreams.response_kinds import (
@@ -52,6 +53,9 @@ rejected only one name."""
 LAST_RESORT_TIMEOUTS_MAX: Final = 2
 """Number of timeouts of other servers after which a defective response is used."""
 
+RECHECK_S: Final = 4.0
+"""Time after a failure from which one question may test a zone that is in backoff."""
+
 _NEVER: Final = 1 << 20
 
 
@@ -75,21 +79,25 @@ def ask_zone(
     kind = query_kind(question.qtype, is_partial=is_partial)
     search = ServerSearch(state, delegation, depth, state.query_time_s(None, question))
     servers = search.servers
-    is_probe = False
+    is_probe = is_recheck = False
     if load.may_try(client, kind):
-        _reopen(delegation, servers, now_s, kind)
+        delegation.reopen()
+        _reopen(servers, now_s, kind)
     elif delegation.is_forwarder and (
         delegation.failed_until_s > now_s or all(server.is_paused(now_s) for server in servers)
     ):
         # A few clients whose questions the forwarder ignores must not block it for all.
         is_probe = load.may_probe(client, kind, now_s)
+    elif not (delegation.is_forwarder or load.outstanding) and now_s >= load.failed_s + RECHECK_S:
+        is_recheck = True
+        _reopen(servers, now_s, kind)
     is_learnt, outage = state.delegations.is_learnt(delegation), state.resolver.outage
     if is_learnt and outage.forbids(delegation, now_s):
         state.explain(NO_REACHABLE_AUTHORITY, EXPLANATION)
         state.step(EXPLANATION)
         return None
     has_lame = any(server.is_lame(delegation.apex, now_s) for server in servers)
-    if delegation.failed_until_s > now_s and not is_probe and not has_lame:
+    if delegation.failed_until_s > now_s and not (is_probe or is_recheck or has_lame):
         state.explain(NO_REACHABLE_AUTHORITY, "the servers gave no answer just now")
         return None
     if not is_probe and delegation.is_overloaded(
@@ -117,9 +125,8 @@ def ask_zone(
     return classified
 
 
-def _reopen(delegation: Delegation, servers: list[NameServer], now_s: float, kind: int) -> None:
-    """End the backoff of the zone, and that of its *servers* if all are in backoff for *kind*."""
-    delegation.reopen()
+def _reopen(servers: list[NameServer], now_s: float, kind: int) -> None:
+    """End the backoff of *servers* if all are in backoff for *kind*."""
     if all(server.is_paused(now_s, kind) for server in servers):
         for server in servers:
             server.reopen(kind)
@@ -145,6 +152,8 @@ class _ZoneQuery:
         self._kind = kind
         self._is_probe = is_probe
         self._tries: dict[NameServer, int] = dict.fromkeys(avoided, _NEVER)
+        self._avoided = avoided
+        self._has_looked_up = False
         self._tries_max = PARTIAL_TRIES_MAX if kind == MINIMISED_NAMES else TRIES_MAX
         self._timeouts = 0
         self._timeouts_max = math.inf
@@ -153,7 +162,7 @@ class _ZoneQuery:
         """A public server whose error may be due to mixed case, a cookie or EDNS."""
         self._has_tested = False
         self._failing: set[NameServer] = set()
-        """The servers with a useless response. They are demoted if another one does better."""
+        """The servers with a useless response. They rank lower if another one does better."""
         self._is_served = False
         """Whether a reply has shown that some server serves the zone."""
         self._last_resort: tuple[ClassifiedResponse, NameServer] | None = None
@@ -169,6 +178,7 @@ class _ZoneQuery:
                 if isinstance(classified, ErrorResponse | UnusableResponse):
                     self._note_unusable(name_server, classified)
                 elif classified is not None:
+                    note_better_server(state, delegation, name_server, self._failing, self._kind)
                     return self._accept(classified, name_server)
                 elif _check_outage(state, delegation):
                     break
@@ -198,7 +208,10 @@ class _ZoneQuery:
                 return adapted if state.now_s < state.until_s else None
             best = self._choose(search.servers, apex)
             tries = _NEVER if best is None else self._tries.get(best, 0)
-            if not tries or not (yield from search.find_more(self._effort(tries))):
+            if best is not None and not tries and self._needs_lookup(best):
+                self._has_looked_up = True
+                yield from search.find_more(Effort.MISSING)
+            elif not tries or not (yield from search.find_more(self._effort(tries))):
                 break
         if state.now_s >= state.until_s or state.timeouts >= state.timeouts_max:
             return None
@@ -207,6 +220,12 @@ class _ZoneQuery:
         if self._is_served and (self._last_resort or self._kind == MINIMISED_NAMES):
             return None
         return self._second_chance() or best
+
+    def _needs_lookup(self, best: NameServer) -> bool:
+        """Return whether to look for another provider's server before a retry goes to *best*."""
+        if not self._tries or self._has_looked_up:
+            return False
+        return RetryOrder(self._state, self._delegation, self._tries).needs_lookup(best)
 
     def _second_chance(self) -> NameServer | None:
         """Return a server that was lame for other questions, or else one whose error for this
@@ -248,7 +267,13 @@ class _ZoneQuery:
         state = self._state
         left = [each for each in servers if self._tries.get(each, 0) < self._tries_max]
         at_s = math.inf if self._is_probe else state.now_s  # A probe ignores backoff.
-        return choose(left, self._tries, apex, at_s, self._kind)
+        if not self._tries:
+            return choose(left, self._tries, apex, at_s, self._kind)
+        if not (left := least_tried(left, self._tries, apex, at_s, self._kind)):
+            return None
+        # Servers at the same distance often belong together, whatever their names.
+        prefers_far = len(self._avoided | self._failing) > 1
+        return RetryOrder(state, self._delegation, self._tries).best(left, prefers_far=prefers_far)
 
     def _begin_race(self, name_server: NameServer) -> Race:
         state, delegation, question = self._state, self._delegation, self._question
@@ -273,6 +298,9 @@ class _ZoneQuery:
         )
         attempt.tests_errors = self._has_tested and name_server == self._suspect
         servers = self._untried(self._search.servers)
+        if self._avoided or self._failing:
+            # A nearer server was passed over for a reason, but would win the race.
+            servers = [each for each in servers if each.expected_s >= name_server.expected_s]
         race = Race(state, delegation, servers, question, self._kind, is_alone)
         is_first = not self._tries and attempt.trial is None
         if race.begin(name_server, attempt, tries, may_probe=is_first) and is_first:
@@ -296,6 +324,9 @@ class _ZoneQuery:
             return first, None
         name_server, response = winner
         self._count_try(name_server)
+        if response is None:  # The server has replied, but then failed, for example over TCP.
+            self._failing.add(name_server)
+            state.resolver.history.note_failure(delegation.apex, name_server, state.now_s)
         if response is None or isinstance(response, UnusableResponse):
             return name_server, response
         classified = classify_response(
@@ -317,9 +348,6 @@ class _ZoneQuery:
         self._is_served = True
         self._state.answered_by = name_server
         self._delegation.note_answer()
-        for failing in self._failing - {name_server}:
-            failing.demote()
-            failing.write_shared()
         if self._lame_tries or self._has_tested:
             name_server.forget_lameness(self._delegation.apex)
         return classified
@@ -331,6 +359,8 @@ class _ZoneQuery:
         type prefer other servers too."""
         ask_server.explain_unusable(self._state, name_server, classified)
         self._tries[name_server] = _NEVER
+        history = self._state.resolver.history
+        history.note_failure(self._delegation.apex, name_server, self._state.now_s)
         is_settled = name_server.capabilities.is_settled(self._delegation.scope, self._state.now_s)
         if not (is_settled or name_server.is_private or self._kind == MINIMISED_NAMES):
             self._suspect = name_server

@@ -93,10 +93,8 @@ class Race:
     def begin_early(self, first: NameServer) -> None:
         """Ask the server *first*, and leave the rest of the race to a later step."""
         exchange = self._send_first(first, self._attempt(first))
-        exchange.is_early = True
         exchange.hedge_s = self._hedge_s
-        self._state.detach(exchange)
-        self._state.early.append(exchange)
+        self._state.keep_early(exchange)
 
     def finish(self) -> Subtask[tuple[NameServer, Message | UnusableResponse | None] | None]:
         """Return the first server to reply, with its result as in `ask_server.ask`. Return None if
@@ -122,6 +120,9 @@ class Race:
             self._detach_others()
             if len(self._sent) > 1 and isinstance(event, Replied):
                 state.step("{server} is the first to reply", server.server.label)
+            attempt.has_alternative = not self._tries and any(
+                each != server for each in self._servers
+            )
             response = yield from ask_server.retry(
                 state, server, question, attempt, result, self._tries, self._is_alone
             )

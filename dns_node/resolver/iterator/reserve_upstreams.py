@@ -1,93 +1,174 @@
 """Switches to the reserve upstreams within the first question that finds all upstreams down.
 
 One failed question proves little, because its domain may be slow or broken. So the upstreams get
-control queries first. The background probes (`root_probe`) find out when they work again.
+control queries first. Their silence proves little too, because the line may be slow or down. So it
+counts only if the reserve replies to a control query that both get at the same time. The background
+probes (`root_probe`) find out when the upstreams work again.
 """
 
+import math
 from collections.abc import Callable
-from itertools import product
 from typing import Final
 
 from dns_node.resolver.failure_causes import Cause, cause_of_failures
 from dns_node.resolver.iterator import ask_server
+from dns_node.resolver.iterator.control_queries import (
+    ROOT_SERVERS,
+    ControlQueries,
+    line_delay_s,
+)
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.resolver_state import FALLBACK_S, RESERVE_S
-from dns_node.resolver.question import Failed, Question
-from dns_node.resolver.upstreams.attempt import first_attempt
+from dns_node.resolver.question import Event, Question, Replied
+from dns_node.resolver.upstreams.capabilities import Rank, Result, rank_of
 from dns_node.resolver.upstreams.delegation import Delegation
-from dns_node.resolver.upstreams.ignored_queries import query_kind
+from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.resolver.upstreams.response_kinds import ClassifiedResponse
 from dns_node.resolver.upstreams.server_sets import Finding, ServerSet
-from dns_node.wire.codes import NOERROR, NXDOMAIN
 from dns_node.wire.edns_codes import NO_REACHABLE_AUTHORITY
-from dns_node.wire.messages import Message
-from dns_node.wire.names import ROOT
-from dns_node.wire.rrtypes import NS
 
-CONTROL_S: Final = 0.6
-"""Timeout of the control queries. With `RESERVE_S`, it leaves time to answer the client."""
+CONTROL_S: Final = 0.45
+"""The wait for the upstreams' control queries before the reserve gets one. With `RESERVE_S`, it
+leaves time to answer the client. Both are lengthened by the delay of the line."""
+GRACE_S: Final = 0.1
+"""The least time by which the reserve must be quicker than the upstreams."""
 
 
 def ask_with_reserve(
     state: ResolutionState,
     upstreams: ServerSet,
+    question: Question,
     ask: Callable[[Delegation], Subtask[ClassifiedResponse | None]],
 ) -> Subtask[ClassifiedResponse | None]:
     """Return the result of *ask* for *upstreams*, or for their reserve if all of them fail."""
+    reserve = upstreams.reserve
+    assert reserve is not None, "they have a reserve"
+    if reserve.is_down:
+        return (yield from ask(upstreams.delegation))
     until_s, deadline_s = state.until_s, state.budget.deadline_s
     began_s = state.budget.began_s if state.handover else state.now_s
-    state.until_s = min(until_s, began_s + RESERVE_S)
+    state.until_s = min(until_s, began_s + RESERVE_S + _allowance_s(upstreams))
     classified = yield from ask(upstreams.delegation)
+    state.until_s = until_s = max(until_s, state.until_s)
     if classified is not None:
-        state.until_s = max(until_s, state.until_s)
         return classified
-    state.until_s = state.now_s + CONTROL_S
-    may_check = not upstreams.is_lost and state.until_s < deadline_s
-    if may_check and (finding := (yield from _find_fault(state, upstreams))):
-        upstreams.note_failure(state.sought, NO_REACHABLE_AUTHORITY, state.now_s)
-        upstreams.conclude(state.now_s, finding)
+    if not upstreams.is_replaced and state.now_s + CONTROL_S < deadline_s:
+        yield from _Comparison(state, upstreams, reserve, question).run()
         state.resolver.select_upstreams()
-    state.until_s = until_s
-    if upstreams.is_lost:
+    if upstreams.is_replaced:
         state.step("all upstreams fail: asking the reserve upstreams")
         state.until_s = max(until_s, min(deadline_s, state.now_s + FALLBACK_S))
     return (yield from ask(upstreams.active.delegation))
 
 
-def _find_fault(state: ResolutionState, upstreams: ServerSet) -> Subtask[Finding | None]:
-    """Send the control queries to all *upstreams* at once. Return why they fail, or None if one
-    works or could not be asked."""
-    delegation, asked = upstreams.delegation, {}
-    # Some routers reject the question for the root, so the last answered one is repeated too.
-    questions = filter(None, (Question(ROOT, NS), upstreams.answered))
-    for question, server in product(questions, delegation.servers):
-        attempt = first_attempt(
-            server,
-            state.now_s,
-            query_kind(question.qtype),
-            is_rd=True,
-            is_cd=state.asks_with_cd,
-            transport=delegation.transport,
-        )
-        number = ask_server.send_query(
-            state, server, question, attempt, 2
-        ).ask.number  # A long timeout.
-        asked[number] = server, question, attempt
-    failures: list[Failed] = []
-    while asked:
-        event = yield
-        response = ask_server.process_event(state, *asked.pop(event.number), event)
-        if isinstance(event, Failed):
-            failures.append(event)
-        elif (
-            response is True
-            or isinstance(response, Message)
-            and response.rcode in (NOERROR, NXDOMAIN)
-        ):
-            for number in asked:
-                state.forget(number)
-            delegation.note_answer()
-            return None
-    if not all(map(ask_server.was_sent, failures)):
-        return None
-    return Finding(*cause_of_failures(failures)) if failures else Finding(Cause.ERRORS)
+def _allowance_s(upstreams: ServerSet) -> float:
+    """Return the additional wait for *upstreams*. Lost ones have had it in their probe."""
+    return 0.0 if upstreams.is_lost else line_delay_s(upstreams)
+
+
+def _is_good(response: Result | bool) -> bool:
+    return response if isinstance(response, bool) else rank_of(response) is not Rank.FAILURE
+
+
+class _Comparison:
+    """Finds out whether *upstreams*, which have not answered *question*, need their *reserve*."""
+
+    def __init__(
+        self, state: ResolutionState, upstreams: ServerSet, reserve: ServerSet, question: Question
+    ):
+        self._state = state
+        self._upstreams = upstreams
+        self._reserve = reserve
+        self._question = question
+        self._began_s = state.now_s
+        self._to_upstreams = ControlQueries(state, upstreams)
+        self._to_reserve = ControlQueries(state, reserve)
+        self._with_errors: set[NameServer] = set()
+        # A reserve in the local network could answer for the root without using the line.
+        is_local = any(each.is_private for each in reserve.delegation.servers)
+        self._control = question if is_local else ROOT_SERVERS
+        self._is_comparing = self._is_reserve_heard = False
+
+    def run(self) -> Subtask[None]:
+        """Send the control queries, and record the result in the server sets."""
+        state, upstreams = self._state, self._upstreams
+        try:
+            is_working = yield from self._await_upstreams()
+        finally:
+            state.timer_s = math.inf
+            self._to_upstreams.detach()
+            self._to_reserve.detach()
+        failures = self._to_upstreams.failures
+        if is_working:
+            upstreams.delegation.note_answer()
+        elif all(map(ask_server.was_sent, failures)):
+            if failures:
+                finding = Finding(*cause_of_failures(failures))
+            else:
+                finding = Finding(Cause.ERRORS if self._with_errors else Cause.SILENT)
+            upstreams.note_failure(state.sought, NO_REACHABLE_AUTHORITY, state.now_s)
+            upstreams.conclude(state.now_s, finding)
+            if self._is_reserve_heard:
+                upstreams.is_replaced = True
+            else:
+                self._reserve.note_failure(state.sought, NO_REACHABLE_AUTHORITY, state.now_s)
+
+    def _await_upstreams(self) -> Subtask[bool]:
+        """Return whether an upstream works."""
+        state, upstreams = self._state, self._upstreams
+        # Some routers reject the question for the root, so the last answered one is repeated too.
+        for question in filter(None, (ROOT_SERVERS, upstreams.answered)):
+            self._to_upstreams.send(question)
+        if state.timeouts:
+            self._to_upstreams.send_early(self._question)  # Its reply may just be late.
+        state.timer_s = state.now_s + CONTROL_S + _allowance_s(upstreams)
+        while self._to_upstreams.pending or self._to_reserve.pending:
+            event: Event | None = yield
+            if event is None:
+                if self._is_upstream_heard() or self._is_comparing:
+                    break
+                self._compare()
+            elif event.number in self._to_reserve.pending:
+                self._take_from_reserve(event)
+            elif self._take_from_upstream(event):
+                return True
+            elif not (self._to_upstreams.pending or self._is_comparing):
+                self._compare()
+        return self._is_upstream_heard()
+
+    def _compare(self) -> None:
+        """Ask both sets the same question at the same time."""
+        self._is_comparing, self._state.timer_s = True, math.inf
+        self._to_upstreams.send(self._control, is_repeat=True)
+        self._to_reserve.send(self._control)
+
+    def _take_from_reserve(self, event: Event) -> None:
+        _, response = self._to_reserve.take(event)
+        if not isinstance(event, Replied):
+            return
+        if _is_good(response):
+            self._is_reserve_heard = True
+            self._to_reserve.detach()
+            self._state.timer_s = self._state.now_s + max(GRACE_S, event.rtt_s / 2)
+        elif self._control != self._question:
+            self._control = self._question
+            self._compare()
+
+    def _take_from_upstream(self, event: Event) -> bool:
+        """Return whether *event* shows that an upstream works."""
+        server, response = self._to_upstreams.take(event)
+        if not isinstance(event, Replied):
+            return False
+        if _is_good(response):
+            return True
+        self._with_errors.add(server)
+        return False
+
+    def _is_upstream_heard(self) -> bool:
+        """Return whether an upstream has meanwhile replied to a question of any client."""
+        late = {each.name_server for each in self._state.sent_before(self._question) if each.reply}
+        for server in set(self._upstreams.delegation.servers) - self._with_errors:
+            server.read_shared()
+            if server in late or server.replied_s > self._began_s:
+                return True
+        return False

@@ -28,7 +28,7 @@ from dns_node.resolver.question import (
 )
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.codes import SERVFAIL
-from dns_node.wire.edns_codes import OTHER_ERROR
+from dns_node.wire.edns_codes import NO_REACHABLE_AUTHORITY, OTHER_ERROR
 
 Action = Ask | Forget | Recall | Outcome
 
@@ -39,7 +39,7 @@ _NUMBERS_PER_TASK: Final = 1 << 20
 class Resolution:
     """The resolution of one question, made by `Resolver.resolve`.
 
-    It returns exactly one outcome. After that it may continue, to refresh stale data or to measure
+    It returns exactly one outcome. After that it may continue, to fill the cache or to measure
     servers, so keep sending its queries and feeding it events until `is_over`.
     At that point no query is outstanding: any that remained were cancelled with `Forget`.
 
@@ -68,8 +68,17 @@ class Resolution:
     @property
     def next_wake_s(self) -> float | None:
         """The time at which the caller must call `wake`, or None if no timer is needed."""
-        wake_s = min((self._stale_timer_s, *(state.timer_s for state in self._tasks)))
+        wake_s = min(
+            (self._stale_timer_s, self._give_up_s, *(state.timer_s for state in self._tasks))
+        )
         return None if wake_s == math.inf else wake_s
+
+    @property
+    def _give_up_s(self) -> float:
+        """The time at which the client gets SERVFAIL while the work goes on over a slow line."""
+        budget = self.budget
+        is_extended = self.outcome is None and budget.deadline_s > budget.answer_by_s
+        return budget.answer_by_s if is_extended else math.inf
 
     @property
     def question(self) -> Question:
@@ -134,6 +143,10 @@ class Resolution:
         for state in list(self._tasks):
             if now_s >= state.timer_s:
                 actions += self._advance(state, None, now_s)
+        if now_s >= self._give_up_s:
+            error = ExtendedError(NO_REACHABLE_AUTHORITY, "the line is slow; ask again shortly")
+            actions += self._answer_at_once(now_s)
+            actions += self._deliver(Outcome(SERVFAIL, errors=(error,), steps=self.steps))
         return actions
 
     def _on_stale_timer(self, now_s: float) -> list[Action]:

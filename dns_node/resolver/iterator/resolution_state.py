@@ -59,6 +59,7 @@ class ResolutionState:
       *failed_lookups*: the lookups that failed. *postponed*: those that were interrupted after too
       many timeouts. *is_limited*: a lookup was left out because of a limit.
     - *rejected*: the server, zone and question of each lame response.
+    - *edns_checked*: the downgraded servers that were tried with EDNS again.
     - *timeouts*: number of queries that timed out. The current lookup ends at *timeouts_max*.
     - *answered_by*: the server that sent the last response. *is_spoof_proof*: that response is
       protected by a handshake or a cookie.
@@ -86,6 +87,7 @@ class ResolutionState:
         "client",
         "delegations",
         "early",
+        "edns_checked",
         "errors",
         "failed_lookups",
         "find_addresses",
@@ -170,6 +172,7 @@ class ResolutionState:
         self.failed_lookups: set[Question] = set()
         self.postponed: set[Question] = set()
         self.rejected: set[tuple[NameServer, WireName, Question]] = set()
+        self.edns_checked: set[NameServer] = set()
         self.is_limited = False
         self.timeouts = 0
         self.timeouts_max = math.inf
@@ -236,6 +239,9 @@ class ResolutionState:
     ) -> Exchange:
         """Send *query* to *name_server*. Raises BudgetExceeded."""
         budget = self.budget
+        budget.allow_for_line(name_server.line.delay_s)
+        if self.until_s >= budget.answer_by_s:
+            self.until_s = budget.deadline_s
         budget.charge_query(self.now_s)
         left_s = self.until_s - self.now_s
         if timeout_s > left_s:
@@ -259,6 +265,12 @@ class ResolutionState:
         """Stop waiting for the outstanding query *exchange*, but leave it in the background."""
         del self.outstanding[exchange.ask.number]
         self.background[exchange.ask.number] = exchange
+
+    def keep_early(self, exchange: Exchange) -> None:
+        """Leave the outstanding query *exchange* to a later step."""
+        exchange.is_early = True
+        self.detach(exchange)
+        self.early.append(exchange)
 
     def drop_early_queries(self) -> None:
         """Let no step take over the early queries any more."""

@@ -19,10 +19,12 @@ from dns_node.resolver.settings import Mode, ResolverSettings
 from dns_node.resolver.table_sizes import table_sizes
 from dns_node.resolver.upstreams.address_table import AddressTable, address_text
 from dns_node.resolver.upstreams.delegation import Delegation, Delegations
+from dns_node.resolver.upstreams.downgrades import Downgrades
 from dns_node.resolver.upstreams.name_servers import NameServer, NameServers
 from dns_node.resolver.upstreams.outage import Outage
+from dns_node.resolver.upstreams.result_history import ResultHistory
 from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
-from dns_node.resolver.upstreams.server_sets import ServerSets
+from dns_node.resolver.upstreams.server_sets import Finding, ServerSets
 from dns_node.resolver.validator.validator import Validator
 from dns_node.transports.native_core import plain
 from dns_node.wire.names import ROOT, is_subdomain
@@ -123,6 +125,10 @@ class ResolverState:
             self.fallback = make_delegations(sizes.delegations, table(Kind.DELEGATION, b"fallback"))
         self.upstream_checks: dict[tuple[WireName, NameServer], UpstreamCheck] = {}
         """Whether each forwarder recently refused or signed a test query, by suffix and server."""
+        self.history = ResultHistory(
+            shared.table(Kind.SERVER, None, b"history") if shared else None
+        )
+        self.downgrades = Downgrades()
         self._incomplete_zones: set[WireName] = set()
         self.hint_addresses: dict[WireName, tuple[bytes, ...]] = {}
         self.outstanding_max = OUTSTANDING_MAX
@@ -180,14 +186,32 @@ class ResolverState:
 
     def select_upstreams(self) -> None:
         """Send questions, also those of the native core, to the reserve upstreams if the upstreams
-        are lost, and otherwise to the upstreams."""
+        are replaced, and otherwise to the upstreams."""
         if (upstreams := self.server_sets.with_reserve) is None:
             return
+        assert upstreams.reserve is not None, "they have a reserve"
+        if upstreams.reserve.is_lost and not upstreams.is_lost:
+            upstreams.reserve.conclude(0.0, Finding())  # It is no longer probed.
+        if upstreams.reserve.is_down:
+            # When the line comes back, the upstreams must get the first questions.
+            upstreams.is_replaced = False
         delegation = upstreams.active.delegation
         if delegation not in self.delegations.configured():
             delegation.note_answer()
             delegation.load.forget_failures()
             self.delegations.configure(delegation)
+
+    def forget_servers(self) -> None:
+        """End all verdicts about servers that are kept outside the caches and shared memory."""
+        self.name_servers.forget_verdicts()
+        self.history.clear()
+        self.downgrades.clear()
+        self.upstream_checks.clear()
+        self.outage.clear()
+        for server_set in list(self.server_sets):
+            server_set.forget_failures()
+            server_set.conclude(0.0, Finding())
+        self.select_upstreams()
 
     @contextmanager
     def asking(self, question: Question) -> Iterator[None]:
@@ -208,16 +232,21 @@ class ResolverState:
         """Return the state of the name servers at the addresses *rdatas*, without duplicates."""
         return [self.name_servers.of(self.server_at(rdata)) for rdata in dict.fromkeys(rdatas)]
 
-    def servers_of(self, delegation: Delegation, now_s: float) -> list[NameServer]:
-        """Return the servers of *delegation* whose addresses are known and have not expired."""
+    def addresses_of(self, delegation: Delegation, now_s: float) -> dict[bytes, WireName]:
+        """Return the unexpired addresses of the servers of *delegation*, with their names."""
         glue = delegation.glue
-        rdatas: list[bytes] = []
+        addresses: dict[bytes, WireName] = {}
         for name in delegation.names:
-            rdatas += glue.get(name, ())
+            addresses |= dict.fromkeys(glue.get(name, ()), name)
             # Only the parent zone decides where a name server inside the zone is.
             if name not in glue or not is_subdomain(name, delegation.apex):
                 for found in self.addresses.find(name, now_s).values():
-                    rdatas += found.rdatas
+                    addresses |= dict.fromkeys(found.rdatas, name)
+        return addresses
+
+    def servers_of(self, delegation: Delegation, now_s: float) -> list[NameServer]:
+        """Return the servers of *delegation* whose addresses are known and have not expired."""
+        rdatas = self.addresses_of(delegation, now_s)
         servers = list(dict.fromkeys((*delegation.servers, *self.servers_at(rdatas))))
         for server in servers:
             server.read_shared()

@@ -8,49 +8,32 @@ validates the answer. The step at which the probe fails determines the cause (`f
 from collections.abc import Iterator
 from typing import Final
 
-import dns.rcode
-
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.failure_causes import (
     UNREACHABLE,
     Cause,
     cause_of_bogus,
-    cause_of_failures,
 )
-from dns_node.resolver.iterator import ask_server
+from dns_node.resolver.iterator.control_queries import ROOT_SERVERS, ask_any
+from dns_node.resolver.iterator.downgrade_checks import check_guess
 from dns_node.resolver.iterator.own_lookups import find_addresses
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.resolver_state import ResolverState
 from dns_node.resolver.iterator.validation import fetch_needed, validate
-from dns_node.resolver.question import ExtendedError, Failed, Outcome, Question, Security
+from dns_node.resolver.question import ExtendedError, Outcome, Question, Security
 from dns_node.resolver.settings import Limits
-from dns_node.resolver.upstreams.attempt import first_attempt
-from dns_node.resolver.upstreams.ignored_queries import query_kind
-from dns_node.resolver.upstreams.name_servers import NameServer
-from dns_node.resolver.upstreams.outage import LOOK_S, Outage
-from dns_node.resolver.upstreams.response_classifier import classify_response
+from dns_node.resolver.upstreams.outage import Outage
 from dns_node.resolver.upstreams.response_kinds import (
     ClassifiedResponse,
-    ErrorResponse,
     ReferralResponse,
-    Refusal,
-    UnusableResponse,
 )
 from dns_node.resolver.upstreams.server_sets import Finding, ServerSet
 from dns_node.resolver.validator.claim import ValidationResult, Wanted
-from dns_node.wire.codes import AA, NOERROR, RA, REFUSED
-from dns_node.wire.messages import Message
+from dns_node.wire.codes import NOERROR
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNSKEY, NS, SOA
-
-SERVERS_MAX: Final = 6
-"""Maximum number of servers probed at once, counting both address families."""
-ASKED_BEFORE: Final = 2
-CONFIGURED_S: Final = 2.5
-"""Timeout for a probe of configured servers. It is long because a forwarder may have to resolve the
-name first."""
 
 _LIMITS: Final = Limits(time_max_s=20.0)
 """The resolution limits for probes. They are fixed, so that a probe can finish however low
@@ -65,23 +48,24 @@ def probe_root_servers(resolver: ResolverState, now_s: float) -> Resolution | No
     if not outage.is_due(now_s) or not resolver.hints.servers:
         return None
     outage.begin_probe()
-    state = ResolutionState(resolver, Question(ROOT, NS), now_s, find_addresses, is_refresh=True)
+    state = _probe_state(resolver, ROOT_SERVERS, now_s)
     return Resolution(state, _probe(state, outage))
 
 
 def probe_lost_servers(resolver: ResolverState, now_s: float) -> Iterator[Resolution]:
     """Yield a resolution that probes each set of servers (`server_sets`) that is due for a probe,
-    because its questions are failing or its last probe failed."""
+    because its questions are failing or its last probe failed. Also yield one for each downgrade
+    that is due for a check."""
+    for guess in resolver.downgrades.take_due(now_s):
+        state = _probe_state(resolver, guess.question, now_s)
+        yield Resolution(state, check_guess(state, guess))
     for server_set in resolver.server_sets:
         # During an outage, `probe_root_servers` probes the root servers.
         if server_set.is_due(now_s) and not (server_set.is_root and resolver.outage.is_on(now_s)):
             server_set.begin_probe()
             apex = server_set.delegation.apex
             question = Question(apex, NS if apex == ROOT else SOA)
-            budget = Budget(_LIMITS, now_s)
-            state = ResolutionState(
-                resolver, question, now_s, find_addresses, is_refresh=True, budget=budget
-            )
+            state = _probe_state(resolver, question, now_s)
             if server_set.is_root and resolver.fallback is not None:
                 state.delegations = resolver.fallback
             yield Resolution(state, _probe_set(state, server_set))
@@ -95,13 +79,21 @@ def note_outage(resolver: ResolverState, now_s: float) -> None:
         root.conclude(now_s, Finding(Cause.SILENT))
 
 
+def _probe_state(resolver: ResolverState, question: Question, now_s: float) -> ResolutionState:
+    budget = Budget(_LIMITS, now_s)
+    state = ResolutionState(
+        resolver, question, now_s, find_addresses, is_refresh=True, budget=budget
+    )
+    state.until_s = budget.deadline_s
+    return state
+
+
 def _probe(state: ResolutionState, outage: Outage) -> Subtask[Outcome]:
     """Probe the root servers and record the result in *outage*. Any reply counts, even an error."""
-    state.until_s = state.now_s + LOOK_S
     root, has_reply = state.resolver.server_sets.root, None
     assert root is not None, "names are resolved from the root down"
     try:
-        result = yield from _ask_any(state, root, state.question, accepts_any=True)
+        result = yield from ask_any(state, root, state.question, accepts_any=True)
         if isinstance(result, Finding) and result.cause in UNREACHABLE:
             has_reply = False
             root.conclude(state.now_s, result)
@@ -127,9 +119,8 @@ def _probe_set(state: ResolutionState, server_set: ServerSet) -> Subtask[Outcome
 def _diagnose(state: ResolutionState, server_set: ServerSet) -> Subtask[Finding | None]:
     """Probe *server_set* and return the diagnosis, or None if no server could be
     queried."""
-    state.until_s = state.now_s + CONFIGURED_S
     question = state.question
-    result = yield from _ask_any(state, server_set, question)
+    result = yield from ask_any(state, server_set, question)
     if isinstance(result, Finding) and result.cause in (Cause.REFUSED, Cause.ERRORS):
         # Some routers reject the query for the apex but answer all client queries.
         return Finding() if (yield from _answers_again(state, server_set)) else result
@@ -142,8 +133,7 @@ def _diagnose(state: ResolutionState, server_set: ServerSet) -> Subtask[Finding 
     if error is None or (yield from _answers_again(state, server_set, must_be_secure=True)):
         return Finding()
     # A resolution tries other servers after a bogus answer, so one bad server does no harm.
-    state.until_s = state.now_s + CONFIGURED_S
-    result = yield from _ask_any(state, server_set, question, avoided=first)
+    result = yield from ask_any(state, server_set, question, avoided=first)
     if result is not None and not isinstance(result, Finding):
         other_error = yield from _check_apex(state, server_set, result)
         if other_error is None:
@@ -170,8 +160,7 @@ def _answers_again(
     question = server_set.answered
     if question is None or server_set.is_root:
         return False
-    state.until_s = state.now_s + CONFIGURED_S
-    result = yield from _ask_any(state, server_set, question)
+    result = yield from ask_any(state, server_set, question)
     if result is None or isinstance(result, Finding):
         return False
     if not must_be_secure:
@@ -212,96 +201,3 @@ def _explain_bogus(state: ResolutionState, apex: WireName, error: ExtendedError)
     keys = yield from fetch_needed(state, Wanted(Question(apex, DNSKEY), True), 0)
     has_keys = keys is not None and any(owned.rrset.rrtype == DNSKEY for owned in keys.answer)
     return Cause.TRUST_ANCHOR if has_keys else Cause.STRIPPED
-
-
-def _ask_any(
-    state: ResolutionState,
-    server_set: ServerSet,
-    question: Question,
-    *,
-    accepts_any: bool = False,
-    avoided: NameServer | None = None,
-) -> Subtask[ClassifiedResponse | Finding | None]:
-    """Query several servers of *server_set* in parallel.
-
-    Return the first usable response, otherwise a `Finding` with the cause, or None if no server
-    could be queried. With *accepts_any*, the first reply ends the probe, even if it is unusable.
-    """
-    delegation = server_set.delegation
-    kind, asked = query_kind(question.qtype), {}
-    is_rd = delegation.is_forwarder
-    is_cd = is_rd and state.validates
-    for known in (
-        _pick_root_servers(state) if server_set.is_root else delegation.servers[:SERVERS_MAX]
-    ):
-        if known == avoided:
-            continue
-        attempt = first_attempt(
-            known, state.now_s, kind, is_rd=is_rd, is_cd=is_cd, transport=delegation.transport
-        )
-        # Count this as a retry, so that an unknown server also gets a long timeout.
-        number = ask_server.send_query(state, known, question, attempt, ASKED_BEFORE).ask.number
-        asked[number] = known, attempt
-    failures: list[Failed] = []
-    finding, has_reply = None, False
-    while asked:
-        event = yield
-        known, attempt = asked.pop(event.number)
-        response = ask_server.process_event(state, known, question, attempt, event)
-        if isinstance(event, Failed):
-            failures += [event] * ask_server.was_sent(event)
-            continue
-        has_reply = True
-        if not isinstance(response, bool):
-            result = _evaluate(server_set, question, response)
-            if accepts_any or not isinstance(result, Finding):
-                for number in asked:
-                    state.forget(number)
-                state.answered_by = known
-                return result
-            finding = result
-        elif accepts_any:
-            return Finding()
-        elif response:
-            number = ask_server.send_query(state, known, question, attempt, ASKED_BEFORE).ask.number
-            asked[number] = known, attempt
-    if has_reply:
-        return finding or Finding(Cause.ERRORS, "truncated replies, and none over TCP")
-    return Finding(*cause_of_failures(failures)) if failures else None
-
-
-def _evaluate(
-    server_set: ServerSet, question: Question, response: Message | UnusableResponse
-) -> ClassifiedResponse | Finding:
-    """Return the classified *response* of a server of *server_set*, or why it is unusable."""
-    result: ClassifiedResponse
-    if isinstance(response, UnusableResponse):
-        result = response
-    elif server_set.is_root and response.flags & RA and not response.flags & AA:
-        return Finding(Cause.INTERCEPTED, "the reply comes from a resolver")
-    else:
-        apex, is_forwarder = server_set.delegation.apex, server_set.delegation.is_forwarder
-        result = classify_response(response, question, apex, is_forwarder=is_forwarder)
-    if isinstance(result, Refusal):
-        result = ErrorResponse(REFUSED)
-    if isinstance(result, ErrorResponse):
-        cause = Cause.REFUSED if result.rcode == REFUSED else Cause.ERRORS
-        detail = dns.rcode.to_text(dns.rcode.Rcode.make(result.rcode))
-    elif isinstance(result, UnusableResponse):
-        cause, detail = Cause.ERRORS, result.reason
-    else:
-        return result
-    # A real root server never rejects the question for the root servers.
-    return Finding(Cause.INTERCEPTED if server_set.is_root else cause, detail)
-
-
-def _pick_root_servers(state: ResolutionState) -> list[NameServer]:
-    """Return root servers at random, equally many of each address family if possible."""
-    servers, rng = state.resolver.hints.servers, state.resolver.rng
-    families: tuple[list[NameServer], list[NameServer]] = [], []
-    for known in servers:
-        families[":" in known.server.address].append(known)
-    chosen: list[NameServer] = []
-    while len(chosen) < SERVERS_MAX and any(families):
-        chosen += [family.pop(rng(16) % len(family)) for family in families if family]
-    return chosen

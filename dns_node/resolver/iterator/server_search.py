@@ -18,6 +18,7 @@ from dns_node.resolver.cache.shared_entries import answer_keys
 from dns_node.resolver.iterator.addresses import usable_addresses
 from dns_node.resolver.iterator.lookup_result import from_cache
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.iterator.retry_order import similarity
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.address_table import Addresses
 from dns_node.resolver.upstreams.delegation import Delegation
@@ -87,15 +88,16 @@ class ServerSearch:
     def _next_lookup(self, effort: Effort) -> Question | None:
         """Return the most promising lookup that *effort* and the limits allow."""
         state, apex, limits = self._state, self._delegation.apex, self._state.budget.limits
+        begun = {name for zone, name in state.address_lookups if zone == apex}
+        known = begun.union(state.resolver.addresses_of(self._delegation, self.began_s).values())
         ranks = {
-            question: (level, *self._rank(question))
+            question: (level, *self._rank(question, known))
             for name in self._delegation.names
             for question, level in self._lookups_of(name)
             if level <= effort
         }
         if not ranks:
             return None
-        begun = {name for zone, name in state.address_lookups if zone == apex}
         failed = sum(not self._found_addresses(name) for name in begun)
         if max(failed, len(begun) // 2) >= limits.address_lookups_per_cut_max:
             ranks = {question: rank for question, rank in ranks.items() if question.qname in begun}
@@ -140,17 +142,18 @@ class ServerSearch:
         known = self._state.resolver.addresses.find(name, self.began_s)
         return [rdata for found in known.values() for rdata in found.rdatas]
 
-    def _rank(self, question: Question) -> tuple[bool, ...]:
-        """Return the sort key of a lookup within its level."""
+    def _rank(self, question: Question, known: set[WireName]) -> tuple[float, ...]:
+        """Return the sort key of a lookup within its level. It prefers other providers than those
+        of the *known* names."""
         state, name = self._state, question.qname
         has_slow_hoster = any(parent(each.qname) == parent(name) for each in state.postponed)
         is_begun = (self._delegation.apex, name) in state.address_lookups
         is_unreachable = self._is_unreachable(question.qtype)
-        is_same_hoster = any(
-            zone == self._delegation.apex and parent(other) == parent(name)
-            for zone, other in state.address_lookups
+        prospects = (
+            state.resolver.history.rank(self._delegation.apex, name),
+            similarity(name, known),
         )
-        return has_slow_hoster, not is_begun, is_unreachable, question.qtype != A, is_same_hoster
+        return has_slow_hoster, not is_begun, is_unreachable, question.qtype != A, *prospects
 
     def _is_unreachable(self, rrtype: int) -> bool:
         return self._state.resolver.name_servers.is_unreachable(rrtype == AAAA, self._state.now_s)
@@ -165,11 +168,14 @@ class ServerSearch:
         allowed = math.inf if question in state.postponed else TIMEOUTS_MAX
         own_max = state.timeouts_max = min(outer_max, state.timeouts + allowed)
         state.in_progress.append(question)
+        found = None
         try:
             found = yield from state.find_addresses(state, question, self._depth + 1, accepts_glue)
         finally:
             state.in_progress.pop()
             state.timeouts_max = outer_max
+            if found is None or not (found.rdatas or self._found_addresses(name)):
+                state.resolver.history.note_failure(self._delegation.apex, name, state.now_s)
         found = found or self._stale_addresses(question)
         if found is None and state.timeouts >= own_max:
             state.postponed |= {Question(name, A), Question(name, AAAA)}

@@ -2,6 +2,7 @@
 (`capabilities`)."""
 
 from dns_node.resolver.iterator.resolution_state import ResolutionState
+from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.attempt import Attempt
 from dns_node.resolver.upstreams.capabilities import (
     CASE,
@@ -12,6 +13,7 @@ from dns_node.resolver.upstreams.capabilities import (
     describe_omitted,
     rank_of,
 )
+from dns_node.resolver.upstreams.downgrades import Guess
 from dns_node.resolver.upstreams.ignored_queries import ADDRESS_QUERIES, MINIMISED_NAMES
 from dns_node.resolver.upstreams.message import is_signed
 from dns_node.resolver.upstreams.name_servers import NameServer
@@ -24,7 +26,11 @@ from dns_node.wire.transport import UDP
 
 
 def evaluate(
-    state: ResolutionState, name_server: NameServer, attempt: Attempt, result: Result
+    state: ResolutionState,
+    name_server: NameServer,
+    question: Question,
+    attempt: Attempt,
+    result: Result,
 ) -> Message | UnusableResponse | bool:
     """Decide whether to accept a server's *result*, or to test whether it answers better without
     mixed case, cookies or EDNS.
@@ -33,13 +39,13 @@ def evaluate(
     query must be sent again.
     """
     if attempt.trial is not None:
-        return _continue_trial(state, name_server, attempt, attempt.trial, result)
+        return _continue_trial(state, name_server, question, attempt, attempt.trial, result)
     if result is None:
         return False
     capabilities, rank = name_server.capabilities, rank_of(result)
     capabilities.is_heard = True
-    if rank is not Rank.FAILURE and attempt.rejections > 1:
-        capabilities.remember(attempt.without, state.now_s)
+    if rank is not Rank.FAILURE and (attempt.rejections > 1 or attempt.has_case_mismatch):
+        _downgrade(state, name_server, question, attempt, rank)
     if attempt.scope is None:
         return result
     if rank is Rank.RECORDS:
@@ -58,10 +64,47 @@ def evaluate(
     return result
 
 
+def _downgrade(
+    state: ResolutionState,
+    name_server: NameServer,
+    question: Question,
+    attempt: Attempt,
+    rank: Rank,
+    trial: Trial | None = None,
+) -> None:
+    """Record that *question* has got a result of *rank* only without some features. If the server
+    has recently handled them, other questions keep them until a check confirms the fault."""
+    capabilities, now_s = name_server.capabilities, state.now_s
+    if not (new := attempt.without & ~capabilities.without(now_s)):
+        return
+    scope = state.delegations.route(question) if attempt.is_rd else b""
+    is_proven = capabilities.is_settled(scope, now_s) or capabilities.has_edns and new & EDNS
+    if not is_proven:
+        address, omitted = name_server.server.address, describe_omitted(attempt.without)
+        state.step("from now on {host:found} is asked {how:public}", address, omitted)
+        was_silent = trial is not None and trial.first is None
+        capabilities.remember(attempt.without, now_s, was_silent=was_silent)
+    transport = attempt.transport if attempt.scope is None else UDP
+    was_denied = trial is not None and rank_of(trial.first) is not Rank.FAILURE
+    state.resolver.downgrades.add(
+        Guess(
+            name_server,
+            attempt.without,
+            question,
+            rank,
+            scope,
+            transport,
+            was_denied,
+            not is_proven,
+        )
+    )
+
+
 def _settle(state: ResolutionState, name_server: NameServer, attempt: Attempt) -> None:
     """Record that the server understands our queries, because it has returned records. Only UDP
     counts, because mixed case is not used on other transports."""
-    if attempt.scope is not None and attempt.transport is UDP:
+    is_usual = not attempt.without & ~name_server.capabilities.without(state.now_s)
+    if attempt.scope is not None and attempt.transport is UDP and is_usual:
         name_server.capabilities.settle(attempt.scope, state.now_s)
 
 
@@ -103,7 +146,12 @@ def _is_own_failure(trial: Trial) -> bool:
 
 
 def _continue_trial(
-    state: ResolutionState, name_server: NameServer, attempt: Attempt, trial: Trial, result: Result
+    state: ResolutionState,
+    name_server: NameServer,
+    question: Question,
+    attempt: Attempt,
+    trial: Trial,
+    result: Result,
 ) -> Message | UnusableResponse | bool:
     """Process the *result* of a test query. Return the response to use, False if there is none, or
     True if another query must be sent."""
@@ -123,17 +171,13 @@ def _continue_trial(
         attempt.transport, attempt.has_cookie = UDP, False
         return trial.first or state.now_s < state.until_s
     assert isinstance(result, Message), "it is better than a failure"
-    capabilities, first = name_server.capabilities, trial.first
-    capabilities.is_heard = True
+    name_server.capabilities.is_heard = True
     if trial.variant != trial.baseline:
         # Behind a forwarder for all names, the owner of any domain could fake the whole trial.
         if attempt.scope == ROOT and not (result.flags & AA or _is_own_failure(trial)):
             return result
-        omitted = describe_omitted(trial.variant)
-        state.step(
-            "from now on {host:found} is asked {how:public}", name_server.server.address, omitted
-        )
-        capabilities.remember(trial.variant, state.now_s, was_silent=first is None)
+        attempt.without = trial.variant
+        _downgrade(state, name_server, question, attempt, rank_of(result), trial)
     if rank_of(result) is Rank.RECORDS:
         _settle(state, name_server, attempt)
     return result

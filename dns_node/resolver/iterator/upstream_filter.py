@@ -17,6 +17,7 @@ from dns_node.resolver.iterator.recall import note_learnt
 from dns_node.resolver.iterator.reserve_upstreams import ask_with_reserve
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.resolver_state import UpstreamCheck
+from dns_node.resolver.iterator.upstream_fallback import ask_before_fallback
 from dns_node.resolver.question import ExtendedError, Question, Security
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.ignored_queries import query_kind
@@ -31,6 +32,7 @@ from dns_node.resolver.upstreams.response_kinds import (
 from dns_node.wire.codes import REFUSED
 from dns_node.wire.edns_codes import BLOCKED
 from dns_node.wire.messages import Message
+from dns_node.wire.names import ROOT
 from dns_node.wire.rrtypes import RRSIG, SOA
 
 CHECK_VALID_S: Final = 10.0
@@ -49,12 +51,18 @@ def ask_upstreams(
     A `Refusal` is returned only if a forwarder deliberately blocks a name in the client's question
     or its alias chain.
     """
-    upstreams = state.resolver.server_sets.with_reserve
-    if upstreams is None or delegation != upstreams.delegation:
-        return _ask_forwarders(state, delegation, question, depth, avoided)
-    return ask_with_reserve(
-        state, upstreams, lambda each: _ask_forwarders(state, each, question, depth, avoided)
-    )
+
+    def ask_set(servers: Delegation) -> Subtask[ClassifiedResponse | None]:
+        return _ask_forwarders(state, servers, question, depth, avoided)
+
+    def ask() -> Subtask[ClassifiedResponse | None]:
+        upstreams = state.resolver.server_sets.with_reserve
+        if upstreams is None or delegation != upstreams.delegation:
+            return ask_set(delegation)
+        return ask_with_reserve(state, upstreams, question, ask_set)
+
+    has_fallback = state.resolver.fallback is not None and delegation.apex == ROOT
+    return ask_before_fallback(state, question, ask) if has_fallback else ask()
 
 
 def _ask_forwarders(

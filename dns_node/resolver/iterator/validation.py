@@ -1,11 +1,13 @@
 """Runs validations: fetches the DS and DNSKEY records that the validator needs."""
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from dns_node.resolver.budget import BudgetExceeded
 from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.iterator import referrals
+from dns_node.resolver.iterator.downgrade_checks import lacks_edns, restore_edns
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.iterator.retry_order import note_better_server
 from dns_node.resolver.question import OwnedRRset, Question, Security
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.name_servers import NameServer
@@ -19,9 +21,18 @@ from dns_node.resolver.upstreams.response_kinds import (
 from dns_node.resolver.validator.claim import Claim, ValidationResult, Wanted
 from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
 from dns_node.wire.names import parent
+from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DS
 
 _NO_SERVERS: Final[frozenset[NameServer]] = frozenset()
+
+
+class _Source(NamedTuple):
+    """The *server* of *delegation* that has sent the DS or DNSKEY response *claim*."""
+
+    delegation: Delegation
+    server: NameServer
+    claim: Claim
 
 
 def validate(
@@ -41,6 +52,7 @@ def validate(
     validation = validator.validate(claim, state.budget, now_s)
     fetched_from: dict[Question, frozenset[NameServer]] = {}
     fresh: dict[Question, Claim | None] = {}
+    sources: dict[Question, list[_Source]] = {}
     try:
         need = next(validation)
         while True:
@@ -51,7 +63,7 @@ def validate(
                 need = validation.send(fresh[asked])  # No other server is left to ask.
                 continue
             fetched = yield from fetch_needed(
-                state, need, depth, avoided if need.is_fresh else _NO_SERVERS
+                state, need, depth, avoided if need.is_fresh else _NO_SERVERS, sources
             )
             # The DS of an old referral is fetched again through no fault of any server.
             has_expired = fetched is not None and fetched.at(now_s) is None
@@ -62,6 +74,8 @@ def validate(
             need = validation.send(fetched)
     except StopIteration as end:
         validated: ValidationResult = end.value
+    for asked, each in sources.items():
+        _rank_sources(state, asked.qname, each)
     if state.steps is not None:
         for template, values in validated.steps:
             state.step(template, *values)
@@ -69,6 +83,24 @@ def validate(
             "{name:found} {type:word} is {security:word}", question, validated.security.name.lower()
         )
     return validated
+
+
+def has_bogus_keys(state: ResolutionState, zone: WireName) -> bool:
+    """Return whether the chain of trust to *zone* is known to be broken."""
+    validator = state.resolver.validator
+    status = validator.cached_status(zone, state.now_s) if validator else None
+    return status is not None and status.is_cut and status.security is Security.BOGUS
+
+
+def _rank_sources(state: ResolutionState, zone: WireName, sources: list[_Source]) -> None:
+    """Rank the servers that were asked in turn for the DS or the keys of *zone*."""
+    delegation, last, claim = sources[-1]
+    is_bogus = has_bogus_keys(state, zone)
+    losers = [each.server for each in sources if is_bogus or each.claim != claim]
+    for server in losers:
+        state.resolver.history.note_failure(delegation.apex, server, state.now_s)
+    if not is_bogus:
+        note_better_server(state, delegation, last, losers)
 
 
 def as_insecure(question: Question, classified: ClassifiedResponse) -> ValidationResult:
@@ -100,12 +132,17 @@ def claim_of(question: Question, classified: ClassifiedResponse, zone: bytes | N
 
 
 def fetch_needed(
-    state: ResolutionState, need: Wanted, depth: int, avoided: frozenset[NameServer] = _NO_SERVERS
+    state: ResolutionState,
+    need: Wanted,
+    depth: int,
+    avoided: frozenset[NameServer] = _NO_SERVERS,
+    sources: dict[Question, list[_Source]] | None = None,
 ) -> Subtask[Claim | None]:
     """Fetch the DS or DNSKEY RRset that the validator requested in *need*, from the cache or from
     servers. Return None if no server responds.
 
-    Servers in *avoided* sent bad data earlier, and are queried only if there are no others.
+    Servers in *avoided* sent bad data earlier, and are queried only if there are no others. The
+    server that responds is added to *sources*.
     """
     question, resolver = need.question, state.resolver
     if not need.is_fresh:
@@ -133,6 +170,14 @@ def fetch_needed(
         found = yield from referrals.follow(state, question, depth, avoided)
         if found is None and state.falls_back():
             found = yield from referrals.follow(state, question, depth, avoided)
+        server = state.answered_by
+        if found and server and lacks_edns(state, server):
+            has_edns = yield from restore_edns(state, found[1], server, question)
+            found = (
+                (yield from referrals.follow(state, question, depth, avoided))
+                if has_edns
+                else found
+            )
     finally:
         state.in_progress.pop()
     if found is None and state.timeouts >= state.timeouts_max:
@@ -141,7 +186,10 @@ def fetch_needed(
         return None
     classified, delegation, asked = found
     zone = None if delegation.is_forwarder else delegation.apex
-    return claim_of(asked, classified, zone)
+    claim = claim_of(asked, classified, zone)
+    if sources is not None and state.answered_by is not None:
+        sources.setdefault(question, []).append(_Source(delegation, state.answered_by, claim))
+    return claim
 
 
 def _has_others(state: ResolutionState, question: Question, avoided: frozenset[NameServer]) -> bool:

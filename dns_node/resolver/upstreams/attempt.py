@@ -19,13 +19,15 @@ class Attempt:
     - *has_no_tcp*: that repetition failed over TCP.
     - *has_case_mismatch*: UDP replies arrived, but none echoed the letter case of the question.
     - *is_repeat*: as in `Ask`. *timeout_min_s*: the lower bound for the timeout of the next query.
+    - *has_alternative*: the zone has a server that was not tried yet.
+    - *needs_capital*: the query tests mixed case, so it must have a capital letter.
     - *rejections*: number of replies that have rejected a cookie or EDNS.
     """
 
     __slots__ = (
         "has", "has_cookie", "has_no_tcp", "is_cd", "is_rd", "is_recheck", "rejections",
         "has_case_mismatch", "kind", "scope", "sent_s", "tests_errors", "transport", "trial",
-        "without", "is_repeat", "timeout_min_s",
+        "without", "is_repeat", "timeout_min_s", "has_alternative", "needs_capital",
     )  # fmt: skip
 
     def __init__(self, transport: Transport, without: int, is_rd: bool, is_cd: bool, kind: int):
@@ -37,7 +39,7 @@ class Attempt:
         self.is_cd = is_cd
         self.is_recheck = self.has_cookie = self.has_no_tcp = self.has_case_mismatch = False
         self.rejections = 0
-        self.tests_errors = self.is_repeat = False
+        self.tests_errors = self.is_repeat = self.has_alternative = self.needs_capital = False
         self.sent_s = self.timeout_min_s = 0.0
         self.scope: WireName | None = None
         self.trial: Trial | None = None

@@ -13,8 +13,8 @@ from dns_node.wire.names import ROOT
 
 EXPLANATION: Final = "no root server can be reached: the network of this node may be down"
 
-LOOK_S: Final = 1.0
-"""Timeout for a probe of the root servers."""
+LOOK_S: Final = 3.5
+"""Timeout for a probe. It is long, so that a congested line does not look like an outage."""
 EVERY_S: Final = 2.0
 """Interval between probes during an outage."""
 AFTER_REPLY_S: Final = 5.0
@@ -85,6 +85,10 @@ class Outage:
         if self.is_on(now_s) == has_reply:
             self.found = not has_reply
         self.shared[0] = 0 if has_reply else int((now_s + HOLD_S) * 1000)
+
+    def clear(self) -> None:
+        """End the outage, if there is one."""
+        self.shared[0] = 0
 
     def take_change(self, now_s: float) -> bool | None:
         """Return True if an outage has begun since the last call, False if one has ended, and

@@ -33,6 +33,8 @@ AFTER_REPLY_S: Final = 10.0
 IDLE_EVERY_S: Final = 30.0
 """Interval between probes of failing servers when no question has failed for `IDLE_S`."""
 IDLE_S: Final = 60.0
+RESERVE_EVERY_S: Final = 5.0
+"""The same for upstreams with a reserve, which keeps questions from failing."""
 SHOWN_MAX: Final = 3
 FORGOTTEN_S: Final = 900.0
 """Servers are no longer reported as failing once no question has failed for this long."""
@@ -127,12 +129,13 @@ class SetReport(msgspec.Struct, frozen=True):
 
 class ServerSet:
     """One worker's health state for the servers of *delegation*. *is_root*: they are the root
-    servers. *answered* is the last question that they answered. The set *reserve* replaces them
-    while they are lost."""
+    servers. *answered* is the last question that they answered. *is_replaced*: they are lost,
+    and the set *reserve* gets their questions."""
 
     __slots__ = (
         "_asked_s", "_domain_labels", "_is_probing", "_next_probe_s", "_results", "answered",
         "delegation", "finding", "is_reserve", "is_root", "reserve", "since_s", "unanswered",
+        "is_replaced",
     )  # fmt: skip
 
     def __init__(
@@ -144,6 +147,7 @@ class ServerSet:
         reserve: Delegation | None = None,
     ):
         self.is_reserve = is_reserve
+        self.is_replaced = False
         self.reserve: ServerSet | None = (
             None if reserve is None else ServerSet(reserve, is_reserve=True)
         )
@@ -163,9 +167,21 @@ class ServerSet:
         return self.finding.cause is not None
 
     @property
+    def is_down(self) -> bool:
+        """Whether the last probe got only silence or errors, as when the line is down."""
+        return self.finding.cause in UNREACHABLE | {Cause.ERRORS, Cause.REFUSED}
+
+    @property
     def active(self) -> "ServerSet":
         """The set that gets the questions now: this one, or its reserve."""
-        return self.reserve if self.reserve is not None and self.is_lost else self
+        return self.reserve if self.reserve is not None and self.is_replaced else self
+
+    def forget_failures(self) -> None:
+        """End the backoff of the servers."""
+        self.delegation.note_answer()
+        self.delegation.load.forget_failures()
+        for server in self.delegation.servers:
+            server.forget_failures()
 
     def note_failure(self, question: Question, error: int, now_s: float) -> None:
         """Record a question that failed with the info code *error*."""
@@ -211,14 +227,17 @@ class ServerSet:
         if is_good or (self.reserve is None and now_s > self._asked_s + FORGOTTEN_S):
             if self.is_lost:
                 self._results.clear()  # The recorded failures no longer apply.
-            self.finding, self.unanswered = Finding(), 0
+            self.finding, self.unanswered, self.is_replaced = Finding(), 0, False
             self._next_probe_s = now_s + AFTER_REPLY_S
             return
         if finding is not None:
             self.since_s = self.since_s if self.is_lost else now_s
             self.finding = finding
+            # Silence may be the fault of the line (`reserve_upstreams`), but bad replies are not.
+            self.is_replaced |= self.reserve is not None and finding.cause not in UNREACHABLE
         is_idle = now_s > self._asked_s + IDLE_S
-        self._next_probe_s = now_s + (IDLE_EVERY_S if is_idle else EVERY_S)
+        idle_every_s = IDLE_EVERY_S if self.reserve is None else RESERVE_EVERY_S
+        self._next_probe_s = now_s + (idle_every_s if is_idle else EVERY_S)
 
     def report(self, now_s: float) -> SetReport:
         """Return the health report for this set."""
@@ -232,7 +251,7 @@ class ServerSet:
             cause=self.finding.cause,
             detail=self.finding.detail,
             is_reserve=self.is_reserve,
-            is_replaced=self.active is not self,
+            is_replaced=self.is_replaced,
             results=tuple(one for one in self._results.values() if now_s - one.at_s <= FORGOTTEN_S),
         )
 
@@ -259,8 +278,8 @@ class ServerSets:
         if self.root is not None:
             yield self.root
         yield from self._configured.values()
-        if self.with_reserve is not None and self.with_reserve.is_lost:
-            yield self.with_reserve.active
+        if (upstreams := self.with_reserve) and upstreams.reserve and upstreams.is_lost:
+            yield upstreams.reserve
 
     def of_route(self, route: WireName) -> ServerSet | None:
         """Return the servers configured for the suffix *route*, or else the root servers."""
