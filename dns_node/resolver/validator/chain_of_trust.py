@@ -76,10 +76,14 @@ class ValidatorState(msgspec.Struct):
         """Update the trust anchors from the RRset *dnskeys*, which was verified with one of them at
         *now_s*. *revoked* are the keys whose revocation was verified too."""
         zone, keys = dnskeys.owner, [ZoneKey(rdata) for rdata in dnskeys.rrset.rdatas]
-        signature = parse_signature(dnskeys.rrset.signatures[0])
+        signatures = [parse_signature(rdata) for rdata in dnskeys.rrset.signatures]
+        signed_by = [(each.tag, each.algorithm) for each in signatures]
+        signature = signatures[0]
         left_s = (signature.expiration - int(now_s)) & 0xFFFFFFFF
         ttl_s = signature.original_ttl_s
-        self.anchors_changed |= self.anchors.observe(zone, keys, revoked, ttl_s, left_s, now_s)
+        self.anchors_changed |= self.anchors.observe(
+            zone, keys, revoked, ttl_s, left_s, now_s, signed_by
+        )
 
 
 class ChainOfTrust:

@@ -143,6 +143,17 @@ def test_what_is_known_outlives_a_restart():
     assert again.rows() == anchors.rows()
 
 
+def test_a_key_descends_only_from_the_anchors_that_have_signed_it():
+    both = Anchors([(ZONE, DNSKEY, each.dnskey.to_wire()) for each in (OLD, THIRD)])
+    keys = [zone_key(each) for each in (OLD, NEW, THIRD)]
+    for day in (0, 30):
+        both.observe(ZONE, keys, [], DAY_S, DAY_S, day * DAY_S, [(OLD.tag, 13)])
+    assert NEW.tag in trusted(both)
+    anchors = anchors_at(THIRD)
+    anchors.load(both.rows())
+    assert trusted(anchors) == {THIRD.tag}
+
+
 def test_when_to_look_again_follows_the_ttl_and_the_signature():
     anchors = anchors_at(OLD)
     assert anchors.due(0) == (ZONE,)
