@@ -1,4 +1,4 @@
-"""The resolver's files, which outlive a restart: the RRset cache and the trust anchors.
+"""The files in which the RRset cache outlives a restart.
 
 They are in the data directory and belong to this node alone. Worker 0 saves the cache of all
 workers. Each worker loads the files with its number, which older releases wrote for all of them.
@@ -13,12 +13,10 @@ from typing import Any, Final
 
 import msgspec
 
-from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.resolver.cache.cache_file import compose_blocks, parse_blocks
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.settings import ResolverSettings, digest_form
-from dns_node.resolver.validator.anchors import Row
 from dns_node.store.private_files import make_directory, new_file
 
 FOLDER: Final = "resolver"
@@ -30,12 +28,11 @@ Report = Callable[[str, BaseException], None]
 
 
 class ResolverFiles:
-    """Saves and loads one worker's cache and trust anchor files. *clock* is the reactor."""
+    """Saves and loads one worker's cache files. *clock* is the reactor."""
 
     def __init__(self, data_directory: Path, worker: int, clock: Any, report: Report):
         self._folder = data_directory / FOLDER
         self._cache_name = f"cache-{worker}"
-        self._anchors_file = self._folder / f"trust-anchors-{worker}"
         self._clock = clock
         self._report = report
 
@@ -83,21 +80,6 @@ class ResolverFiles:
             return
         if part:
             self._clock.callLater(0, self._load_batch, cache, entries)
-
-    def dump_anchors(self, rows: Iterable[Row]) -> None:
-        """Write the state of the trust anchors (RFC 5011)."""
-        self._write(self._anchors_file, (add_checksum(msgspec.json.encode(tuple(rows))),))
-
-    def anchors(self) -> tuple[Row, ...]:
-        """Return the state of the trust anchors that was written last, () for none."""
-        try:
-            octets = strip_checksum(self._anchors_file.read_bytes())
-            return msgspec.json.decode(octets, type=tuple[Row, ...])
-        except FileNotFoundError:
-            return ()
-        except (OSError, ValueError, msgspec.MsgspecError) as error:
-            self._report("the state of the trust anchors can't be read", error)
-            return ()
 
     def _write(self, path: Path, parts: Iterable[bytes]) -> int:
         """Write a file atomically; return its size in octets, or 0 on failure."""

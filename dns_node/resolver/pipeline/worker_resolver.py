@@ -52,6 +52,7 @@ from dns_node.resolver.pipeline.view_settings import (
     partition_of,
     section_for,
 )
+from dns_node.resolver.pipeline.worker_anchors import WorkerAnchors
 from dns_node.resolver.policy.decision import ZoneServers
 from dns_node.resolver.policy.known_name_servers import find_name_servers
 from dns_node.resolver.policy.local_names import build_local_names
@@ -107,6 +108,7 @@ class Resolving:
             self._files = ResolverFiles(data_directory, worker, clock, answering.report)
         self.is_persistent = False
         self._prefetch = PREFETCH
+        self._anchors = WorkerAnchors(data_directory, answering.report)
         self._anchor_refresh: SharedQuestion | None = None
         self._listener = Stage(answering.counters, "listener")
         self._count_waiting = count_waiting
@@ -326,6 +328,7 @@ class Resolving:
         if self.pipeline is not None:
             self._stop_core()
             self._stop_questions(self.pipeline)
+            self._anchors.sync()
             if self.is_persistent:
                 self.dump()
 
@@ -410,8 +413,8 @@ class Resolving:
         )
         resolver.outage.shared = self.answering.block.outage
         resolver.group = group_of(settings, partition.octets)
-        if resolver.validator is not None and self._files is not None:
-            resolver.validator.load_anchor_rows(self._files.anchors())
+        if resolver.validator is not None:
+            self._anchors.add(resolver.validator)
         before = None if self.pipeline is None else self.pipeline.resolver.validator
         if resolver.validator is not None and before is not None:
             for name, until_s in before.negative_anchors.current(self.now_s):
@@ -511,10 +514,11 @@ class Resolving:
         self.check_zone_changes()
         self._listener.wait(self._count_waiting())
         if self.pipelines is not None:
+            self._anchors.sync()
             # A resolver that has had no client queries sends no queries of its own.
             asked = {each.resolver: each for each in self.pipelines if each.is_asked}
-            for number, pipeline in enumerate(asked.values()):
-                self._refresh_anchors(pipeline, now_s, saves=not number)
+            for pipeline in asked.values():
+                self._refresh_anchors(pipeline, now_s)
 
     def _on_tick(self, now_s: float) -> None:
         """Check for clock steps, outages, expired policies and new policy tables, and update the
@@ -573,14 +577,8 @@ class Resolving:
         elif found is False:
             _log.warning("the root servers can be reached again; names are resolved as usual")
 
-    def _refresh_anchors(self, pipeline: Pipeline, now_s: float, *, saves: bool) -> None:
-        """Refresh the trust anchors that are due (RFC 5011). *saves* is set for the one resolver
-        that writes their state to disk."""
-        validator = pipeline.resolver.validator
-        if validator is None:
-            return
-        if saves and validator.has_changed_anchors and self._files is not None:
-            self._files.dump_anchors(validator.anchor_rows())
+    def _refresh_anchors(self, pipeline: Pipeline, now_s: float) -> None:
+        """Refresh the trust anchors that are due (RFC 5011)."""
         if self._anchor_refresh is not None and self._anchor_refresh.resolution is not None:
             return
         resolution = refresh_trust_anchors(pipeline.resolver, now_s)
