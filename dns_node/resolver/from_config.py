@@ -31,6 +31,14 @@ def read(value: dict[str, Any]) -> RecursionSection:
     return section
 
 
+def trust_anchors(section: RecursionSection) -> tuple[tuple[WireName, int, bytes], ...]:
+    """Return the configured trust anchors as (owner, type, rdata)."""
+    return tuple(
+        (wire_name(anchor.owner), anchor.rrtype, bytes.fromhex(anchor.rdata))
+        for anchor in section.trust_anchors or ()
+    )
+
+
 def resolver_settings(section: RecursionSection) -> ResolverSettings:
     """Return the settings of a worker's resolver."""
     limits, cache = section.limits, section.cache
@@ -63,10 +71,7 @@ def resolver_settings(section: RecursionSection) -> ResolverSettings:
         has_cookies=section.cookies,
         validates=section.validation,
         synthesizes=section.aggressive_nsec,
-        trust_anchors=tuple(
-            (wire_name(anchor.owner), anchor.rrtype, bytes.fromhex(anchor.rdata))
-            for anchor in section.trust_anchors or ()
-        ),
+        trust_anchors=trust_anchors(section),
         negative_anchors=tuple(map(wire_name, section.negative_trust_anchors)),
         limits=Limits(
             queries_max=limits.queries,

@@ -25,6 +25,10 @@ _RESTORED = re.compile(r"restored as of revision (\d+) from a backup at revision
 UNKNOWN_TO_PRIMARY = 1 << 30
 """The distance to an earlier serial for which no primary server has the changes."""
 
+LEARNT_KEYS = "resolver.learnt-keys"
+"""The hidden setting with the state of the resolver's trust anchors (RFC 5011). It is never
+rewound, because the zones that the keys belong to don't go back in time."""
+
 
 def describe_restore(revision: int, backup_revision: int, cluster_uuid: str) -> str:
     """Return the history's text for a restore of *revision* from a backup. `rewind` reads it."""
@@ -109,7 +113,9 @@ def rewind(
             rewound.add(zone.apex)
         for key in row.keys:
             transaction.put_value(key.key, key.before)
-        transaction.put_settings({each.key: each.before for each in row.settings})
+        transaction.put_settings(
+            {each.key: each.before for each in row.settings if each.key != LEARNT_KEYS}
+        )
         has_old_blocks |= any(each.key in SETTINGS_WITH_BLOCKS for each in row.settings)
         number = revision_before(row)
         if number < revision:

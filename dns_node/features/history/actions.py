@@ -45,6 +45,7 @@ from dns_node.store.history import (
     parse_event,
 )
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.rewind import LEARNT_KEYS
 from dns_node.wire.display import display_text
 from dns_node.wire.names import ParseError, name_text, parse_name
 
@@ -175,6 +176,8 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
     for setting in row.setting_changes():
         if setting.key.startswith(ORDERS):
             yield from _resolver_order_in_words(setting)
+        elif setting.key == LEARNT_KEYS:
+            yield "Updated the resolver's trust anchors"
         else:
             sentences = describe_setting_change(
                 setting.key, setting.before, setting.after, is_for_page=True

@@ -27,9 +27,11 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import Node, WireName
 
-AUTOMATIC_INTERFACES: Final = frozenset((POOL_INTERFACE, "signer", "alias", "views", "cookies"))
+AUTOMATIC_INTERFACES: Final = frozenset(
+    (POOL_INTERFACE, "signer", "alias", "views", "cookies", "anchors")
+)
 """The interfaces recorded for the node's own routine changes: pool members going down or up,
-signatures and key rollovers, ALIAS addresses, view serials, and cookie secrets."""
+signatures and key rollovers, ALIAS addresses, view serials, cookie secrets, and trust anchors."""
 _SKIPPED_PER_PAUSE: Final = 16
 
 

@@ -25,6 +25,7 @@ from dns_node.store.history import (
     ZoneDiff,
     parse_event,
 )
+from dns_node.store.rewind import LEARNT_KEYS
 from dns_node.wire.names import name_text
 from dns_node.wire.spelling import differing_records
 
@@ -63,7 +64,8 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
 
 def _values(setting: KeyDiff) -> str:
     before, after = setting.before or "default", setting.after or "default"
-    if setting.key in PRIVATE or len(before) + len(after) > SETTING_SHOWN_MAX:
+    is_unreadable = setting.key in PRIVATE or setting.key == LEARNT_KEYS
+    if is_unreadable or len(before) + len(after) > SETTING_SHOWN_MAX:
         return "has changed"
     if setting.key in LISTS:  # Only the changed entries are known.
         return f"{setting.before or '[]'} -> {setting.after or '[]'}"

@@ -1,11 +1,22 @@
 """Declares the resolver feature and its components."""
 
-from dns_node.features.resolver import actions, upstream_trials, verbs
+from dns_node.features.resolver import actions, learnt_keys, upstream_trials, verbs
 from dns_node.features.resolver.actions import OrderActions
 from dns_node.features.resolver.alarms import ResolverWatch
+from dns_node.features.resolver.learnt_keys import LearntKeys
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
-    "resolver", (actions, upstream_trials, verbs, ResolverWatch, ResolverOrders, OrderActions)
+    "resolver",
+    (
+        actions,
+        learnt_keys,
+        upstream_trials,
+        verbs,
+        ResolverWatch,
+        ResolverOrders,
+        OrderActions,
+        LearntKeys,
+    ),
 )

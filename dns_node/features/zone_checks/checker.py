@@ -7,6 +7,7 @@ from dns_node.cluster.event import Event
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import BlockList, OwnCatalog, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.resolver.learnt_keys import LearntKeys
 from dns_node.features.zone_checks.acknowledgements import (
     read_acknowledged,
     require_zone,
@@ -50,8 +51,8 @@ def has_host_names(header: ZoneHeader) -> bool:
 class ZoneChecker:
     """Checks zones from this node."""
 
-    def __init__(self, reactor: Any, api: NodeApi):
-        self._reactor, self._api = reactor, api
+    def __init__(self, reactor: Any, api: NodeApi, keys: LearntKeys):
+        self._reactor, self._api, self._keys = reactor, api, keys
         self._running: Counter[str] = Counter()
         self.checked: Event[[WireName, list[Finding]]] = Event()
         """Emitted with the apex and all findings of a check that a user asked for."""
@@ -115,7 +116,7 @@ class ZoneChecker:
             findings = await check_records(apex, contents, Lookups(store, settings, apex, None))
             return by_severity([_describe_internal(apex), *findings]), 0
         own = OwnAddresses((each.host, each.port) for each in self._api.launch.node.query_loc)
-        internet = Internet(self._reactor, settings, own)
+        internet = Internet(self._reactor, settings, own, self._keys.rows)
         try:
             await internet.connect()
             lookups = Lookups(store, settings, apex, internet)

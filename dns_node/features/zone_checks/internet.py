@@ -31,6 +31,7 @@ from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.random_numbers import RandomBits
 from dns_node.resolver.upstreams.streams import Streams
+from dns_node.resolver.validator.anchors import Row
 from dns_node.transports.timers import UnixClock
 from dns_node.wire.codes import AA, FORMERR, NOERROR, NXDOMAIN, RA, SERVFAIL, TC
 from dns_node.wire.messages import Message
@@ -95,9 +96,9 @@ def ip_version(address: str) -> int:
 
 class Internet:
     """Sends the queries of one check, to port 53 only. *own* are the addresses at which this node
-    answers. Call `connect` first and `close` last."""
+    answers, and *keys* is the state of its trust anchors. Call `connect` first and `close` last."""
 
-    def __init__(self, reactor: Any, settings: Settings, own: OwnAddresses):
+    def __init__(self, reactor: Any, settings: Settings, own: OwnAddresses, keys: Iterable[Row]):
         self._reactor, self._clock, self._own = reactor, UnixClock(reactor), own
         allowed = settings.zone_checks.allowed_networks
         self._settings = replace(
@@ -111,6 +112,8 @@ class Internet:
         self._resolver = Resolver(
             self._settings, RandomBits(), lambda server: not self.may_ask(server.address)
         )
+        if self._resolver.validator is not None:
+            self._resolver.validator.load_anchor_rows(keys)
         self._datagrams, self._streams = Datagrams(RandomBits()), Streams(self._clock)
         self._asks = OutgoingQueries(self._datagrams, self._streams, self._clock)
         self._questions = Questions(
