@@ -81,16 +81,18 @@ class FakeAccess:
         """Whether the leader runs a release that takes no calls."""
 
     def register(self, method, handler):
-        self._handlers[method] = handler
+        self._handlers.setdefault(method, []).append(handler)  # The last one leads.
 
     async def call(self, method, arguments, timeout_s, **_):
         await self.catch_up(timeout_s)
         if self.is_older:
             raise OlderLeaderError("node 1 leads, and runs an older release.")
-        return await self._handlers[method](self._replica.node, arguments)
+        return await self._handlers[method][-1](self._replica.node, arguments)
 
     def notify(self, method, arguments):
-        ensureDeferred(self._handlers[method](self._replica.node, arguments))
+        # Former leaders must release their locks too, because no reactor runs to expire them.
+        for handler in self._handlers[method]:
+            ensureDeferred(handler(self._replica.node, arguments))
 
     async def catch_up(self, timeout_s):
         if self.outage is not None:
