@@ -139,6 +139,8 @@ class _Comparison:
     def _compare(self) -> None:
         """Ask both sets the same question at the same time."""
         self._is_comparing, self._state.timer_s = True, math.inf
+        if self._control == self._question:
+            self._state.drop_early_queries()  # They may have been lost while the line was down.
         self._to_upstreams.send(self._control, is_repeat=True)
         self._to_reserve.send(self._control)
 
