@@ -27,8 +27,8 @@ _NEUTRAL_NAME: Final = parse_name("arpa.")
 
 
 def check_guess(state: ResolutionState, guess: Guess) -> Subtask[Outcome]:
-    """End the downgrade of *guess* if a normal query succeeds. Apply it if the server rejects all
-    of them. The outcome contains no answer."""
+    """End the downgrade of *guess* if a normal query succeeds. Apply it if all of them fail.
+    The outcome contains no answer."""
     server, is_confirmed = guess.name_server, True
     for question, rank in _control_questions(state, guess):
         result = yield from _ask_normally(state, server, question, guess.scope, guess.transport)
@@ -36,11 +36,11 @@ def check_guess(state: ResolutionState, guess: Guess) -> Subtask[Outcome]:
             if guess.is_applied:
                 _end_downgrade(server)
             return Outcome(NOERROR)
-        is_confirmed &= result is not None
+        is_confirmed &= guess.was_silent or result is not None
     if is_confirmed and not guess.is_applied:
         guess.is_applied = True
         server.read_shared()
-        server.capabilities.remember(guess.without, state.now_s)
+        server.capabilities.remember(guess.without, state.now_s, was_silent=guess.was_silent)
         server.write_shared()
     return Outcome(NOERROR)
 

@@ -79,10 +79,10 @@ def _downgrade(
         return
     scope = state.delegations.route(question) if attempt.is_rd else b""
     is_proven = capabilities.is_settled(scope, now_s) or capabilities.has_edns and new & EDNS
+    was_silent = trial is not None and trial.first is None
     if not is_proven:
         address, omitted = name_server.server.address, describe_omitted(attempt.without)
         state.step("from now on {host:found} is asked {how:public}", address, omitted)
-        was_silent = trial is not None and trial.first is None
         capabilities.remember(attempt.without, now_s, was_silent=was_silent)
     transport = attempt.transport if attempt.scope is None else UDP
     was_denied = trial is not None and rank_of(trial.first) is not Rank.FAILURE
@@ -95,6 +95,7 @@ def _downgrade(
             scope,
             transport,
             was_denied,
+            was_silent,
             not is_proven,
         )
     )

@@ -1,9 +1,14 @@
 """The parameters of one query to one server, and the choice of their initial values."""
 
+from typing import Final
+
 from dns_node.resolver.upstreams.capabilities import CASE, COOKIE, EDNS, Trial
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import TCP, UDP, Transport
+
+RETRIAL_TIMEOUTS: Final = 3
+"""One in so many queries to a server that has fallen silent goes without mixed case and cookie."""
 
 
 class Attempt:
@@ -79,6 +84,13 @@ def first_attempt(
         if capabilities.begins_silent_trial(timeouts, now_s):
             # Timeouts have too many causes to give up DNSSEC at a public server.
             suspects = CASE | COOKIE | EDNS if name_server.is_private else CASE | COOKIE
+        else:
+            # A server that used to reply may be behind a new firewall now.
+            is_due = (
+                timeouts and name_server.timeouts and not name_server.timeouts % RETRIAL_TIMEOUTS
+            )
+            suspects = (CASE | COOKIE) & ~attempt.without if is_due and capabilities.is_heard else 0
+        if suspects:
             attempt.trial = Trial(attempt.without, suspects, None)
             attempt.without = attempt.trial.variant
     return attempt

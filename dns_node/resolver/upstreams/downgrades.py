@@ -24,7 +24,7 @@ class Guess:
 
     - *question* got a result of *rank* only without them. *scope* and *transport* are those of
       its `Attempt`.
-    - *was_denied*: the normal query got a denial, rather than an error or no reply.
+    - *was_denied*, *was_silent*: the normal query got a denial, or no reply, rather than an error.
     - *is_applied*: other questions already omit the features.
     - *checked_s*: the time of the last check, or 0.
     """
@@ -36,6 +36,7 @@ class Guess:
     scope: WireName
     transport: Transport
     was_denied: bool
+    was_silent: bool
     is_applied: bool
     checked_s: float = 0.0
 

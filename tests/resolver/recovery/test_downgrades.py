@@ -63,6 +63,16 @@ def test_a_downgrade_ends_within_the_question_that_needs_signatures(fault, make)
     network.do(f"heal {SERVER}\nclient> second.example. A\nclient< NOERROR secure\n  ...")
 
 
+@pytest.mark.parametrize("make", [recursive, forwarding])
+@pytest.mark.parametrize("server", [SERVER, "192.0.2.1"])
+@pytest.mark.parametrize("feature", ["cookie", "upper-case"])
+def test_a_server_that_begins_to_drop_a_feature_is_downgraded(feature, server, make):
+    network = make([server], workers=2)
+    network.stream(2)
+    network.do(f"server {server} with {feature}: silent")
+    assert network.stream(20, LONG_NAME).endswith("+++++")
+
+
 def test_forgetting_the_servers_ends_downgrades_and_backoff():
     network = forwarding([SERVER], validates=False)
     network.do(FAULTS[0].format(SERVER))
