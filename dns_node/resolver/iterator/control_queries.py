@@ -78,6 +78,7 @@ class ControlQueries:
 
     def send_early(self, question: Question) -> None:
         """Send *question* to all the servers, and leave the replies to a later step."""
+        self._state.drop_early_queries()
         for server in self._servers:
             exchange = self._send(server, question, self._attempt(server, question))
             del self.pending[exchange.ask.number]

@@ -43,7 +43,7 @@ def ask_with_reserve(
     """Return the result of *ask* for *upstreams*, or for their reserve if all of them fail."""
     reserve = upstreams.reserve
     assert reserve is not None, "they have a reserve"
-    if reserve.is_down:
+    if reserve.is_down or state.has_checked_upstreams:
         return (yield from ask(upstreams.delegation))
     until_s, deadline_s = state.until_s, state.budget.deadline_s
     began_s = state.budget.began_s if state.handover else state.now_s
@@ -53,6 +53,7 @@ def ask_with_reserve(
     if classified is not None:
         return classified
     if not upstreams.is_replaced and state.now_s + CONTROL_S < deadline_s:
+        state.has_checked_upstreams = True
         yield from _Comparison(state, upstreams, reserve, question).run()
         state.resolver.select_upstreams()
     if upstreams.is_replaced:

@@ -70,6 +70,7 @@ class ResolutionState:
     - *has_due*: a cache entry was used that is about to expire.
     - *may_ask*: if false, no queries are sent and only cached and local data is used.
     - *is_known_failure*: the failure came from the cache.
+    - *has_checked_upstreams*: the upstreams were already compared with their reserve.
     - *has_retried_parent*: a parent zone was already asked for a fresh referral.
     - *is_recalling*: the task is waiting for the result of a `Recall`, and for no server.
     - *handover*: the work of the native core, while it is being replayed after a fallback.
@@ -92,6 +93,7 @@ class ResolutionState:
         "failed_lookups",
         "find_addresses",
         "handover",
+        "has_checked_upstreams",
         "has_due",
         "has_retried_parent",
         "has_stale",
@@ -173,7 +175,7 @@ class ResolutionState:
         self.postponed: set[Question] = set()
         self.rejected: set[tuple[NameServer, WireName, Question]] = set()
         self.edns_checked: set[NameServer] = set()
-        self.is_limited = False
+        self.is_limited = self.has_checked_upstreams = False
         self.timeouts = 0
         self.timeouts_max = math.inf
         self.validates = resolver.validator is not None and not is_cd

@@ -74,3 +74,12 @@ def test_trying_servers_takes_the_right_to_set_them_and_values_that_could_be_set
 def test_the_node_itself_is_no_upstream(client):
     _, found = client.ask("POST", "/v1/resolver/trials", {"upstreams": ["127.0.0.1:10053"]})
     assert [(each["works"], each["time_ms"]) for each in found["servers"]] == [(False, 0)]
+
+
+def test_an_error_of_a_server_gets_other_advice_than_its_silence(client):
+    def explained(*errors):
+        client.node.workers.replies = {0: {"lines": [], "failure": ["SERVFAIL", errors]}}
+        return client.ask("GET", "/v1/resolver/explain?name=example.com")[1]
+
+    error, silence = explained((22, ""), (23, "192.0.2.1")), explained((22, ""))
+    assert "192.0.2.1" in error["failure"] and error["cure"] != silence["cure"]
