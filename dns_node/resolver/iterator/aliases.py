@@ -48,6 +48,10 @@ BOGUS_RETRIES_MAX: Final = 2
 CD_TIMEOUTS_MAX: Final = 3
 """Number of timeouts after which a question with CD stops looking for a valid response."""
 
+UNCHECKED_TTL_S_MAX: Final = 300
+"""Maximum TTL of data that was fetched for a client with CD, and may be bogus (RFC 4035 section
+4.7)."""
+
 _CODES_ON_SUCCESS: Final = frozenset((
     UNSUPPORTED_DNSKEY_ALGORITHM, UNSUPPORTED_DS_DIGEST_TYPE, DNSSEC_INDETERMINATE,
     SIGNATURE_EXPIRED_BEFORE_VALID, UNSUPPORTED_NSEC3_ITERATIONS_VALUE, SYNTHESIZED,
@@ -338,7 +342,7 @@ def _ask_and_validate(
     """Ask servers about *question*, validate their answer and cache it."""
     resolver = state.resolver
     avoided: frozenset[NameServer] = frozenset()
-    validated = None
+    validated, ttl_max_s = None, TTL_S_MAX
     while True:
         found = yield from referrals.follow(state, question, depth, avoided, local)
         if found is None:
@@ -347,7 +351,7 @@ def _ask_and_validate(
             return _NO_ANSWER
         state.upstream = state.answered_by
         if state.is_cd and resolver.validator is not None:
-            found = yield from _prefer_valid(state, question, found)
+            found, ttl_max_s = yield from _prefer_valid(state, question, found)
         classified, delegation, asked = found
         if isinstance(classified, Refusal):
             return upstream_filter.refused(state, question)
@@ -382,13 +386,17 @@ def _ask_and_validate(
     if avoided:
         state.is_bogus = False
         state.errors.clear()
-    result = from_servers(classified, validated, resolver.settings.cache, delegation, state.now_s)
+    result = from_servers(
+        classified, validated, resolver.settings.cache, delegation, state.now_s, ttl_max_s
+    )
     if validated is not None:
         for error in validated.errors:
             state.explain(error.code, error.text)
     if not state.delegations.is_parent_side(asked):
         cache, now_s = resolver.cache, state.now_s
-        keys = cache_result(cache, asked, classified, validated, result, delegation, now_s)
+        keys = cache_result(
+            cache, asked, classified, validated, result, delegation, now_s, ttl_max_s
+        )
         note_learnt(resolver, keys)
     state.heard[question] = result
     if local is None:
@@ -410,14 +418,16 @@ def _note_bogus(
 
 def _prefer_valid(
     state: ResolutionState, question: Question, first: referrals.Found
-) -> Subtask[referrals.Found]:
+) -> Subtask[tuple[referrals.Found, int]]:
     """Return the response *first* to a question with CD, unless it is bogus and another server of
-    the signed zone has a valid one. A client that validates can't ask that server itself."""
+    the signed zone has a valid one. A client that validates can't ask that server itself. Also
+    return the maximum TTL for the response."""
     resolver, zone = state.resolver, first[1]
     avoided = frozenset(filter(None, [state.answered_by]))
     is_signed = zone.ds is not None and zone.ds.answer
+    ttl_max_s = UNCHECKED_TTL_S_MAX if is_signed or zone.ds is None else TTL_S_MAX
     if not is_signed or not resolver.has_other_servers(zone, avoided, state.now_s):
-        return first
+        return first, ttl_max_s
     found: referrals.Found | None = first
     # The client may have set CD because the keys can't be had, so it must not wait long for them.
     state.timeouts_max = state.timeouts + CD_TIMEOUTS_MAX
@@ -427,14 +437,14 @@ def _prefer_valid(
             validated = yield from validate(state, asked, classified, delegation, 0)
             if validated.security is not Security.BOGUS:
                 note_better_server(state, delegation, server, avoided)
-                first = found
+                first, ttl_max_s = found, TTL_S_MAX
                 break
             if not _note_bogus(state, delegation, server, avoided):
                 break
             found = yield from referrals.follow(state, question, 0, avoided)
             avoided |= set(filter(None, [state.answered_by]))
     state.timeouts_max = math.inf
-    return first
+    return first, ttl_max_s
 
 
 def _is_anchored(state: ResolutionState, question: Question, delegation: Delegation) -> bool:

@@ -126,6 +126,7 @@ def from_servers(
     settings: CacheSettings,
     delegation: Delegation,
     now_s: float,
+    ttl_max_s: int = TTL_S_MAX,
 ) -> LookupResult:
     """Convert *classified*, a response from the servers of *delegation*, to a `LookupResult`.
 
@@ -153,7 +154,7 @@ def from_servers(
             rcode = validated.rcode
     if answer and answer[-1].rrset.rrtype == NS:
         answer = tuple(_cap_ttl(owned, delegation, now_s) for owned in answer)
-    ttl_max_s = settings.ttl_max_s
+    ttl_min_s, ttl_max_s = min(settings.ttl_min_s, ttl_max_s), min(settings.ttl_max_s, ttl_max_s)
     answer = tuple(
         owned if owned.rrset.ttl_s <= ttl_max_s else _with_ttl(owned, ttl_max_s) for owned in answer
     )
@@ -165,8 +166,8 @@ def from_servers(
         if owned.rrset.ttl_s < ttl_s:
             ttl_s = owned.rrset.ttl_s
     ttl_s = min(ttl_s, ttl_max_s)
-    if ttl_s < settings.ttl_min_s and answer and security is not Security.SECURE:
-        ttl_s = settings.ttl_min_s
+    if ttl_s < ttl_min_s and answer and security is not Security.SECURE:
+        ttl_s = ttl_min_s
     return LookupResult(rcode, answer, authority, target, ttl_s, security)
 
 
@@ -190,6 +191,7 @@ def cache_result(
     result: LookupResult,
     delegation: Delegation,
     now_s: float,
+    ttl_max_s: int = TTL_S_MAX,
 ) -> list[RRsetKey]:
     """Cache the result for *question* from the servers of *delegation*; return the keys of its
     entries.
@@ -208,7 +210,7 @@ def cache_result(
         credibility = classified.credibility
         if isinstance(classified, PositiveAnswer | AliasResponse):
             credibility = classified.credibility_of(owned)
-        until_s = delegation.limit_s(owned.owner, owned.rrset.rrtype)
+        until_s = min(delegation.limit_s(owned.owner, owned.rrset.rrtype), now_s + ttl_max_s)
         proofs = wildcard_proofs(owned, result.authority)
         # Validating clients need a synthesized CNAME together with its DNAME.
         if follows_signed_dname or not cache.put(owned, credibility, now_s, until_s, proofs):
@@ -227,7 +229,7 @@ def cache_result(
         keys.append(key_of(classified.target, rrtype))
         negative = NegativeAnswer(classified.target, rrtype, result.authority, security)
         if is_doubtful or not cache.put_negative(
-            negative, classified.ttl_s, classified.credibility, now_s
+            negative, min(classified.ttl_s, ttl_max_s), classified.credibility, now_s
         ):
             cache.put_tombstone(keys[-1], classified.credibility, security, now_s)
     return keys

@@ -168,8 +168,8 @@ impl ResolutionState {
             return Err(Fallback::Response);
         }
         let mut records = unvalidated(found.take_claim());
-        let result = self.to_result(&found, &mut records);
-        self.cache_result(&found, &result, &records);
+        let result = self.to_result(&found, &mut records, u32::MAX);
+        self.cache_result(&found, &result, &records, u32::MAX);
         let left_s = found.delegation.limit_s(&question.qname, question.qtype) - self.now();
         Ok(addresses(&result.answer, result.ttl_s.min(left_s as u32)))
     }

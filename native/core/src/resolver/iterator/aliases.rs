@@ -15,6 +15,8 @@ use crate::rrtypes::{DNAME, OPT, RRSIG};
 
 /// The prefix of names whose answers depend on the trust anchors (RFC 8509).
 const SENTINEL: &[u8] = b"root-key-sentinel-";
+/// Maximum TTL of data that was fetched for a client with CD, and may be bogus.
+const UNCHECKED_TTL_S_MAX: u32 = 300;
 
 impl ResolutionState {
     /// Return whether the core resolves questions like *question*.
@@ -128,6 +130,7 @@ impl ResolutionState {
         self.sought.borrow_mut().clone_from(&question.qname);
         let mut found = self.follow_referrals(question, 0).await?;
         let claim = found.take_claim();
+        let mut ttl_max_s = TTL_S_MAX;
         let mut validated = match &self.resolver.validator {
             Some(validator) if !self.is_cd => self.validate(validator, claim).await?,
             Some(validator) if self.is_signed_with_other_servers(&found.delegation) => {
@@ -135,13 +138,17 @@ impl ResolutionState {
                 self.validate(validator, claim.clone()).await?;
                 unvalidated(claim)
             }
+            Some(_) if found.delegation.ds().is_none_or(|ds| !ds.answer.is_empty()) => {
+                ttl_max_s = UNCHECKED_TTL_S_MAX;
+                unvalidated(claim)
+            }
             _ => unvalidated(claim),
         };
         self.drop_early_queries();
         validated.errors.drain(..).for_each(|error| self.explain(error));
-        let result = self.to_result(&found, &mut validated);
+        let result = self.to_result(&found, &mut validated, ttl_max_s);
         if !self.resolver.delegations.is_parent_side(&found.asked) {
-            for (owner, rrtype) in self.cache_result(&found, &result, &validated) {
+            for (owner, rrtype) in self.cache_result(&found, &result, &validated, ttl_max_s) {
                 self.resolver.cache.borrow_mut().note_learnt(owner, rrtype);
             }
         }

@@ -55,6 +55,7 @@ impl ResolutionState {
         &self,
         found: &ServerAnswer,
         validated: &mut ValidationResult,
+        ttl_max_s: u32,
     ) -> LookupResult {
         let settings = &self.resolver.settings.cache;
         let (mut answer, authority) = (take(&mut validated.answer), take(&mut validated.authority));
@@ -74,7 +75,7 @@ impl ResolutionState {
                 let left_s = found.delegation.limit_s(&owned.owner, owned.rrtype) - self.now();
                 owned.ttl_s = owned.ttl_s.min(left_s.ceil() as u32);
             }
-            owned.ttl_s = owned.ttl_s.min(settings.ttl_max_s);
+            owned.ttl_s = owned.ttl_s.min(settings.ttl_max_s).min(ttl_max_s);
             ttl_s = ttl_s.min(owned.ttl_s);
         }
         if !answer.is_empty() && security != Security::Secure {
@@ -82,7 +83,7 @@ impl ResolutionState {
         }
         let rcode = if security == Security::Secure { validated.rcode } else { found.rcode() };
         let target = (found.answer.kind == AnswerKind::Alias).then(|| found.answer.target.clone());
-        LookupResult { rcode, answer, authority, target, ttl_s, security }
+        LookupResult { rcode, answer, authority, target, ttl_s: ttl_s.min(ttl_max_s), security }
     }
 
     /// Cache *result*, and return the owner and type of each entry. Data that can't be cached still
@@ -92,12 +93,16 @@ impl ResolutionState {
         found: &'a ServerAnswer,
         result: &'a LookupResult,
         validated: &ValidationResult,
+        ttl_max_s: u32,
     ) -> Vec<(&'a [u8], u16)> {
         let (mut cache, now_s) = (self.resolver.cache.borrow_mut(), self.now());
         let (mut keys, credibility) = (Vec::new(), found.answer.credibility);
         for owned in &result.answer {
             keys.push((&owned.owner[..], owned.rrtype));
-            let until_s = found.delegation.limit_s(&owned.owner, owned.rrtype);
+            let until_s = found
+                .delegation
+                .limit_s(&owned.owner, owned.rrtype)
+                .min(now_s + f64::from(ttl_max_s));
             let proofs = wildcard_proofs(owned, &result.authority);
             if !cache.put(owned, &proofs, credibility, now_s, until_s) {
                 cache.put_tombstone(&owned.owner, owned.rrtype, credibility, owned.security, now_s);
@@ -115,7 +120,8 @@ impl ResolutionState {
                 && result.authority.iter().all(|owned| owned.signatures.is_empty());
             let rrtype =
                 if rcode == NXDOMAIN && !is_doubtful { WHOLE_NAME } else { found.asked.qtype };
-            let (owner, ttl_s) = (&found.answer.target[..], found.answer.negative_ttl_s);
+            let (owner, ttl_s) =
+                (&found.answer.target[..], found.answer.negative_ttl_s.min(ttl_max_s));
             let authority = &result.authority;
             keys.push((owner, rrtype));
             if is_doubtful
