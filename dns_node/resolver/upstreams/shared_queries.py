@@ -54,9 +54,18 @@ class JoinedQuery(NamedTuple):
 @implementer(IReadDescriptor)
 class SharedQueries:
     """The access of *worker*, one of at most *workers*, to the claims in *memory*. It must be added
-    as a reader to the reactor *clock*. Raises OSError."""
+    as a reader to the reactor *clock*, and calls *on_wake* when a worker wakes this one. Raises
+    OSError."""
 
-    def __init__(self, memory: SharedMemory, worker: int, workers: int, clock: Any):
+    def __init__(
+        self,
+        memory: SharedMemory,
+        worker: int,
+        workers: int,
+        clock: Any,
+        on_wake: Callable[[], None] = lambda: None,
+    ):
+        self._on_wake = on_wake
         self._claims = memory.claims
         self._replies = memory.table(Kind.REPLY)
         self._bit = 1 << worker % _BITS
@@ -96,10 +105,14 @@ class SharedQueries:
         if waiting := claims[claim.slot + 1]:
             claims[claim.slot + 1] = 0
             self._replies.put(claim.key, _RTT.pack(rtt_s) + reply)
-            for worker, address in enumerate(self._addresses):
-                if waiting >> worker % _BITS & 1:
-                    with contextlib.suppress(OSError):  # It is gone, or has been woken already.
-                        self._socket.sendto(b"", address)
+            self.wake(waiting)
+
+    def wake(self, workers: int = -1) -> None:
+        """Wake the *workers* in a bit mask; all by default."""
+        for worker, address in enumerate(self._addresses):
+            if workers >> worker % _BITS & 1:
+                with contextlib.suppress(OSError):  # It is gone, or has been woken already.
+                    self._socket.sendto(b"", address)
 
     def forget(self, joined: JoinedQuery) -> None:
         """Stop waiting for *joined*."""
@@ -122,6 +135,7 @@ class SharedQueries:
         """Deliver the replies that other workers have stored; called by the reactor."""
         with contextlib.suppress(OSError):
             self._socket.recv(1)
+        self._on_wake()
         for joined in list(self._timers):
             claim = joined.claim
             is_finished = joined in self._timers and self._claims[claim.slot] != claim.word
