@@ -14,11 +14,13 @@ from hypothesis import strategies as st
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.query import parse
 from dns_node.dns.answer.round_robin import rotate_addresses
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.message_cache import MessageCache, MessageKey, Prefetch
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache
 from dns_node.store.generation import current_generation, generation_path
 from tests.dns.answer.test_round_robin import reply_with
 from tests.model.native import native
+from tests.resolver.flushing import flush
 from tests.resolver.messages import ask, reply_to
 from tests.transports.worker_process import fill
 
@@ -84,8 +86,6 @@ def do_both(cache, native_cache, operation, now_s):
             )
         case ("name", name):
             return cache.flush_name(name), native_cache.flush_name(name)
-        case ("subtree", name):
-            return cache.flush_subtree(name), native_cache.flush_subtree(name)
         case ("all",):
             return cache.flush_all(), native_cache.flush_all()
         case ("sweep", slots):
@@ -95,13 +95,20 @@ def do_both(cache, native_cache, operation, now_s):
 
 @given(operations, st.sampled_from([1500, 4000, 100_000]), st.integers(1, 4), st.integers(1, 90))
 def test_the_native_cache_does_what_the_definition_does(steps, size_octets_max, uses, percent):
-    cache, core = MessageCache(size_octets_max, 0, Prefetch(uses, percent)), native.Core()
+    invalidations = Invalidations()
+    cache, core = (
+        MessageCache(size_octets_max, 0, Prefetch(uses, percent), invalidations),
+        native.Core(),
+    )
     core.configure_recursion(["any"], size_octets_max, 0, (uses, percent))
     native_cache = core.cache()
+    native_cache.set_invalidations(invalidations.for_module(native))
     now_s = 1000.0
     for step in steps:
         if step[0] == "wait":
             now_s += step[1]
+        if step[0] == "subtree":
+            flush(invalidations, *step)
         ours, theirs = do_both(cache, native_cache, step, now_s)
         assert ours == theirs, step
         assert native_cache.size() == (len(cache), cache.size_octets)

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.question import OwnedRRset, Question, Server, UrlServer
 from dns_node.resolver.upstreams.address_table import Addresses, AddressTable
 from dns_node.resolver.upstreams.delegation import Delegations
@@ -26,6 +27,7 @@ from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import AAAA, DS, NS, A
 from dns_node.wire.transport import TRANSPORTS
 from tests.model.native import native
+from tests.resolver.flushing import change_randomly
 
 pytestmark = pytest.mark.skipif(native is None, reason="the native core is not built")
 
@@ -143,12 +145,12 @@ def random_delegation(rng, table, servers, now_s):
     )
 
 
-def change_delegations(rng, table, cut, servers, now_s):
+def change_delegations(rng, table, invalidations, cut, servers, now_s):
     return run_one(
         rng,
         (10, lambda: table.put(random_delegation(rng, table, servers, now_s))),
         (0.1, lambda: table.configure(cut)),
-        (1, lambda: table.flush(rng.choice((None, *NAMES)))),
+        (1, lambda: change_randomly(invalidations, rng, rng.choice(NAMES))),
         (2, lambda: table.sweep(now_s, rng.randrange(5))),
         (2, lambda: table.add_names(cut, tuple(rng.choices(NAMES, k=3)), rng.randrange(6))),
         (6, lambda: cut.note_failure(now_s)),
@@ -160,36 +162,43 @@ def change_delegations(rng, table, cut, servers, now_s):
 
 
 def delegation_operations(module, rng):
+    invalidations = Invalidations()
+    checked = invalidations.for_module(native if module is native else None)
     table, servers = (
-        module.Delegations(SIZE_OCTETS),
+        module.Delegations(SIZE_OCTETS, None, checked),
         list(map(module.NameServers(SIZE_OCTETS).of, SERVERS[:3])),
     )
     cut = random_delegation(rng, table, servers, 0)
     for now_s in times(rng, 1000, (0.25, 1, 10)):
         name, rrtype = rng.choice(NAMES), rng.choice((A, AAAA, NS, DS))
         cut = table.find(rng.choice(NAMES), now_s) or cut
-        yield change_delegations(rng, table, cut, servers, now_s), delegation_state(cut)
+        yield (
+            change_delegations(rng, table, invalidations, cut, servers, now_s),
+            delegation_state(cut),
+        )
         yield table.is_learnt(cut), cut.limit_s(name, rrtype)
         yield table.route(Question(name, rrtype)), table.is_parent_side(Question(name, rrtype))
         yield delegation_state(table.deepest(name, now_s)), cut in set(table.configured())
         yield len(table), [(each.apex, each == cut) for each in table]
 
 
-def change_addresses(rng, table, now_s):
+def change_addresses(rng, table, invalidations, now_s):
     name, (rrtype, size) = rng.choice(NAMES), rng.choice(((A, 4), (AAAA, 16)))
     rdatas = tuple(rng.randbytes(size) for _ in range(rng.randrange(3)))
     found = Addresses(rdatas, now_s + rng.choice((1, 60)), rng.random() < 0.5)
     run_one(
         rng,
         (10, lambda: table.put(name, rrtype, found)),
-        (1, lambda: table.flush(name)),
+        (1, lambda: change_randomly(invalidations, rng, name)),
     )
 
 
 def address_operations(module, rng):
-    table = module.AddressTable(1200)
+    invalidations = Invalidations()
+    checked = invalidations.for_module(native if module is native else None)
+    table = module.AddressTable(1200, None, checked)
     for now_s in times(rng, 1000, (0.25, 1, 10)):
-        change_addresses(rng, table, now_s)
+        change_addresses(rng, table, invalidations, now_s)
         found = [list(table.find(name, now_s).items()) for name in rng.sample(NAMES, 5)]
         assert not all(found), "the table has room for four names"
         yield found

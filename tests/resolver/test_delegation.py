@@ -3,6 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.iterator.qname_minimisation import (
     MINIMISE_COUNT_MAX,
     label_offsets,
@@ -13,6 +14,7 @@ from dns_node.resolver.upstreams.delegation import CUT_FAILURE_MAX_S, Delegation
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.names import is_subdomain, parse_name
 from tests.examples import examples
+from tests.resolver.flushing import flush
 from tests.resolver.world import NOW_S
 
 NAMES = [parse_name(name) for name in (".", "a.", "b.a.", "c.b.a.", "x.a.", "y.", "b.y.")]
@@ -33,7 +35,7 @@ def cut(apex: bytes, *, ttl_s: float = 100, servers: int = 1) -> Delegation:
     )
 )
 def test_the_deepest_cut_that_lives_is_found_and_the_size_is_bounded(steps):
-    delegations, now_s = Delegations(2000), NOW_S
+    delegations, now_s = Delegations(2000, None, invalidations := Invalidations()), NOW_S
     for step, name, number in steps:
         if step == "put":
             made = cut(name, ttl_s=now_s - NOW_S + number, servers=number)
@@ -47,7 +49,8 @@ def test_the_deepest_cut_that_lives_is_found_and_the_size_is_bounded(steps):
             above = [apex for apex in living if is_subdomain(name, apex)]
             assert (found.apex if found else None) == max(above, key=len, default=None)
         elif step == "flush":
-            delegations.flush(name)
+            flush(invalidations, "subtree", name)
+            delegations.sweep(now_s, 100)
             assert not any(is_subdomain(each.apex, name) for each in delegations)
         elif step == "sweep":
             delegations.sweep(now_s, 100)
@@ -60,11 +63,11 @@ def test_the_deepest_cut_that_lives_is_found_and_the_size_is_bounded(steps):
 
 
 def test_a_configured_cut_is_never_replaced_nor_forgotten():
-    delegations = Delegations(2000)
+    delegations = Delegations(2000, None, invalidations := Invalidations())
     configured = cut(parse_name("corp."), ttl_s=float("inf"))
     delegations.configure(configured)
     delegations.put(cut(parse_name("corp.")))
-    delegations.flush()
+    flush(invalidations)
     assert delegations.deepest(parse_name("www.corp."), NOW_S + 1e9) is configured
 
 

@@ -5,6 +5,7 @@ import dns.message
 import pytest
 
 from dns_node.dns.answer.query import parse
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.message_cache import (
     ENTRY_SIZE_OCTETS,
     SECOND_CHANCES_MAX,
@@ -12,6 +13,7 @@ from dns_node.resolver.cache.message_cache import (
     MessageKey,
     Prefetch,
 )
+from tests.resolver.flushing import flush
 from tests.resolver.messages import ask, reply_to
 
 WWW = MessageKey(b"\3www\7example\0", 1, 1)
@@ -113,16 +115,21 @@ def test_flushing_by_name_subtree_and_all():
     names = [b"\0", b"\7example\0", b"\1a\7example\0", b"\1b\1a\7example\0", b"\10xexample\0"]
     keys = [MessageKey(name, qtype, 1) for name in names for qtype in (1, 28)]
 
-    def filled():
-        cache = MessageCache(SIZE)
+    def filled(invalidations=None):
+        cache = MessageCache(SIZE, invalidations=invalidations)
         for key in keys:
             assert cache.put(key, reply_to(key), 60, 0.0)
         return cache
 
+    def flush_subtree(apex):
+        cache = filled(invalidations := Invalidations())
+        flush(invalidations, "subtree", apex)
+        return sum(not cache.find(key, 0.0) for key in keys)
+
     assert filled().flush_name(b"\1a\7example\0") == 2
-    assert filled().flush_subtree(b"\1a\7example\0") == 4
-    assert filled().flush_subtree(b"\7example\0") == 6
-    assert filled().flush_subtree(b"\0") == filled().flush_all() == len(keys)
+    assert flush_subtree(b"\1a\7example\0") == 4
+    assert flush_subtree(b"\7example\0") == 6
+    assert flush_subtree(b"\0") == filled().flush_all() == len(keys)
     cache = filled()
     cache.flush_name(b"\7example\0")
     assert [key for key in keys if not cache.find(key, 0.0)] == keys[2:4]

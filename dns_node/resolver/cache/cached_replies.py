@@ -5,6 +5,7 @@ from typing import NamedTuple, Protocol
 from dns_node.dns.answer.edns import compose_opt
 from dns_node.dns.answer.query import Query
 from dns_node.dns.answer.respond import IDENTITY_SIZE_OCTETS_MAX, AnswerSettings, Recurse, Reply
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.message_cache import MessageCache, MessageKey, Prefetch
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache
 from dns_node.wire.codes import CD, RD
@@ -43,10 +44,6 @@ class Messages(Protocol):
         """Forget all replies about *qname*; return how many there were."""
         ...
 
-    def flush_subtree(self, apex: WireName) -> int:
-        """Forget all replies about *apex* and below; return how many there were."""
-        ...
-
     def flush_all(self) -> int:
         """Remove all replies; return their number."""
         ...
@@ -68,8 +65,8 @@ class Messages(Protocol):
 class PythonMessages(MessageCache):
     """The Python message cache, extended to record which replies are due for prefetch."""
 
-    def __init__(self, size_octets_max: int):
-        super().__init__(size_octets_max)
+    def __init__(self, size_octets_max: int, invalidations: Invalidations | None = None):
+        super().__init__(size_octets_max, invalidations=invalidations)
         self.due: list[MessageKey] = []
 
     def take_uses(self) -> list[int]:

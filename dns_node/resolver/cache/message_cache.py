@@ -20,17 +20,17 @@ The native core implements the same cache with the same behaviour:
   where it last stopped.
 """
 
-from collections.abc import Iterator
 from typing import Final
 
 import msgspec
 
 from dns_node.dns.answer.query import Query
+from dns_node.resolver.cache.invalidations import Invalidations, Table
 from dns_node.wire.codes import AD, CD, HEADER_SIZE_OCTETS, RD, TC
 from dns_node.wire.compression import skip_name
-from dns_node.wire.names import is_subdomain
+from dns_node.wire.messages import BULK_LIMITS, parse
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import OPT
+from dns_node.wire.rrtypes import CNAME, OPT
 
 ENTRY_SIZE_OCTETS: Final = 256
 """Fixed overhead of an entry, in addition to its name, its message and two octets per record."""
@@ -92,6 +92,7 @@ class MessageEntry(msgspec.Struct, gc=False):
     uses: int = 0
     was_due: bool = False
     tag: int = 0
+    stamp: int = 0
 
     @property
     def size_octets(self) -> int:
@@ -102,6 +103,17 @@ class MessageEntry(msgspec.Struct, gc=False):
     def is_over(self, now_s: float, stale_s: int = 0) -> bool:
         """Return whether the entry expired more than *stale_s* ago."""
         return now_s - self.stored_s >= self.ttl_s + stale_s
+
+    def is_valid(self, invalidations: Invalidations) -> bool:
+        """Return whether none of the data behind this reply has been withdrawn."""
+        # A failure, or the reply of a policy, does not show which aliases have led to it.
+        if self.error is not None or self.tag or not self.ttl_offsets:
+            return invalidations.is_valid(self.stamp, Table.FAILURE, self.key.qname)
+        names, alias = [self.key.qname], CNAME.to_bytes(2, "big")
+        if any(self.message.startswith(alias, offset - 4) for offset in self.ttl_offsets):
+            answer = parse(self.message, BULK_LIMITS).answer
+            names += (record.rdata for record in answer if record.rrtype == CNAME)
+        return all(invalidations.is_valid(self.stamp, Table.REPLY, name) for name in names)
 
 
 class FoundMessage(msgspec.Struct, frozen=True, gc=False):
@@ -143,10 +155,17 @@ class MessageCache:
     """The message cache of one worker, limited to *size_octets_max*. Expired entries are kept for
     *stale_s*. *prefetch* may be replaced at any time."""
 
-    def __init__(self, size_octets_max: int, stale_s: int = 0, prefetch: Prefetch = PREFETCH):
+    def __init__(
+        self,
+        size_octets_max: int,
+        stale_s: int = 0,
+        prefetch: Prefetch = PREFETCH,
+        invalidations: Invalidations | None = None,
+    ):
         self.size_octets_max = size_octets_max
         self.stale_s = stale_s
         self.prefetch = prefetch
+        self._invalidations = invalidations or Invalidations()
         self._clear()
 
     def _clear(self) -> None:
@@ -188,7 +207,7 @@ class MessageCache:
             ttl_offsets, ttl_s_min = (), ttl_s
         ttl_s = min(ttl_s, ttl_s_min)
         entry = MessageEntry(key, message, ttl_offsets, required_size_octets, error, now_s, ttl_s)
-        entry.tag = tag
+        entry.tag, entry.stamp = tag, self._invalidations.stamp
         if ttl_s <= 0 or entry.size_octets > self.size_octets_max // 4:
             return False
         self._evict(entry.size_octets)
@@ -205,7 +224,7 @@ class MessageCache:
     def find(self, key: MessageKey, now_s: float) -> FoundMessage | None:
         """Return the reply under *key*, None when there is none or it has expired."""
         entry = self._queue.get(key)
-        if entry is None:
+        if entry is None or not self._is_valid(entry):
             return None
         if entry.is_over(now_s):
             if entry.is_over(now_s, self.stale_s):
@@ -222,13 +241,10 @@ class MessageCache:
 
     def flush_name(self, qname: WireName) -> int:
         """Remove all replies about *qname*; return their number."""
-        return self._flush(entry for entry in self._queue.values() if entry.key.qname == qname)
-
-    def flush_subtree(self, apex: WireName) -> int:
-        """Remove all replies about *apex* and the names below it; return their number."""
-        return self._flush(
-            entry for entry in self._queue.values() if is_subdomain(entry.key.qname, apex)
-        )
+        found = [entry for entry in self._slots if entry and entry.key.qname == qname]
+        for entry in found:
+            self._remove(entry)
+        return len(found)
 
     def flush_all(self) -> int:
         """Remove all replies; return their number."""
@@ -242,18 +258,20 @@ class MessageCache:
         for _ in range(min(slots_max, len(self._slots))):
             self._next_slot = self._next_slot % len(self._slots)
             entry = self._slots[self._next_slot]
-            if entry is not None and entry.is_over(now_s, self.stale_s):
+            if entry is not None and (
+                entry.is_over(now_s, self.stale_s) or not self._is_valid(entry)
+            ):
                 self._remove(entry)
                 removed += 1
             self._next_slot += 1
         return removed
 
-    def _flush(self, entries: Iterator[MessageEntry]) -> int:
-        found = list(entries)
-        # In slot order: new entries reuse the last slots first.
-        for entry in sorted(found, key=lambda entry: entry.slot):
-            self._remove(entry)
-        return len(found)
+    def _is_valid(self, entry: MessageEntry) -> bool:
+        """Return whether *entry* is valid. If so, renew its stamp, so that it is checked once."""
+        stamp = self._invalidations.stamp
+        if entry.stamp != stamp and entry.is_valid(self._invalidations):
+            entry.stamp = stamp
+        return entry.stamp == stamp
 
     def _evict(self, size_octets: int) -> None:
         skips_left = SECOND_CHANCES_MAX

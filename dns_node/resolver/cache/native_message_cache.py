@@ -6,6 +6,8 @@ from msgspec.structs import astuple
 
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.query import Query
+from dns_node.native_module import loaded_module
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.message_cache import PREFETCH, MessageKey, Prefetch
 from dns_node.transports.native_core import plain
 from dns_node.wire.rrset import WireName
@@ -26,6 +28,7 @@ class NativeMessageCache:
         size_octets_max: int,
         stale_s: int = 0,
         prefetch: Prefetch = PREFETCH,
+        invalidations: Invalidations | None = None,
     ):
         self._cache = core.cache()
         self.size_octets_max = size_octets_max
@@ -33,6 +36,8 @@ class NativeMessageCache:
         self._due: list[MessageKey] = []
         rule = prefetch.uses, prefetch.percent
         core.configure_recursion(plain(recursion.texts), size_octets_max, stale_s, rule)
+        checked = (invalidations or Invalidations()).for_module(loaded_module())
+        self._cache.set_invalidations(checked)
 
     def __len__(self) -> int:
         return self._cache.size()[0]
@@ -76,10 +81,6 @@ class NativeMessageCache:
     def flush_name(self, qname: WireName) -> int:
         """Remove all replies about *qname*; return their number."""
         return self._cache.flush_name(qname)
-
-    def flush_subtree(self, apex: WireName) -> int:
-        """Remove all replies about *apex* and the names below it; return their number."""
-        return self._cache.flush_subtree(apex)
 
     def flush_all(self) -> int:
         """Remove all replies; return their number."""

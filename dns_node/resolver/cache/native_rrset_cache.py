@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.negative_answers import NegativeAnswer, ResolutionFailure
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.cache.rrset_entry import (
@@ -49,12 +50,17 @@ class NativeRRsetCache(RRsetCache):
         *,
         trusts_unproven_nxdomain: bool = True,
         shared: SharedTable | None = None,
+        invalidations: Invalidations | None = None,
     ):
         self.size_octets_max = size_octets_max
         self.settings = settings
         self.trusts_unproven_nxdomain = trusts_unproven_nxdomain
         self.native: _native.RRsetCache = native.RRsetCache(
-            size_octets_max, msgspec.json.encode(settings), trusts_unproven_nxdomain, shared
+            size_octets_max,
+            msgspec.json.encode(settings),
+            trusts_unproven_nxdomain,
+            shared,
+            invalidations and invalidations.for_module(native),
         )
         self._shared = shared
 
@@ -177,22 +183,6 @@ class NativeRRsetCache(RRsetCache):
         for first_slot in range(0, self.native.slots(), _BATCH_SLOTS):
             for row in self.native.entries(first_slot, _BATCH_SLOTS):
                 yield RRsetEntry(*row)
-
-    def flush_name(self, owner: WireName) -> int:
-        """Remove everything about *owner* itself; return the number of entries."""
-        return self.native.flush_name(owner)
-
-    def flush_subtree(self, apex: WireName) -> int:
-        """Remove everything about *apex* and the names below it."""
-        return self.native.flush_subtree(apex)
-
-    def flush_type(self, rrtype: int, owner: WireName | None = None) -> int:
-        """Remove all data of one type, for all names or for *owner*."""
-        return self.native.flush_type(rrtype, owner)
-
-    def flush_all(self) -> int:
-        """Remove everything."""
-        return self.native.flush_all()
 
     def sweep(self, now_s: float, slots_max: int) -> int:
         """Remove entries too old even for a stale answer from the next *slots_max* slots."""

@@ -8,6 +8,7 @@
   for it, shows that the name exists. The most recent information wins.
 - Expired entries are kept for another `stale_max_s`, to be served if no server answers (RFC 8767),
   unless a newer answer supersedes them (`stale_entries`).
+- A withdrawn entry (`invalidations`) counts as missing, but keeps its slot until it is removed.
 - Entries occupy numbered slots. Eviction uses the CLOCK algorithm: a hand moves over the slots and
   evicts entries that were not used since its last pass. At most `SECOND_CHANCES_MAX` used entries
   are skipped for each new entry. `sweep` has its own hand and removes expired entries.
@@ -16,10 +17,11 @@ Only class IN is cached.
 """
 
 import math
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.invalidations import Invalidations, Table
 from dns_node.resolver.cache.message_cache import PREFETCH
 from dns_node.resolver.cache.negative_answers import (
     PROOFS_SIZE_OCTETS_MAX,
@@ -48,7 +50,7 @@ from dns_node.resolver.cache.rrset_entry import (
     unpack_failure,
     unpack_proofs,
 )
-from dns_node.resolver.cache.shared_entries import find_shared, owner_of, publish, version_of
+from dns_node.resolver.cache.shared_entries import find_shared, publish, version_of
 from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.cache.stale_entries import (
     find_latest,
@@ -59,7 +61,7 @@ from dns_node.resolver.cache.stale_entries import (
 )
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
 from dns_node.resolver.settings import CacheSettings
-from dns_node.wire.names import ROOT, ancestors, is_subdomain
+from dns_node.wire.names import ROOT, ancestors
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import A
 
@@ -89,6 +91,7 @@ class RRsetCache:
         *,
         trusts_unproven_nxdomain: bool = True,
         shared: SharedTable | None = None,
+        invalidations: Invalidations | None = None,
     ):
         self.size_octets_max = size_octets_max
         self.settings = settings
@@ -97,9 +100,7 @@ class RRsetCache:
         self._prefetch_percent = PREFETCH.percent
         self._shared = shared
         self._learnt: set[RRsetKey] | None = None
-        self._clear()
-
-    def _clear(self) -> None:
+        self._invalidations = invalidations or Invalidations()
         self.size_octets = 0
         self._entries: dict[RRsetKey, RRsetEntry] = {}
         self._slots: list[RRsetEntry | None] = []
@@ -199,11 +200,12 @@ class RRsetCache:
             return False
         old = self._entries.get(key)
         if old is not None:
-            if now_s < old.expires_s and old.strength > entry.strength:
+            if now_s < old.expires_s and old.strength > entry.strength and self._is_valid(old):
                 return False
             self._remove(old)
+        entry.stamp = self._invalidations.stamp
         self._count(entry, 1)
-        for refuted in find_superseded(self._entries, entry, has_nxdomains=self._nxdomains > 0):
+        for refuted in find_superseded(self.entry, entry, has_nxdomains=self._nxdomains > 0):
             self._invalidate(refuted, now_s)
         if self.size_octets + size_octets > self.size_octets_max:
             self._evict(size_octets)
@@ -221,7 +223,7 @@ class RRsetCache:
         """Replace *entry* with a tombstone, an entry without data. The tombstone keeps older
         entries, which *entry* superseded, from being served again."""
         ended = tombstone(entry.key, entry.state, learnt_s_of(entry))
-        ended.slot = entry.slot
+        ended.slot, ended.stamp = entry.slot, self._invalidations.stamp
         self._count(entry, -1)
         self.size_octets -= len(entry.packed)
         self._entries[entry.key] = self._slots[entry.slot] = ended
@@ -247,7 +249,7 @@ class RRsetCache:
         Aliases are not followed; see `find_alias`. With *allows_stale*, stale data is returned if
         there is nothing fresh.
         """
-        entry = self._entries.get(key_of(owner, rrtype))
+        entry = self.entry(key_of(owner, rrtype))
         if (
             entry is not None
             and now_s < entry.expires_s
@@ -286,7 +288,7 @@ class RRsetCache:
         for name in ancestors(owner) if self._dnames else (owner,):
             if len(name) < len(route):
                 break
-            entry = self._entries.get(name + suffix)
+            entry = self.entry(name + suffix)
             suffix = _DNAME_SUFFIX
             if entry is None or entry.state & KIND_BITS:
                 continue
@@ -304,7 +306,7 @@ class RRsetCache:
         self, question: Question, now_s: float, *, is_cd: bool = False
     ) -> ResolutionFailure | None:
         """Return the recent failure to resolve *question*, None when there is none."""
-        entry = self._entries.get(failure_key(question, is_cd))
+        entry = self.entry(failure_key(question, is_cd))
         if entry is None or now_s >= entry.expires_s:
             return None
         entry.state |= USED
@@ -315,7 +317,7 @@ class RRsetCache:
     ) -> ResolutionFailure | None:
         """Return the recent failure to refresh the expired data for *question*
         (`put_refresh_failure`). Return None if there is none, or if servers have answered since."""
-        hold = self._entries.get(_hold_key(question, is_cd))
+        hold = self.entry(_hold_key(question, is_cd))
         if hold is None or now_s >= hold.expires_s:
             return None
         stale = self._stale(question.qname, question.qtype, now_s, route)
@@ -325,18 +327,23 @@ class RRsetCache:
 
     def entry(self, key: RRsetKey) -> RRsetEntry | None:
         """Return the entry under *key* as it is: live, expired or a tombstone."""
-        return self._entries.get(key)
+        entry = self._entries.get(key)
+        return entry if entry is None or self._is_valid(entry) else None
+
+    def _is_valid(self, entry: RRsetEntry) -> bool:
+        stamp, current = entry.stamp, self._invalidations
+        return stamp == current.stamp or current.is_valid(stamp, Table.RRSET, entry.key)
 
     def entries(self) -> Iterator[RRsetEntry]:
         """Yield all entries as they are. The cache must not change during the iteration."""
-        return filter(None, self._slots)
+        return filter(self._is_valid, filter(None, self._slots))
 
     def has_no_data(self, owner: WireName, rrtype: int, now_s: float) -> bool:
         """Return whether any worker has a fresh NODATA for *owner* and *rrtype*, however
         credible."""
         key = key_of(owner, rrtype)
         self._copy_shared([key], now_s)
-        entry = self._entries.get(key)
+        entry = self.entry(key)
         if entry is None or entry.state & KIND_BITS != NEGATIVE or now_s >= entry.expires_s:
             return False
         entry.state |= USED
@@ -351,9 +358,9 @@ class RRsetCache:
         credibility_min: Credibility = Credibility.ANSWER,
     ) -> RRsetEntry | None:
         """Return the latest entry about *owner* and *rrtype* if it may be served as stale."""
-        entries, believes = self._entries, self.trusts_unproven_nxdomain
+        believes = self.trusts_unproven_nxdomain
         entry = find_latest(
-            entries, owner, rrtype, route, credibility_min, trusts_unproven_nxdomain=believes
+            self.entry, owner, rrtype, route, credibility_min, trusts_unproven_nxdomain=believes
         )
         if entry is None or not entry.packed:
             return None
@@ -366,7 +373,7 @@ class RRsetCache:
         Their ages need not be compared: storing newer data that is at least as secure invalidates
         the NXDOMAIN (`find_superseded`).
         """
-        hiding = self._entries.get(owner + _WHOLE_NAME)
+        hiding = self.entry(owner + _WHOLE_NAME)
         return (
             hiding is not None
             and hiding is not entry
@@ -382,7 +389,7 @@ class RRsetCache:
         for ancestor in ancestors(owner):
             if len(ancestor) < len(route):
                 break
-            entry = self._entries.get(ancestor + _WHOLE_NAME)
+            entry = self.entry(ancestor + _WHOLE_NAME)
             if (
                 entry is not None
                 and entry.state & CREDIBILITY_BITS >= credibility_min
@@ -408,28 +415,9 @@ class RRsetCache:
 
     # Removing
 
-    def flush_name(self, owner: WireName) -> int:
-        """Remove everything about *owner* itself; return the number of entries."""
-        return self._flush(lambda key: key.startswith(owner))
-
-    def flush_subtree(self, apex: WireName) -> int:
-        """Remove everything about *apex* and the names below it."""
-        return self._flush(lambda key: apex in key and is_subdomain(owner_of(key), apex))
-
-    def flush_type(self, rrtype: int, owner: WireName | None = None) -> int:
-        """Remove all data of one type, for all names or for *owner*."""
-        suffix = rrtype.to_bytes(2, "big")
-        return self._flush(lambda key: key.endswith(suffix) and key.startswith(owner or b""))
-
-    def flush_all(self) -> int:
-        """Remove everything."""
-        number = len(self._entries)
-        self._clear()
-        return number if self._shared is None else self._shared.remove(lambda _key: True)
-
     def sweep(self, now_s: float, slots_max: int) -> int:
-        """Remove entries too old even for a stale answer from the next *slots_max* slots; return
-        their number."""
+        """Remove the entries that are withdrawn, or too old even for a stale answer, from the next
+        *slots_max* slots; return their number."""
         removed, stale_s = 0, self.settings.stale_max_s
         for _ in range(min(slots_max, len(self._slots))):
             self._next_swept %= len(self._slots)
@@ -437,16 +425,12 @@ class RRsetCache:
             self._next_swept += 1
             if entry is None:
                 continue
-            if now_s >= entry.expires_s + (0 if entry.is_failure else stale_s):
+            if now_s >= entry.expires_s + (
+                0 if entry.is_failure else stale_s
+            ) or not self._is_valid(entry):
                 self._remove(entry)
                 removed += 1
         return removed
-
-    def _flush(self, matches: Callable[[RRsetKey], bool]) -> int:
-        found = [entry for entry in self.entries() if matches(entry.key)]
-        for entry in found:
-            self._remove(entry)
-        return len(found) if self._shared is None else self._shared.remove(matches)
 
     def _evict(self, size_octets: int) -> None:
         skips_left, slots = SECOND_CHANCES_MAX, self._slots
@@ -493,7 +477,7 @@ class RRsetCache:
             return False
         has_changed = False
         for key in keys:
-            entry, own = find_shared(self._shared, key, now_s), self._entries.get(key)
+            entry, own = find_shared(self._shared, key, now_s), self.entry(key)
             if entry is not None and (own is None or version_of(own) < version_of(entry)):
                 has_changed |= self._store(entry, version_of(entry))
         return has_changed
@@ -526,7 +510,7 @@ class RRsetCache:
         clock. Return the number stored."""
         number = 0
         for entry in entries:
-            ttl_s, own = ttl_s_of(entry), self._entries.get(entry.key)
+            ttl_s, own = ttl_s_of(entry), self.entry(entry.key)
             is_ended = own and not own.packed and own.expires_s >= entry.expires_s - ttl_s
             if now_s < entry.expires_s <= now_s + ttl_s and not is_ended:
                 number += self._put(entry, now_s)

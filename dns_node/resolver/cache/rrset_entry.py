@@ -72,6 +72,7 @@ class RRsetEntry(msgspec.Struct, gc=False):
     expires_s: float
     state: int
     slot: int = 0
+    stamp: int = 0
 
     @property
     def security(self) -> Security:

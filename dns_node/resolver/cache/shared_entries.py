@@ -10,7 +10,6 @@ from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.cache.stale_entries import learnt_s_of
 from dns_node.resolver.question import Question
 from dns_node.wire.names import ROOT, ancestors
-from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, DNAME, A
 
 _HEAD: Final = struct.Struct("<dIB")
@@ -72,14 +71,6 @@ def other_keys(question: Question, *, has_stale: bool) -> Iterator[RRsetKey]:
     if has_stale:  # An address shows that the name exists and is not an alias.
         yield key_of(qname, A)
         yield key_of(qname, AAAA)
-
-
-def owner_of(key: bytes) -> WireName:
-    """Return the name with which *key* begins."""
-    end = 0
-    while key[end]:
-        end += key[end] + 1
-    return key[: end + 1]
 
 
 def _parse(key: RRsetKey, value: bytes) -> RRsetEntry:

@@ -1,7 +1,8 @@
 """The memory file that makes the workers of a node one resolver.
 
-It holds the claims and the replies of `upstreams.shared_queries`, and then the store of all that
-the workers have learnt. The supervisor creates the file empty, and the workers extend it.
+It holds the claims and the replies of `upstreams.shared_queries`, the list of
+`shared_invalidations`, and then the store of all that the workers have learnt. The supervisor
+creates the file empty, and the workers extend it.
 """
 
 import mmap
@@ -9,10 +10,12 @@ import os
 from hashlib import blake2b
 from typing import Any, Final, NamedTuple
 
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.shared_store import GROUP_OCTETS, Kind, SharedTable
 
 CLAIMS_OCTETS: Final = 256 << 10
-STORE_AT: Final = CLAIMS_OCTETS + (1 << 20)
+INVALIDATIONS_AT: Final = CLAIMS_OCTETS + (1 << 20)
+STORE_AT: Final = INVALIDATIONS_AT + (128 << 10)
 NO_GROUP: Final = bytes(GROUP_OCTETS)
 
 
@@ -35,16 +38,23 @@ class SharedMemory:
         if len(self._map) > end:
             self._map.madvise(mmap.MADV_REMOVE, end)
 
-    def table(self, kind: Kind, group: bytes = NO_GROUP, native: Any = None) -> SharedTable:
+    def table(
+        self,
+        kind: Kind,
+        group: bytes = NO_GROUP,
+        native: Any = None,
+        invalidations: Invalidations | None = None,
+    ) -> SharedTable:
         """Return the table of *kind* and *group*, for the classes of the module *native* if that is
         given."""
         if kind is Kind.REPLY:
-            start, end, secret = CLAIMS_OCTETS, STORE_AT, self._secret
+            start, end, secret = CLAIMS_OCTETS, INVALIDATIONS_AT, self._secret
         else:
             start, end, secret = STORE_AT, len(self._octets), self._store_secret
+        checked: Any = invalidations and invalidations.for_module(native)
         if native is None:
-            return SharedTable(self._octets[start:end], secret, kind, group)
-        table: SharedTable = self.mapped_by(native).table(start, end, secret, kind, group)
+            return SharedTable(self._octets[start:end], secret, kind, group, checked)
+        table: SharedTable = self.mapped_by(native).table(start, end, secret, kind, group, checked)
         return table
 
     def mapped_by(self, native: Any) -> Any:
@@ -59,15 +69,21 @@ class SharedMemory:
 
 
 class SharedState(NamedTuple):
-    """The *memory* that a resolver shares with its equals in all *workers*. *identity* has all that
-    its answers depend on. *queries* is the native core's `SharedQueries`, if there is a core."""
+    """The *memory* that a resolver shares with its equals in all *workers*. Equal resolvers have
+    the same *identity*. *queries* is the native core's `SharedQueries`, if there is a core."""
 
     memory: SharedMemory
     workers: int
     identity: bytes
     queries: Any = None
 
-    def table(self, kind: Kind, native: Any = None, variant: bytes = b"") -> SharedTable:
+    def table(
+        self,
+        kind: Kind,
+        native: Any = None,
+        variant: bytes = b"",
+        invalidations: Invalidations | None = None,
+    ) -> SharedTable:
         """Return the resolver's table of *kind*. *variant* tells two such tables apart."""
         group = blake2b(self.identity, digest_size=GROUP_OCTETS, person=variant).digest()
-        return self.memory.table(kind, group, native)
+        return self.memory.table(kind, group, native, invalidations)

@@ -10,18 +10,20 @@ The layout, in little-endian *words* of 8 octets:
 - The index has buckets of 8 words. Each word is 0, or has a record's position (48 bits), part of
   the hash of its key (13 bits) and its `Kind` (3 bits).
 - The ring is followed by room for its last record. A record is the checksum, the sizes of key and
-  value (u32 each), the key and the value.
+  value (u32 each), the key and the value. A value begins with its stamp (u32; see `invalidations`).
 
 The native core reads and writes the same memory.
 """
 
 import struct
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from enum import IntEnum
 from itertools import compress, islice
 from typing import Final
 
 from siphash24 import siphash24
+
+from dns_node.resolver.cache.invalidations import Invalidations, Table
 
 GROUP_OCTETS: Final = 8
 _BUCKET: Final = 8
@@ -32,6 +34,7 @@ _TAG: Final = (1 << _TAG_BITS) - 1
 _KIND: Final = 7
 _POSITION: Final = (1 << 48) - 1
 _SIZES: Final = struct.Struct("<II")
+_STAMP: Final = struct.Struct("<I")
 _SAMPLE: Final = 1000
 
 
@@ -50,10 +53,19 @@ class SharedTable:
     """The records of one *kind* in the store at *octets*. Only tables with the same *secret* and
     *group* find each other's records."""
 
-    def __init__(self, octets: memoryview, secret: bytes, kind: Kind, group: bytes):
+    def __init__(
+        self,
+        octets: memoryview,
+        secret: bytes,
+        kind: Kind,
+        group: bytes,
+        invalidations: Invalidations | None = None,
+    ):
         assert len(group) == GROUP_OCTETS
         self._secret = secret
         self._kind = kind
+        self._table = Table(kind)
+        self._invalidations = invalidations or Invalidations()
         self._prefix = bytes([kind]) + group
         words = octets.cast("Q")
         ring_at = len(words) // _INDEX_SHARE // _BUCKET * _BUCKET
@@ -64,7 +76,7 @@ class SharedTable:
 
     @property
     def head(self) -> int:
-        """A number that changes whenever records are added or removed."""
+        """A number that changes whenever records are added."""
         return self._head[0]
 
     @property
@@ -84,17 +96,19 @@ class SharedTable:
         for slot in slots:
             word = self._index[slot]
             if word & _TAG == tag and (record := self._read(word)) and record[0] == key:
+                if not self._is_valid(*record):
+                    return None
                 if self._age(word) > self._ring_words // 2:
                     renewed = self._append(self._compose(*record)) | tag
                     if self._index[slot] == word:
                         self._index[slot] = renewed
-                return record[1]
+                return record[1][_STAMP.size :]
         return None
 
     def put(self, key: bytes, value: bytes) -> None:
         """Store *value* under *key*, unless it is too large."""
         key, index = self._prefix + key, self._index
-        record = self._compose(key, value)
+        record = self._compose(key, _STAMP.pack(self._invalidations.stamp_for(self._table)) + value)
         if len(record) > _RECORD_WORDS_MAX * 8:
             return
         slots, tag = self._locate(key)
@@ -108,23 +122,16 @@ class SharedTable:
                 return
         index[slot] = self._append(record) | tag
 
-    def remove(self, matches: Callable[[bytes], bool]) -> int:
-        """Remove the records whose key *matches*, in all groups; return their number."""
-        removed = 0
-        for slot, key, _ in self._records():
-            if matches(key[len(self._prefix) :]):
-                self._index[slot] = 0
-                removed += 1
-        if removed:
-            self._head[0] += 1
-        return removed
+    def _is_valid(self, key: bytes, value: bytes) -> bool:
+        [stamp] = _STAMP.unpack_from(value)
+        return self._invalidations.is_valid(stamp, self._table, key[len(self._prefix) :])
 
     def items(self, first_slot: int, count: int) -> list[tuple[int, bytes, bytes]]:
         """Return the slot, key and value of up to *count* records of this group."""
         own = (
-            (slot, key.removeprefix(self._prefix), value)
+            (slot, key.removeprefix(self._prefix), value[_STAMP.size :])
             for slot, key, value in self._records(first_slot)
-            if key.startswith(self._prefix)
+            if key.startswith(self._prefix) and self._is_valid(key, value)
         )
         return list(islice(own, count))
 
@@ -133,8 +140,10 @@ class SharedTable:
         thousand records, both are estimates."""
         sample = list(islice(self._records(), _SAMPLE))
         slots = sample[-1][0] + 1 if len(sample) == _SAMPLE else len(self._index)
-        octets = sum(16 + len(key) + len(value) for _, key, value in sample)
-        return len(sample) * len(self._index) // slots, octets * len(self._index) // slots
+        sizes = [
+            16 + len(key) + len(value) for _, key, value in sample if self._is_valid(key, value)
+        ]
+        return len(sizes) * len(self._index) // slots, sum(sizes) * len(self._index) // slots
 
     def _records(self, first_slot: int = 0) -> Iterator[tuple[int, bytes, bytes]]:
         """Yield the slot, key and value of each intact record of this kind."""

@@ -6,7 +6,7 @@ with a TTL of 0, leaves a tombstone: an entry without data, which keeps older en
 served or stored again.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from dns_node.resolver.cache.credibility import Credibility
@@ -24,6 +24,8 @@ from dns_node.resolver.cache.rrset_entry import (
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import ANY, CNAME, DNAME, DNSKEY, DS, KEY, NSEC, RRSIG
+
+EntryOf = Callable[[RRsetKey], RRsetEntry | None]
 
 CNAME_EXEMPT_TYPES: Final = frozenset((CNAME, KEY, RRSIG, NSEC, DS, DNSKEY, ANY))
 """Types for which a cached alias is not followed. Some zones have a CNAME at their apex, and
@@ -52,7 +54,7 @@ def is_alias(entry: RRsetEntry, owner: WireName, rrtype: int) -> bool:
 
 
 def find_latest(
-    entries: Mapping[RRsetKey, RRsetEntry],
+    entry_of: EntryOf,
     owner: WireName,
     rrtype: int,
     route: WireName,
@@ -65,15 +67,15 @@ def find_latest(
     The entry may be a tombstone. Entries for names above *route*, the configured suffix that
     *owner* belongs to, are ignored.
     """
-    candidates = [entries.get(key_of(owner, rrtype))]
+    candidates = [entry_of(key_of(owner, rrtype))]
     for name in ancestors(owner):
         if len(name) < len(route):
             break
-        denial = entries.get(key_of(name, WHOLE_NAME))
+        denial = entry_of(key_of(name, WHOLE_NAME))
         if denial is not None and (name == owner or trusts_unproven_nxdomain or denial.is_secure):
             candidates.append(denial)
         if rrtype not in CNAME_EXEMPT_TYPES:
-            alias = entries.get(key_of(name, CNAME if name == owner else DNAME))
+            alias = entry_of(key_of(name, CNAME if name == owner else DNAME))
             if alias is not None and alias.state & KIND_BITS != NEGATIVE:
                 candidates.append(alias)
     return max(
@@ -84,7 +86,7 @@ def find_latest(
 
 
 def find_superseded(
-    entries: Mapping[RRsetKey, RRsetEntry], entry: RRsetEntry, *, has_nxdomains: bool
+    entry_of: EntryOf, entry: RRsetEntry, *, has_nxdomains: bool
 ) -> Iterator[RRsetEntry]:
     """Yield the older entries that *entry* contradicts: any NXDOMAIN at or above its owner that is
     not more secure, and an expired CNAME at the same name."""
@@ -92,10 +94,10 @@ def find_superseded(
     if rrtype == WHOLE_NAME or entry.state & CREDIBILITY_BITS < Credibility.ANSWER:
         return
     for name in ancestors(owner) if has_nxdomains else ():
-        denial = entries.get(key_of(name, WHOLE_NAME))
+        denial = entry_of(key_of(name, WHOLE_NAME))
         is_weak = denial is not None and denial.hides and denial.is_secure <= entry.is_secure
         if denial is not None and is_weak and learnt_s_of(denial) <= learnt_s_of(entry):
             yield denial
-    alias = None if rrtype in CNAME_EXEMPT_TYPES else entries.get(key_of(owner, CNAME))
+    alias = None if rrtype in CNAME_EXEMPT_TYPES else entry_of(key_of(owner, CNAME))
     if alias is not None and not alias.state & KIND_BITS and alias.expires_s <= learnt_s_of(entry):
         yield alias

@@ -49,11 +49,12 @@ class Resolution:
 
     __slots__ = (
         "_has_looked_ahead", "_main_task", "_bogus_ahead", "_tasks", "_was_woken",
-        "_stale_timer_s", "outcome",
+        "_stale_timer_s", "_generation", "outcome",
     )  # fmt: skip
 
     def __init__(self, state: ResolutionState, part: Subtask[Outcome]):
         self._main_task = state
+        self._generation = state.resolver.invalidations.applied.generation
         self._tasks = {state: part}
         self._was_woken = self._has_looked_ahead = False
         self._bogus_ahead: Outcome | None = None
@@ -133,7 +134,8 @@ class Resolution:
         if state is None:
             return []
         state.is_recalling = False
-        state.resolver.cache.load(entries, now_s)
+        if self._generation == state.resolver.invalidations.applied.generation:
+            state.resolver.cache.load(entries, now_s)
         return self._advance(state, None, now_s)
 
     def wake(self, now_s: float) -> list[Action]:
@@ -184,6 +186,7 @@ class Resolution:
 
     def _advance(self, state: ResolutionState, event: Event | None, now_s: float) -> list[Action]:
         state.now_s = now_s
+        state.resolver.invalidations.enter(self._generation)
         try:
             if event is None:
                 next(self._tasks[state])
@@ -206,6 +209,8 @@ class Resolution:
             self._close_all()
             self._cancel_background()
             raise
+        finally:
+            state.resolver.invalidations.enter(None)
         actions = state.actions
         state.actions = []
         if not state.outstanding and not state.is_recalling:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from dns_node.resolver.budget import Budget
-from dns_node.resolver.cache.rrset_entry import RRsetEntry
+from dns_node.resolver.cache.rrset_entry import RRsetEntry, RRsetKey
 from dns_node.resolver.cache.shared_entries import fresh_entries
 from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.iterator.aliases import resolve
@@ -19,9 +19,9 @@ from dns_node.resolver.iterator.server_search import ServerSearch
 from dns_node.resolver.question import Outcome, Question
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.wire.codes import IN, NOERROR
-from dns_node.wire.names import ROOT
+from dns_node.wire.names import is_subdomain
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, NS, A
+from dns_node.wire.rrtypes import NS
 
 
 class Resolver(ResolverState):
@@ -114,30 +114,32 @@ class Resolver(ResolverState):
         table = self.shared_table(Kind.RRSET)
         return self.cache.dump(now_s) if table is None else fresh_entries(table, now_s)
 
-    def flush(self, apex: WireName | None = None) -> int:
-        """Remove everything cached about *apex* and the names below it, or about all names if
-        *apex* is None. Return the number of entries removed."""
-        if self.validator is not None:
-            self.validator.flush(apex)
-        self.addresses.flush(apex or ROOT)
-        removed = self.delegations.flush(apex)
-        if self.fallback is not None:
-            removed += self.fallback.flush(apex)
-        if apex is None:
-            return removed + self.cache.flush_all()
-        return removed + self.cache.flush_subtree(apex)
+    def dump_lasting(self, now_s: float) -> Iterator[RRsetEntry]:
+        """Yield the entries of `dump`, except those under a negative trust anchor that may end
+        while the node is down."""
+        anchors = () if self.validator is None else self.validator.negative_anchors.current(now_s)
+        exempt = [name for name, until_s in anchors if until_s is not None]
+        for entry in self.dump(now_s):
+            if not any(is_subdomain(entry.owner, name) for name in exempt):
+                yield entry
 
-    def flush_name(self, owner: WireName) -> int:
-        """Remove the RRsets of *owner*, and its addresses as a name server. Return the number of
-        RRsets removed."""
-        self.addresses.flush(owner)  # The names below it are found in the RRset cache again.
-        return self.cache.flush_name(owner)
+    def has_entry(self, key: RRsetKey) -> bool:
+        """Return whether the RRset cache of any worker has an entry under *key*."""
+        table = self.shared_table(Kind.RRSET)
+        return (self.cache.entry(key) if table is None else table.get(key)) is not None
 
-    def flush_type(self, rrtype: int) -> int:
-        """Remove all RRsets of *rrtype*, and return their number."""
-        if rrtype in (A, AAAA):
-            self.addresses.flush(ROOT)
-        return self.cache.flush_type(rrtype)
+    @property
+    def uses_reserve(self) -> bool:
+        """Whether questions go to the reserve upstreams."""
+        sets = self.server_sets.with_reserve
+        return sets is not None and sets.delegation not in self.delegations.configured()
+
+    @property
+    def revoked_keys(self) -> bytes:
+        """The trust anchors that their zones have revoked. They are part of the tags of the cache
+        in files and in Redis, which invalidations don't reach."""
+        rows = () if self.validator is None else self.validator.anchors.rows()
+        return b"".join(sorted(row.dnskey for row in rows if row.is_revoked))
 
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check about *entries_max* entries of each cache and remove the expired ones; return the

@@ -10,6 +10,7 @@ import msgspec
 
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.sections import Sections
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.native_rrset_cache import NativeRRsetCache
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.cache.shared_memory import SharedState
@@ -72,7 +73,8 @@ class ResolverState:
     """The state shared by all resolutions of one worker. Times are Unix times in seconds.
 
     With *native*, the module of the native core, the state is kept in the core's tables. With
-    *shared*, the other workers of the node use and extend it too.
+    *shared*, the other workers of the node use and extend it too. *cache* is the RRset cache of
+    a resolver that this one replaces. *on_reserve* is told of each switch to or from the reserve.
     """
 
     def __init__(
@@ -83,24 +85,35 @@ class ResolverState:
         *,
         native: Any = None,
         shared: SharedState | None = None,
+        invalidations: Invalidations | None = None,
+        cache: RRsetCache | None = None,
+        on_reserve: Callable[[bool], None] = lambda _is_used: None,
     ):
         workers = shared.workers if shared else 1
         sizes = table_sizes(settings.cache, is_native=native is not None, workers=workers)
         self.shared = shared
         self._native = native
+        self._on_reserve = on_reserve
+        self.invalidations = invalidations or Invalidations()
+        checked = self.invalidations.for_module(native)
         table = self.shared_table
         self.settings = settings
         self.rng = rng
         self.is_own = is_own
         self.local_name_servers = Networks(settings.local_name_servers)
         make_cache = partial(NativeRRsetCache, native) if native else RRsetCache
-        self.cache: RRsetCache = make_cache(
-            sizes.rrsets,
-            settings.cache,
-            trusts_unproven_nxdomain=not settings.validates,
-            shared=table(Kind.RRSET),
+        if cache is None:
+            cache = make_cache(
+                sizes.rrsets,
+                settings.cache,
+                trusts_unproven_nxdomain=not settings.validates,
+                shared=table(Kind.RRSET),
+                invalidations=self.invalidations,
+            )
+        self.cache: RRsetCache = cache
+        self.validator = (
+            Validator(settings, native, shared, self.invalidations) if settings.validates else None
         )
-        self.validator = Validator(settings, native, shared) if settings.validates else None
         self.group = b""
         """The ID of the cache-sharing group (`recall.group_of`). Only resolvers in the same group
         exchange cache entries."""
@@ -112,21 +125,25 @@ class ResolverState:
         make_servers = native.NameServers if native else NameServers
         self.name_servers: NameServers = make_servers(sizes.servers, table(Kind.SERVER))
         make_addresses = native.AddressTable if native else AddressTable
-        self.addresses: AddressTable = make_addresses(sizes.addresses, table(Kind.ADDRESS))
+        self.addresses: AddressTable = make_addresses(sizes.addresses, table(Kind.ADDRESS), checked)
         is_recursive = settings.mode is Mode.RECURSIVE or not settings.upstreams
         has_root = is_recursive or settings.falls_back
         self.outage = Outage(is_used=has_root)
         make_delegations = native.Delegations if native else Delegations
-        self.delegations: Delegations = make_delegations(sizes.delegations, table(Kind.DELEGATION))
+        self.delegations: Delegations = make_delegations(
+            sizes.delegations, table(Kind.DELEGATION), checked
+        )
         self.fallback: Delegations | None = None
         """The delegations used to fall back to recursion when the forwarders fail, or None if
         fallback is disabled."""
         if settings.falls_back and not is_recursive:
-            self.fallback = make_delegations(sizes.delegations, table(Kind.DELEGATION, b"fallback"))
+            self.fallback = make_delegations(
+                sizes.delegations, table(Kind.DELEGATION, b"fallback"), checked
+            )
         self.upstream_checks: dict[tuple[WireName, NameServer], UpstreamCheck] = {}
         """Whether each forwarder recently refused or signed a test query, by suffix and server."""
         self.history = ResultHistory(
-            shared.table(Kind.SERVER, None, b"history") if shared else None
+            shared.table(Kind.SERVER, None, b"history", self.invalidations) if shared else None
         )
         self.downgrades = Downgrades()
         self._incomplete_zones: set[WireName] = set()
@@ -143,7 +160,11 @@ class ResolverState:
 
     def shared_table(self, kind: Kind, variant: bytes = b"") -> SharedTable | None:
         """Return this resolver's table of *kind* in shared memory, or None if it shares nothing."""
-        return self.shared.table(kind, self._native, variant) if self.shared else None
+        return (
+            self.shared.table(kind, self._native, variant, self.invalidations)
+            if self.shared
+            else None
+        )
 
     def _make_core(self, native: Any) -> "_native.Resolver":
         settings, is_own, strategy_s = self.settings, self.is_own, self.settings.limits.time_max_s
@@ -200,6 +221,7 @@ class ResolverState:
             delegation.note_answer()
             delegation.load.forget_failures()
             self.delegations.configure(delegation)
+            self._on_reserve(upstreams.active.is_reserve)
 
     def forget_servers(self) -> None:
         """End all verdicts about servers that are kept outside the caches and shared memory."""

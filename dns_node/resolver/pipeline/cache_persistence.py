@@ -2,10 +2,14 @@
 
 They are in the data directory and belong to this node alone. Worker 0 saves the cache of all
 workers. Each worker loads the files with its number, which older releases wrote for all of them.
+The flushes since then are listed in another file, so that a crash does not undo them.
 """
 
 import contextlib
+import os
+import threading
 from collections.abc import Callable, Iterable, Iterator
+from functools import reduce
 from hashlib import blake2b
 from itertools import chain, islice
 from pathlib import Path
@@ -14,15 +18,24 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.resolver.cache.cache_file import compose_blocks, parse_blocks
-from dns_node.resolver.cache.rrset_cache import RRsetCache
+from dns_node.resolver.cache.invalidations import (
+    Invalidation,
+    InvalidationList,
+    Invalidations,
+    Table,
+)
 from dns_node.resolver.cache.rrset_entry import RRsetEntry
+from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.settings import ResolverSettings, digest_form
-from dns_node.store.private_files import make_directory, new_file
+from dns_node.store.private_files import make_directory, new_file, open_private, sync_directory
 
 FOLDER: Final = "resolver"
 
 SLICE_ENTRIES: Final = 500
 """Number of entries loaded per reactor iteration, so that queries are served in between."""
+
+FLUSHES_OCTETS_MAX: Final = 16 << 10
+"""Size of the list of flushes at which the saved cache is removed instead."""
 
 Report = Callable[[str, BaseException], None]
 
@@ -32,6 +45,7 @@ class ResolverFiles:
 
     def __init__(self, data_directory: Path, worker: int, clock: Any, report: Report):
         self._folder = data_directory / FOLDER
+        self._flushes_file = self._folder / "cache-flushes"
         self._cache_name = f"cache-{worker}"
         self._clock = clock
         self._report = report
@@ -51,35 +65,86 @@ class ResolverFiles:
 
     def remove_cache_files(self) -> None:
         """Remove the cache files of all workers and views, so that no outdated one is loaded."""
-        for path in list(self._folder.glob("cache-*")):
+        for path in sorted(self._folder.glob("cache-*")):  # The list of flushes is the last.
             with contextlib.suppress(OSError):  # `dump` reports a folder that can't be written.
                 path.unlink()
 
-    def load(self, cache: RRsetCache, settings: ResolverSettings, partition: bytes = b"") -> None:
+    def note_flush(self, flush: Invalidation) -> None:
+        """Keep the next start from loading the saved entries that *flush* selects."""
+        if not any(self._folder.glob("cache-*")):
+            return
+        line = msgspec.json.encode(flush) + b"\n"
+        try:
+            with open(self._flushes_file, "a+b", opener=open_private) as file:
+                file.seek(0)
+                if line in (lines := file.read()):
+                    return
+                file.write(line)
+            if len(lines) > FLUSHES_OCTETS_MAX:
+                self.remove_cache_files()
+        except OSError as error:
+            self._report("a flush can't be recorded, so the saved cache is removed", error)
+            self.remove_cache_files()
+        threading.Thread(target=self._sync_flushes).start()  # Queries must not wait for the disk.
+
+    def _sync_flushes(self) -> None:
+        with contextlib.suppress(OSError):  # The files may have been removed.
+            sync_directory(self._folder)
+            with self._flushes_file.open("rb") as file:
+                os.fsync(file.fileno())
+
+    def read_flushes(self) -> Invalidations:
+        """Return the flushes since the cache was saved, for `load`."""
+        try:
+            flushes = msgspec.json.Decoder(Invalidation).decode_lines(
+                self._flushes_file.read_bytes()
+            )
+        except FileNotFoundError:
+            flushes = []
+        except (OSError, ValueError, msgspec.MsgspecError) as error:
+            self._report("the list of flushes can't be read, so the saved cache is ignored", error)
+            flushes = [Invalidation("all")]
+        invalidations = Invalidations()
+        invalidations.apply(reduce(InvalidationList.adding, flushes, InvalidationList()))
+        return invalidations
+
+    def load(self, resolver: Resolver, partition: bytes, flushes: Invalidations) -> None:
         """Load the cache files of a previous worker, in slices over the next reactor iterations.
 
         Files written with other settings or another *partition* are ignored: their entries may come
         from servers that are no longer used, or are used only for another view.
         """
-        digest = _digest_of(settings, partition)
+        digest = _digest_of(resolver.settings, partition)
+        generation = resolver.invalidations.applied.generation
         for path in (self._folder / self._cache_name, *self._view_files()):
             # The file may be missing or unreadable.
             with contextlib.suppress(OSError), path.open("rb") as file:
                 if file.read(len(digest)) == digest:
-                    self._load_batch(cache, parse_blocks(memoryview(file.read())))
+                    entries = parse_blocks(memoryview(file.read()))
+                    self._load_batch(resolver, entries, flushes, generation)
 
     def _view_files(self) -> list[Path]:
         return list(self._folder.glob(f"{self._cache_name}-*"))
 
-    def _load_batch(self, cache: RRsetCache, entries: Iterator[RRsetEntry]) -> None:
+    def _load_batch(
+        self,
+        resolver: Resolver,
+        entries: Iterator[RRsetEntry],
+        flushes: Invalidations,
+        generation: int,
+    ) -> None:
+        resolver.invalidations.enter(generation)
         try:
             part = list(islice(entries, SLICE_ENTRIES))
-            cache.load(part, self._clock.seconds())
+            kept = (entry for entry in part if flushes.is_valid(0, Table.RRSET, entry.key))
+            resolver.cache.load(kept, self._clock.seconds())
         except Exception as error:
             self._report("the saved cache can't be loaded", error)
             return
+        finally:
+            resolver.invalidations.enter(None)
         if part:
-            self._clock.callLater(0, self._load_batch, cache, entries)
+            self._clock.callLater(0, self._load_batch, resolver, entries, flushes, generation)
 
     def _write(self, path: Path, parts: Iterable[bytes]) -> int:
         """Write a file atomically; return its size in octets, or 0 on failure."""

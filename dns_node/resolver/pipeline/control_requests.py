@@ -9,6 +9,9 @@ from typing import Any, Final, assert_never
 
 import msgspec
 
+from dns_node.resolver.cache.invalidations import Invalidation
+from dns_node.resolver.cache.negative_answers import WHOLE_NAME
+from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.feeds.generated_zones import CANARY
 from dns_node.resolver.feeds.policy_builder import devices_by_zone
@@ -16,6 +19,7 @@ from dns_node.resolver.feeds.policy_tables import zone_row
 from dns_node.resolver.from_config import wire_name
 from dns_node.resolver.pipeline.existing_names import check_existence
 from dns_node.resolver.pipeline.explain import explain
+from dns_node.resolver.pipeline.housekeeping import SLOTS_MAX
 from dns_node.resolver.pipeline.own_queries import answer_in_no_view, find_host_name
 from dns_node.resolver.pipeline.view_pipelines import Pipelines
 from dns_node.resolver.pipeline.worker_resolver import Resolving
@@ -35,12 +39,15 @@ from dns_node.transports.worker_requests import (
     ResolverRequest,
 )
 from dns_node.wire.names import name_text
+from dns_node.wire.rrtypes import AAAA, CAA, CNAME, DNSKEY, DS, HTTPS, MX, NS, PTR, SOA, SRV, TXT, A
 
 SendReply = Callable[[dict[str, Any]], None]
 
 SERVERS_SHOWN: Final = 100
 """Maximum number of servers that one worker reports: configured ones first, then the most
 queried."""
+
+_COMMON_TYPES: Final = A, AAAA, CAA, CNAME, DNSKEY, DS, HTTPS, MX, NS, PTR, SOA, SRV, TXT
 
 
 def answer_request(resolving: Resolving, request: ResolverRequest, answer: SendReply) -> None:
@@ -62,7 +69,7 @@ def _dispatch(resolving: Resolving, request: ResolverRequest, answer: SendReply)
         return
     # The node's own lookups use the caches and the anchors, even if no client does.
     if isinstance(request, FlushCache):
-        answer({"removed": 0} if pipelines is None else _flush(resolving, pipelines, request))
+        answer({"removed": _flush(resolving, request)})
         return
     if isinstance(request, ManageAnchors):
         answer(_manage_anchors(resolving, request))
@@ -93,29 +100,27 @@ def _dispatch(resolving: Resolving, request: ResolverRequest, answer: SendReply)
             assert_never(request)
 
 
-def _flush(resolving: Resolving, pipelines: Pipelines, request: FlushCache) -> dict[str, Any]:
-    messages, resolvers = pipelines.first.messages, pipelines.resolvers
-    if resolving.sharing is not None:
-        link = resolving.sharing.link
-        link.flushed_ms = max(link.flushed_ms, request.at_ms or 0)
-    match request.what:
-        case "all":
-            removed = messages.flush_all() + sum(each.flush() for each in resolvers)
-        case "subtree":
-            apex = wire_name(request.name)
-            removed = messages.flush_subtree(apex) + sum(each.flush(apex) for each in resolvers)
-        case "name":
-            owner = wire_name(request.name)
-            removed = messages.flush_name(owner)
-            removed += sum(each.flush_name(owner) for each in resolvers)
-        case "type":
-            # A cached reply may contain a record of any type, so all replies are flushed.
-            assert request.type is not None
-            removed = messages.flush_all()
-            removed += sum(each.flush_type(request.type) for each in resolvers)
-    # Aliases may lead other replies to the name. They are made again from the remaining RRsets.
-    messages.flush_all()
-    return {"removed": removed}
+def _flush(resolving: Resolving, request: FlushCache) -> int:
+    """Flush the caches of all workers, and return the number of RRsets removed, or 0 if another
+    worker was first. No cache is searched, so the number is an estimate if the cache is large."""
+    flush = Invalidation(request.what, wire_name(request.name or "."), request.type)
+    resolvers = [] if resolving.pipelines is None else resolving.pipelines.resolvers
+    table = resolvers[0].shared_table(Kind.RRSET) if resolvers else None
+    if flush.what == "name":
+        keys = [key_of(flush.name, rrtype) for rrtype in (WHOLE_NAME, *_COMMON_TYPES)]
+        found = sum(resolver.has_entry(key) for resolver in resolvers for key in keys)
+        return found if resolving.flush(flush, request.at_ms) else 0
+    before = 0 if table is None else table.size()[0]
+    if not resolving.flush(flush, request.at_ms):
+        return 0
+    if table is not None:
+        return max(0, before - table.size()[0])
+    removed = 0
+    for resolver in resolvers:
+        entries, sample = len(resolver.cache), SLOTS_MAX // len(resolvers) + 1
+        swept = resolver.cache.sweep(resolving.now_s, sample)
+        removed += entries if flush.what == "all" else swept * max(entries, sample) // sample
+    return removed
 
 
 def _manage_cache(
@@ -124,7 +129,7 @@ def _manage_cache(
     if request.what == "dump":
         return {"octets": resolving.dump()}
     if request.what == "load":
-        resolving.load()
+        resolving.load(restores_flushed=True)
         return {}
     messages, resolvers = pipelines.first.messages, pipelines.resolvers
     caches = [each.cache for each in resolvers]
@@ -156,12 +161,11 @@ def _manage_anchors(resolving: Resolving, request: ManageAnchors) -> dict[str, A
         if request.what == "add":
             for anchors in sets:
                 anchors.add(name, request.until_s)
-        elif not sum(anchors.remove(name) for anchors in sets):
+        is_known = request.what == "add" or sum(anchors.remove(name) for anchors in sets)
+        # Even an unknown or expired anchor may have been in force in an earlier worker.
+        resolving.check_trust(name)
+        if not is_known:
             return {"is_unknown": True}
-        # Earlier replies were validated with the other anchors.
-        pipelines.first.messages.flush_all()
-        for resolver in resolvers:
-            resolver.flush(name)
     held = sets[0].current(resolving.now_s)
     return {"anchors": [[name_text(name), until_s] for name, until_s in held]}
 

@@ -23,6 +23,9 @@ EMPTY_SWEEP_S: Final = 10.0
 SLOTS_MAX: Final = 2000
 """Maximum number of entries examined per cache in one sweep."""
 
+RECLAIM_S: Final = 0.02
+"""Interval between sweeps while these find many withdrawn entries."""
+
 _PREFETCHES: Final = INDEX["recursion_prefetches"]
 _QUERIES: Final = INDEX["message_cache_hits"], INDEX["message_cache_misses"]
 _UDP, _TCP = INDEX["queries_udp"], INDEX["queries_tcp"]
@@ -75,6 +78,7 @@ class Housekeeper:
         self._seen: tuple[int, ...] = ()
         self._idle_until_s = 0.0
         self._timer: Any = None
+        self._reclaiming: Any = None
 
     def start(self) -> None:
         """Start the timer."""
@@ -157,6 +161,18 @@ class Housekeeper:
         removed += sum(resolver.sweep(now_s, SLOTS_MAX) for resolver in self._pipelines.resolvers)
         self._counters.add(_REMOVED, removed)
         self._on_sweep(now_s)
+
+    def reclaim(self) -> None:
+        """Free withdrawn entries in the background, for as long as there are many."""
+        if self._reclaiming is None or not self._reclaiming.active():
+            self._reclaiming = self._clock.callLater(RECLAIM_S, self._reclaim_some)
+
+    def _reclaim_some(self) -> None:
+        now_s, resolvers = self._clock.seconds(), self._pipelines.resolvers
+        slots = SLOTS_MAX // len(resolvers) + 1
+        removed = self._pipelines.first.messages.sweep(now_s, slots)
+        if removed + sum(resolver.sweep(now_s, slots) for resolver in resolvers) > slots // 10:
+            self.reclaim()
 
     def show(self) -> None:
         """Update the metrics for cache sizes and upstream queries."""

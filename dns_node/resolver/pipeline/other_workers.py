@@ -3,13 +3,10 @@
 from collections.abc import Callable, Sequence
 from typing import Any
 
-import msgspec
-
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.resolver.cache.shared_memory import CLAIMS_OCTETS, SharedMemory, SharedState
 from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.iterator.resolver import Resolver
-from dns_node.resolver.pipeline.view_settings import CachePartition
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.table_sizes import store_octets
 from dns_node.resolver.upstreams.shared_queries import SharedQueries
@@ -27,7 +24,9 @@ class OtherWorkers:
         block: SharedBlock,
         clock: Any,
         report: Callable[[str, BaseException], None],
+        on_wake: Callable[[], None],
     ):
+        self._on_wake = on_wake
         self._file = memory_file
         self._block = block
         self._worker = block.worker or 0
@@ -35,8 +34,8 @@ class OtherWorkers:
         self._report = report
         self._memory: SharedMemory | None = None
         self._native_queries: Any = None
-        self._sizes: dict[Kind, tuple[int, tuple[int, int]]] = {}
-        """The last result of `size` for each kind, with the head of the store at that time."""
+        self._sizes: dict[Kind, tuple[object, tuple[int, int]]] = {}
+        """The last result of `size` for each kind, with the state of the store at that time."""
         self.queries: SharedQueries | None = None
         self.workers = self._running()
         """The number of workers among which the memory is divided."""
@@ -55,7 +54,7 @@ class OtherWorkers:
         return self._worker == 0
 
     def state_for(
-        self, settings: ResolverSettings, partition: CachePartition, native: Any
+        self, settings: ResolverSettings, identity: bytes, native: Any
     ) -> SharedState | None:
         """Return the shared state for a resolver, or None if this worker has to do without."""
         if self._file is None or self.workers == 1:
@@ -67,7 +66,9 @@ class OtherWorkers:
             memory = self._memory
             mapped = native and memory.mapped_by(native)
             if self.queries is None:
-                self.queries = SharedQueries(memory, self._worker, slots, self._clock)
+                self.queries = SharedQueries(
+                    memory, self._worker, slots, self._clock, self._on_wake
+                )
                 self._clock.addReader(self.queries)
             if mapped and self._native_queries is None:
                 replies = memory.table(Kind.REPLY, native=native)
@@ -75,15 +76,19 @@ class OtherWorkers:
         except OSError as error:
             self._report("this worker can't share its cache with the others", error)
             return None
-        identity = msgspec.json.encode(settings) + partition.octets
         return SharedState(memory, self.workers, identity, self._native_queries)
 
     def note_start(self) -> bool:
         """Return whether the shared entries have outlived an earlier process of this worker. The
-        saved cache is then older, and may have entries that were flushed since."""
+        saved cache is then older."""
         starts = self._block.resolver_starts[self._worker]
         starts[0] += 1
         return self._memory is not None and starts[0] > 1
+
+    def wake(self) -> None:
+        """Make all workers call their *on_wake*."""
+        if self.queries is not None:
+            self.queries.wake()
 
     def clear(self) -> None:
         """Remove all shared entries."""
@@ -97,9 +102,9 @@ class OtherWorkers:
             return None
         if not self.is_first:
             return 0, 0
-        head = self._memory.table(kind).head
-        if kind not in self._sizes or self._sizes[kind][0] != head:
-            self._sizes[kind] = head, table.size()
+        state = self._memory.table(kind).head, resolvers[0].invalidations.stamp
+        if kind not in self._sizes or self._sizes[kind][0] != state:
+            self._sizes[kind] = state, table.size()
         return self._sizes[kind][1]
 
     def rrsets_size(self, resolvers: Sequence[Resolver]) -> tuple[int, int]:

@@ -113,6 +113,10 @@ class Questions:
             return
         self._execute(shared, actions)
 
+    def stop_sharing(self) -> None:
+        """Let no more clients join the questions that are being resolved."""
+        self._shared.clear()
+
     def stop(self) -> None:
         """Abort all resolutions; waiting clients get SERVFAIL."""
         for shared in list(self._running):

@@ -55,7 +55,8 @@ class Sharing:
         link.look(self.is_wanted)
         is_busy = self._is_busy(now_s, has_lookups=resolvers[0].has_others)
         for each in resolvers:
-            if link.is_connected:
+            # Other nodes would not notice when the answers of our reserve upstreams are withdrawn.
+            if link.is_connected and not each.uses_reserve:
                 link.tell(each.group, take_learnt(each, now_s))
             else:
                 each.cache.stop_publishing()

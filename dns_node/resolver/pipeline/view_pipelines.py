@@ -93,13 +93,17 @@ class Pipelines:
         self,
         bases: Mapping[str, Basis],
         make: Callable[[ResolverSettings, CachePartition], Resolver],
+        *,
+        renews: bool = False,
     ) -> bool:
         """Create or update the pipeline of each view; return whether anything changed.
 
         *bases* gives each view's resolver settings and cache partition. Existing resolvers that
-        match are kept with their caches, and *make* creates the others.
+        match are kept with their caches, unless *renews* is set. *make* creates the others.
         """
         known = {(each.resolver.settings, each.zones.partition): each.resolver for each in self}
+        if renews:
+            known.clear()
         before, self.by_view = self.by_view, {}
         is_changed = list(before) != list(bases)  # The order determines the scope numbers.
         for name, basis in bases.items():

@@ -9,6 +9,7 @@ import msgspec
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.views import Views
+from dns_node.resolver.settings import ResolverSettings
 from dns_node.wire.rrset import WireName
 
 
@@ -44,6 +45,19 @@ def partition_of(views: Views, view_name: str, with_records: Collection[str]) ->
     records."""
     records_of = view_name if view_name in with_records else ""
     return CachePartition(records_of, tuple(sorted(views.hidden_from(view_name))))
+
+
+def cache_identity(
+    settings: ResolverSettings,
+    default: ResolverSettings,
+    partition: CachePartition = DEFAULT_PARTITION,
+) -> bytes:
+    """Return the identity of the cache for *settings* and *partition*. It omits the routes and the
+    negative trust anchors of the *default* settings, because a change of these invalidates only
+    their subtrees."""
+    own_routes = None if settings.routes == default.routes else settings.routes
+    common = msgspec.structs.replace(settings, routes=(), negative_anchors=())
+    return msgspec.json.encode((common, own_routes)) + partition.octets
 
 
 def own_rules(view: ViewSection | None) -> object:

@@ -19,8 +19,10 @@ from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.pool_answer import ANYBODY
 from dns_node.native_module import loaded_module
 from dns_node.resolver.cache.cached_replies import Messages, PythonMessages
+from dns_node.resolver.cache.invalidations import Invalidation, Invalidations, Listed
 from dns_node.resolver.cache.message_cache import PREFETCH, Prefetch
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache
+from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.feeds.policy_builder import ZonePool, make_policy
 from dns_node.resolver.feeds.policy_tables import PolicyTables, policy_directory
 from dns_node.resolver.from_config import bootstrap_settings, resolver_settings
@@ -48,10 +50,12 @@ from dns_node.resolver.pipeline.view_pipelines import Pipelines
 from dns_node.resolver.pipeline.view_settings import (
     DEFAULT_PARTITION,
     CachePartition,
+    cache_identity,
     own_rules,
     partition_of,
     section_for,
 )
+from dns_node.resolver.pipeline.withdrawals import Withdrawals
 from dns_node.resolver.pipeline.worker_anchors import WorkerAnchors
 from dns_node.resolver.policy.decision import ZoneServers
 from dns_node.resolver.policy.known_name_servers import find_name_servers
@@ -97,7 +101,17 @@ class Resolving:
         native: Any = None,
         memory_file: int | None = None,
     ):
-        self.others = OtherWorkers(memory_file, answering.block, clock, answering.report)
+        self.others = OtherWorkers(
+            memory_file,
+            answering.block,
+            clock,
+            answering.report,
+            lambda: self._withdrawals.follow(),
+        )
+        self._withdrawals: Withdrawals = Withdrawals(
+            memory_file, worker, self.others.wake, self._on_withdrawn
+        )
+        self._invalidations = self._withdrawals.invalidations
         self.answering = answering
         self._own = OwnAddresses(listening)
         self._module = native
@@ -198,15 +212,15 @@ class Resolving:
     def configure(
         self, clients: Networks, settings: ResolverSettings, limits: LimitsSection
     ) -> None:
-        """Apply *clients*, *settings* and *limits* directly, without views. If the resolver
-        settings have changed, the caches start empty."""
+        """Apply *clients*, *settings* and *limits* directly, without views."""
         self._configure(clients, {"": settings}, limits)
         self._configure_core()
 
     def _configure(
         self, clients: Networks, settings: dict[str, ResolverSettings], limits: LimitsSection
     ) -> None:
-        is_new = settings[""] != self._settings.get("")
+        old, new = self._settings.get(""), settings[""]
+        is_new = old is None or cache_identity(old, old) != cache_identity(new, new)
         self._clients, self._settings = clients, settings
         views = self.answering.settings.views
         is_on, is_first = is_resolving(clients.texts, views.sections), self.pipelines is None
@@ -217,23 +231,37 @@ class Resolving:
             self._build_pipelines(settings[""])
         if self.pipelines is not None:
             self.pipelines.first.admission.limits = limits
-            self._assign_resolvers(self.pipelines)
-        self._use_messages(settings[""], is_new)
+            self._assign_resolvers(self.pipelines, old)
+            self.check_trust()
+        self._use_messages(new, is_new or is_first)
         if is_first and self.pipelines is not None:
             has_newer_cache = self.others.note_start()
             if self.is_persistent and not has_newer_cache:
                 self.load()
         self.answering.recursion = self.pipelines if is_on else None
 
-    def _assign_resolvers(self, pipelines: Pipelines) -> None:
-        """Give each view a resolver that matches its settings and its cache partition."""
+    def _assign_resolvers(self, pipelines: Pipelines, old: ResolverSettings | None = None) -> None:
+        """Give each view a resolver that matches its settings and its cache partition. If the
+        default settings were *old* until now, new resolvers inherit the caches that still fit."""
+        new, caches = self._settings[""], {}
+        if old is not None and (old.routes, old.negative_anchors) != (
+            new.routes,
+            new.negative_anchors,
+        ):
+            for resolver, partition in pipelines.partitions.items():
+                caches[cache_identity(resolver.settings, old, partition)] = resolver.cache
+
+        def make(settings: ResolverSettings, partition: CachePartition) -> Resolver:
+            cache = caches.get(cache_identity(settings, new, partition))
+            return self._resolver(settings, partition, cache)
+
         views = self.answering.settings.views
         self._with_records = self._watch.with_records()
         bases = {
             name: (settings, partition_of(views, name, self._with_records))
             for name, settings in self._settings.items()
         }
-        if pipelines.arrange(bases, self._resolver):
+        if pipelines.arrange(bases, make, renews=bool(caches)):
             self._flush_messages()
         for resolver in pipelines.resolvers:
             resolver.outstanding_max = max(1, pipelines.first.admission.limits.questions // 2)
@@ -282,7 +310,7 @@ class Resolving:
                 if old.shared is None or new.shared is None:
                     new.cache.load(old.dump(self.now_s), self.now_s)
             if self.others.workers == 1 and self.others.is_first:
-                self.others.clear()  # From now on, no flush reaches the shared entries.
+                self.others.clear()  # A single worker does not need the shared entries.
             self._assign_resolvers(self.pipelines)
         if self._settings:
             self._use_messages(self._settings[""], True)
@@ -299,6 +327,41 @@ class Resolving:
         if self._watch.with_records() != self._with_records:
             self._assign_resolvers(self.pipelines)
             self._assign_scopes()
+
+    def flush(self, flush: Invalidation, at_ms: int | None) -> bool:
+        """Carry out the *flush* that was requested at the cluster time *at_ms*, for all workers.
+        Return False if that had been done already."""
+        if self._files is not None:
+            self._files.note_flush(flush)
+        return self._withdrawals.flush(flush, at_ms)
+
+    def check_trust(self, *more: WireName) -> None:
+        """Withdraw the data whose route, anchor or reserve upstreams are no longer in force, and
+        the subtrees at the names *more*."""
+        assert self.pipeline is not None, "the resolver has been started"
+        self._withdrawals.follow()
+        self._withdrawals.check_trust(self.pipeline.resolver, self.now_s, *more)
+        self._note_reserve(False)
+
+    def _note_reserve(self, has_begun: bool) -> None:
+        is_used = has_begun or any(each.resolver.uses_reserve for each in self.pipelines or ())
+        self._withdrawals.note_reserve(is_used, self.others.workers)
+
+    def _on_withdrawn(self, news: list[Listed]) -> None:
+        if self.pipelines is None or self._housekeeper is None:
+            return
+        if self.sharing is not None:
+            link = self.sharing.link
+            link.flushed_ms = max([link.flushed_ms, *(item.at_ms or 0 for item in news)])
+        # The answers that are on their way go only to the clients that already wait for them.
+        self.pipelines.first.questions.stop_sharing()
+        for pipeline in self.pipelines:
+            pipeline.policy.rules_changed()
+        for resolver, partition in self.pipelines.partitions.items():
+            resolver.group = group_of(resolver.settings, _tag(resolver, partition))
+            if any(item.invalidation.what == "all" for item in news):
+                resolver.forget_servers()
+        self._housekeeper.reclaim()
 
     @property
     def now_s(self) -> float:
@@ -343,19 +406,24 @@ class Resolving:
             return 0
         if not self.others.is_first:
             return 0
+        now_s, octets = self.now_s, 0
+        self.check_trust()
         self._files.remove_cache_files()
-        return sum(
-            self._files.dump(resolver.dump(self.now_s), resolver.settings, partition.octets, number)
-            for number, (resolver, partition) in enumerate(self.pipelines.partitions.items())
-        )
+        with self._invalidations.without_provisional():
+            for number, (resolver, partition) in enumerate(self.pipelines.partitions.items()):
+                entries, tag = resolver.dump_lasting(now_s), _tag(resolver, partition)
+                octets += self._files.dump(entries, resolver.settings, tag, number)
+        return octets
 
-    def load(self) -> None:
+    def load(self, *, restores_flushed: bool = False) -> None:
         """Load the saved RRset caches in the background."""
         if self.pipelines is not None and self._files is not None:
+            flushes = Invalidations() if restores_flushed else self._files.read_flushes()
             for resolver, partition in self.pipelines.partitions.items():
-                self._files.load(resolver.cache, resolver.settings, partition.octets)
+                self._files.load(resolver, _tag(resolver, partition), flushes)
 
     def _build_pipelines(self, settings: ResolverSettings) -> None:
+        self._withdrawals.follow()
         answering, clock = self.answering, self._clock
         self.datagrams, self.streams = Datagrams(self._rng), Streams(clock)
         self.datagrams.start(clock)
@@ -402,17 +470,22 @@ class Resolving:
             # Record the current zones as the baseline for detecting changes.
             self._watch.have_changed()
 
-    def _resolver(self, settings: ResolverSettings, partition: CachePartition) -> Resolver:
+    def _resolver(
+        self, settings: ResolverSettings, partition: CachePartition, cache: RRsetCache | None = None
+    ) -> Resolver:
         own, native = self._own, self._module if self.answering.native is None else loaded_module()
+        identity = cache_identity(settings, self._settings[""], partition)
         resolver = Resolver(
             settings,
             self._rng,
             lambda server: (server.address, server.port) in own,
             native=native,
-            shared=self.others.state_for(settings, partition, native),
+            shared=self.others.state_for(settings, identity, native),
+            invalidations=self._invalidations,
+            cache=cache,
+            on_reserve=self._note_reserve,
         )
         resolver.outage.shared = self.answering.block.outage
-        resolver.group = group_of(settings, partition.octets)
         if resolver.validator is not None:
             self._anchors.add(resolver.validator)
         before = None if self.pipeline is None else self.pipeline.resolver.validator
@@ -420,6 +493,7 @@ class Resolving:
             for name, until_s in before.negative_anchors.current(self.now_s):
                 if until_s is not None:  # Added by the NTA command, which applies to all views.
                     resolver.validator.negative_anchors.add(name, until_s)
+        resolver.group = group_of(settings, _tag(resolver, partition))
         return resolver
 
     def _use_policy(self, pipelines: Pipelines, section: Section) -> None:
@@ -480,7 +554,7 @@ class Resolving:
         if core is not None:
             stale_s = settings.cache.stale_max_s
             messages: Messages = NativeMessageCache(
-                core, self._clients, size_octets_max, stale_s, self._prefetch
+                core, self._clients, size_octets_max, stale_s, self._prefetch, self._invalidations
             )
             if is_new:
                 messages.flush_all()
@@ -489,7 +563,7 @@ class Resolving:
             or is_new
             or not isinstance(self.pipeline.messages, PythonMessages)
         ):
-            messages = PythonMessages(size_octets_max)
+            messages = PythonMessages(size_octets_max, self._invalidations)
             messages.prefetch = self._prefetch
         else:
             messages = self.pipeline.messages
@@ -503,6 +577,7 @@ class Resolving:
         sets = () if self.pipeline is None else self.pipeline.resolver.server_sets
         return (
             self._tables is not None
+            or self._withdrawals.is_behind
             or self._policy_span_s[1] != inf
             or self.answering.settings.views.sections
             or (self.sharing is not None and self.sharing.is_wanted)
@@ -515,6 +590,7 @@ class Resolving:
         self._listener.wait(self._count_waiting())
         if self.pipelines is not None:
             self._anchors.sync()
+            self.check_trust()
             # A resolver that has had no client queries sends no queries of its own.
             asked = {each.resolver: each for each in self.pipelines if each.is_asked}
             for pipeline in asked.values():
@@ -529,6 +605,7 @@ class Resolving:
         self._last_tick_s = now_s
         if self.others.recount():
             self._rebuild_resolvers()
+        self.check_trust()
         start_s, end_s = self._policy_span_s
         if self._policy_section is not None and not start_s <= time.time() < end_s:
             self._use_policy(self.pipelines, self._policy_section)
@@ -586,6 +663,11 @@ class Resolving:
             question = resolution.question
             self._anchor_refresh = pipeline.questions.open(question, False, _ignore)
             pipeline.questions.begin(self._anchor_refresh, resolution)
+
+
+def _tag(resolver: Resolver, partition: CachePartition) -> bytes:
+    """Return the tag of the cache of *resolver* in files and in Redis, besides its settings."""
+    return partition.octets + resolver.revoked_keys
 
 
 def _ignore(_outcome: Outcome, _shared: SharedQuestion) -> None:

@@ -10,10 +10,10 @@ from typing import Final
 
 import msgspec
 
+from dns_node.resolver.cache.invalidations import Invalidations, Table
 from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.question import ALLOCATION_OCTETS
-from dns_node.wire.names import is_subdomain
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
 
@@ -42,14 +42,22 @@ class AddressTable:
     """The table of one resolver, in front of *shared*, the table of all workers. The name that was
     used least recently is evicted first."""
 
-    def __init__(self, size_octets_max: int, shared: SharedTable | None = None):
+    def __init__(
+        self,
+        size_octets_max: int,
+        shared: SharedTable | None = None,
+        invalidations: Invalidations | None = None,
+    ):
         self._shared = shared
+        self._invalidations = invalidations or Invalidations()
+        self._stamps: dict[WireName, int] = {}
         self._entries: OrderedDict[WireName, _Entry] = OrderedDict()
         self._size_octets = 0
         self._size_octets_max = size_octets_max
 
     def find(self, name: WireName, now_s: float) -> dict[int, Addresses]:
         """Return the unexpired addresses of *name* by type, A before AAAA."""
+        self._remove_withdrawn(name)
         if self._shared is not None:
             self._read_shared(self._shared, name, now_s)
         entry = self._entries.get(name)
@@ -61,6 +69,7 @@ class AddressTable:
 
     def put(self, name: WireName, rrtype: int, addresses: Addresses) -> None:
         """Store the result of a lookup of type A or AAAA."""
+        self._remove_withdrawn(name)
         if self._shared is not None:
             fields = addresses.rdatas, float(addresses.expires_s), int(addresses.is_glue)
             self._shared.put(key_of(name, rrtype), msgspec.msgpack.encode(fields))
@@ -78,22 +87,22 @@ class AddressTable:
                     found = Addresses(rdatas, expires_s, bool(is_glue))
                     self._store(name, self._take(name) | {rrtype: found})
 
-    def flush(self, apex: WireName) -> None:
-        """Remove the names at and below *apex*."""
-        if self._shared is not None:
-            self._shared.remove(lambda key: is_subdomain(key[:-2], apex))
-        for name in [name for name in self._entries if is_subdomain(name, apex)]:
+    def _remove_withdrawn(self, name: WireName) -> None:
+        stamp = self._stamps.get(name)
+        if stamp is not None and not self._invalidations.is_valid(stamp, Table.ADDRESS, name):
             self._take(name)
 
     def _take(self, name: WireName) -> _Entry:
         entry = self._entries.pop(name, None)
         if entry is None:
             return {}
+        del self._stamps[name]
         self._size_octets -= _size_octets(name, entry)
         return entry
 
     def _store(self, name: WireName, entry: _Entry) -> None:
         self._entries[name] = entry
+        self._stamps[name] = self._invalidations.stamp
         self._size_octets += _size_octets(name, entry)
         while self._size_octets > self._size_octets_max:
             self._take(next(iter(self._entries)))

@@ -16,6 +16,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.resolver.cache.invalidations import Invalidations, Table
 from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.cache.rrset_entry import pack_negative, unpack_authority
 from dns_node.resolver.cache.shared_store import SharedTable
@@ -24,7 +25,7 @@ from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.resolver.upstreams.zone_load import FORWARDER_CLIENTS_MAX, ZoneLoad
 from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.codes import IN
-from dns_node.wire.names import ROOT, ancestors, is_subdomain, parent
+from dns_node.wire.names import ROOT, ancestors, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, DS, NS, A
 from dns_node.wire.transport import UDP, Transport
@@ -70,6 +71,7 @@ class Delegation:
         "load",
         "names",
         "servers",
+        "stamp",
         "transport",
     )
 
@@ -95,6 +97,7 @@ class Delegation:
         self.transport = transport
         self.in_parallel = 1
         self.is_used = False
+        self.stamp = 0
         self.failures = 0
         self.failed_until_s = 0.0
         self.load = ZoneLoad(FORWARDER_CLIENTS_MAX) if is_forwarder else ZoneLoad()
@@ -155,8 +158,14 @@ class Delegations:
     create = Delegation
     """Constructs a delegation of the class that this table holds, without storing it."""
 
-    def __init__(self, size_octets_max: int, shared: SharedTable | None = None) -> None:
+    def __init__(
+        self,
+        size_octets_max: int,
+        shared: SharedTable | None = None,
+        invalidations: Invalidations | None = None,
+    ) -> None:
         self._shared = shared
+        self._invalidations = invalidations or Invalidations()
         self._size_octets_max = size_octets_max
         self._learnt: dict[WireName, Delegation] = {}
         self._configured: dict[WireName, Delegation] = {}
@@ -202,7 +211,7 @@ class Delegations:
 
     def _find_learnt(self, apex: WireName, now_s: float) -> Delegation | None:
         if own := self._learnt.get(apex):
-            if own.expires_s > now_s:
+            if own.expires_s > now_s and self._is_valid(own):
                 return own
             self._forget(own)
         if self._shared is None or (packed := self._shared.get(apex)) is None:
@@ -249,10 +258,12 @@ class Delegations:
         old = self._learnt.get(apex)
         if old is not None:
             self._forget(old)
+        if old is not None and self._is_valid(old):
             delegation.load = old.load
             if delegation.names == old.names and delegation.glue == old.glue:
                 delegation.failures = old.failures
                 delegation.failed_until_s = old.failed_until_s
+        delegation.stamp = self._invalidations.stamp
         self._learnt[apex] = delegation
         self._size_octets += delegation.size_octets
         self._evict()
@@ -281,18 +292,8 @@ class Delegations:
             self._size_octets += delegation.size_octets - before_octets
             self._evict()
 
-    def flush(self, apex: WireName | None = None) -> int:
-        """Remove the delegations learnt from referrals at and below *apex*, or all learnt
-        delegations if *apex* is None. Return the number removed."""
-        if apex is None:
-            found = list(self._learnt.values())
-        else:
-            found = [each for each in self._learnt.values() if is_subdomain(each.apex, apex)]
-        for delegation in found:
-            self._forget(delegation)
-        if self._shared is not None:
-            return self._shared.remove(lambda key: is_subdomain(key, apex or ROOT))
-        return len(found)
+    def _is_valid(self, delegation: Delegation) -> bool:
+        return self._invalidations.is_valid(delegation.stamp, Table.DELEGATION, delegation.apex)
 
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check the *entries_max* oldest delegations and remove the expired ones; return the number
@@ -301,7 +302,7 @@ class Delegations:
         for number, delegation in enumerate(self._learnt.values()):
             if number >= entries_max:
                 break
-            if delegation.expires_s <= now_s:
+            if delegation.expires_s <= now_s or not self._is_valid(delegation):
                 expired.append(delegation)
         for delegation in expired:
             self._forget(delegation)

@@ -20,6 +20,7 @@ from dns_node.dns.dnssec.denial import Absence, Proof
 from dns_node.dns.dnssec.nsec3 import hash_name
 from dns_node.dns.dnssec.records import Nsec, Nsec3
 from dns_node.resolver.budget import Budget, BudgetExceeded
+from dns_node.resolver.cache.invalidations import Invalidations, Table
 from dns_node.resolver.question import OwnedRRset, Question
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.validator.claim import SynthesizedAnswer
@@ -69,6 +70,7 @@ class _Zone:
         "salt",
         "soa",
         "soa_expires_s",
+        "stamp",
         "wildcards",
     )
 
@@ -78,7 +80,7 @@ class _Zone:
         self.kept: dict[tuple[bytes, ...], _CachedProof] = {}
         self.salt, self.iterations = b"", -1
         self.wildcards: dict[tuple[WireName, int], tuple[OwnedRRset, float]] = {}
-        self.records_octets = 0
+        self.records_octets = self.stamp = 0
 
     @property
     def records(self) -> int:
@@ -122,8 +124,14 @@ class AggressiveCache:
     """The cached NSEC and NSEC3 records of all zones. The least recently used zone is evicted
     first."""
 
-    def __init__(self, settings: ResolverSettings, size_octets_max: int):
+    def __init__(
+        self,
+        settings: ResolverSettings,
+        size_octets_max: int,
+        invalidations: Invalidations | None = None,
+    ):
         self._limits = settings.limits
+        self._invalidations = invalidations or Invalidations()
         self._ttl_max_s = min(settings.cache.ttl_max_s, settings.cache.negative_ttl_max_s)
         self._size_octets_max = size_octets_max
         self._zones: dict[WireName, _Zone] = {}
@@ -147,6 +155,8 @@ class AggressiveCache:
         """
         authority = tuple(authority)
         zone = self._pop(apex)
+        if zone is not None and not self._is_valid(apex, zone):
+            zone = None
         soa = next((owned for owned in authority if owned.rrset.rrtype == SOA), None)
         if soa is not None:
             ttl_s = min(negative_ttl_s(soa.rrset), self._ttl_max_s)
@@ -156,6 +166,7 @@ class AggressiveCache:
         if zone is None:
             # Without the SOA the TTL of negative answers is unknown.
             return
+        zone.stamp = self._invalidations.stamp
         self._add_proofs(zone, collect(apex, authority), now_s)
         if soa is None:
             for wildcard, owned in wildcards:
@@ -206,7 +217,7 @@ class AggressiveCache:
         if apex is None or len(apex) < len(route):
             return None
         zone = self._zones[apex]
-        if now_s >= zone.soa_expires_s:
+        if now_s >= zone.soa_expires_s or not self._is_valid(apex, zone):
             self._pop(apex)
             return None
         if zone.iterations < 0:
@@ -278,12 +289,8 @@ class AggressiveCache:
             return None
         return _negative(zone, proof, used, now_s)
 
-    def flush(self, apex: WireName | None) -> None:
-        """Remove the records of all zones at, below or above *apex*, or of every zone if *apex* is
-        None. Zones above are included because their proofs may cover names below *apex*."""
-        for name in list(self._zones):
-            if apex is None or is_subdomain(name, apex) or is_subdomain(apex, name):
-                self._pop(name)
+    def _is_valid(self, apex: WireName, zone: _Zone) -> bool:
+        return self._invalidations.is_valid(zone.stamp, Table.PROOF, apex)
 
     def sweep(self, now_s: float, zones_max: int) -> int:
         """Check the *zones_max* least recently used zones and remove the expired ones; return the

@@ -10,6 +10,7 @@ from dns_node.diagnostics.messages import Message
 from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
 from dns_node.dns.dnssec.records import DsRecord
 from dns_node.resolver.budget import Budget
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.shared_memory import SharedState
 from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.question import OwnedRRset, Question, Security
@@ -44,19 +45,28 @@ class Validator:
     """
 
     def __init__(
-        self, settings: ResolverSettings, native: Any = None, shared: SharedState | None = None
+        self,
+        settings: ResolverSettings,
+        native: Any = None,
+        shared: SharedState | None = None,
+        invalidations: Invalidations | None = None,
     ):
         self.settings = settings
         self.native: Any = None
         workers = shared.workers if shared else 1
         sizes = table_sizes(settings.cache, is_native=native is not None, workers=workers)
-        table = shared.table(Kind.ZONE_STATUS, native) if shared else None
+        table = (
+            shared.table(Kind.ZONE_STATUS, native, invalidations=invalidations) if shared else None
+        )
         if native is None or not settings.validates:
-            zone_statuses = ZoneStatusCache(sizes.zone_statuses, table)
-            self._aggressive_cache = AggressiveCache(settings, sizes.proofs)
+            zone_statuses = ZoneStatusCache(sizes.zone_statuses, table, invalidations)
+            self._aggressive_cache = AggressiveCache(settings, sizes.proofs, invalidations)
         else:
             encoded = msgspec.json.encode(settings)
-            self.native = native.Validator(encoded, sizes.zone_statuses, sizes.proofs, table)
+            checked = invalidations and invalidations.for_module(native)
+            self.native = native.Validator(
+                encoded, sizes.zone_statuses, sizes.proofs, table, checked
+            )
             zone_statuses = self.native.zone_statuses(lru_cache(_LOADED_KEYS_MAX)(ZoneKey))
             self._aggressive_cache = self.native.aggressive_cache()
         self.negative_anchors = NegativeAnchors(settings.negative_anchors, self.native)
@@ -203,12 +213,6 @@ class Validator:
         status = self.cached_status(zone, now_s)
         if status is not None and status.security is Security.BOGUS:
             self._state.zone_statuses.forget(zone)
-
-    def flush(self, apex: WireName | None = None) -> None:
-        """Remove the cached status and proofs of the zones at and below *apex*, or of all zones if
-        *apex* is None."""
-        self._state.zone_statuses.flush(apex)
-        self._aggressive_cache.flush(apex)
 
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check up to *entries_max* entries of each cache and remove the expired ones; return the

@@ -7,9 +7,9 @@ from typing import Final
 import msgspec
 
 from dns_node.dns.dnssec.keys import ZoneKey
+from dns_node.resolver.cache.invalidations import Invalidations, Table
 from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.question import ExtendedError, Security
-from dns_node.wire.names import is_subdomain
 from dns_node.wire.rrset import WireName
 
 TTL_S_MAX: Final = 86_400
@@ -54,10 +54,17 @@ class ZoneStatusCache:
     """The status of recently used zones, in front of *shared*, the table of all workers. The least
     recently used is evicted first."""
 
-    def __init__(self, size_octets_max: int, shared: SharedTable | None = None):
+    def __init__(
+        self,
+        size_octets_max: int,
+        shared: SharedTable | None = None,
+        invalidations: Invalidations | None = None,
+    ):
         self._shared = shared
+        self._invalidations = invalidations or Invalidations()
         self._size_octets, self._size_octets_max = 0, size_octets_max
-        self._held: OrderedDict[WireName, ZoneStatus] = OrderedDict()
+        self._held: OrderedDict[WireName, tuple[ZoneStatus, int]] = OrderedDict()
+        """The status of each zone, with its stamp."""
 
     def find(self, zone: WireName, now_s: float) -> ZoneStatus | None:
         """Return the current status of *zone*, None when it is unknown."""
@@ -71,8 +78,10 @@ class ZoneStatusCache:
         return status
 
     def _find_own(self, zone: WireName, now_s: float) -> ZoneStatus | None:
-        status = self._held.get(zone)
+        status, stamp = self._held.get(zone, (None, 0))
         if status is None or now_s >= status.expires_s:
+            return None
+        if not self._invalidations.is_valid(stamp, Table.ZONE_STATUS, zone):
             return None
         self._held.move_to_end(zone)
         return status
@@ -85,7 +94,7 @@ class ZoneStatusCache:
 
     def _store(self, status: ZoneStatus) -> None:
         self._remove(status.zone)
-        self._held[status.zone] = status
+        self._held[status.zone] = status, self._invalidations.stamp
         self._size_octets += status.size_octets
         while self._size_octets > self._size_octets_max:
             self._remove(next(iter(self._held)))
@@ -97,15 +106,8 @@ class ZoneStatusCache:
         self._remove(zone)
 
     def _remove(self, zone: WireName) -> None:
-        if (status := self._held.pop(zone, None)) is not None:
-            self._size_octets -= status.size_octets
-
-    def flush(self, apex: WireName | None) -> None:
-        """Remove the zones at and below *apex*, or all zones if *apex* is None."""
-        if self._shared is not None:
-            self._shared.remove(lambda zone: apex is None or is_subdomain(zone, apex))
-        for zone in [zone for zone in self._held if apex is None or is_subdomain(zone, apex)]:
-            self._remove(zone)
+        if (held := self._held.pop(zone, None)) is not None:
+            self._size_octets -= held[0].size_octets
 
     def sweep(self, now_s: float, entries_max: int) -> int:
         """Check the first *entries_max* entries, remove the expired ones and move the others to the

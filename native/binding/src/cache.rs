@@ -7,6 +7,7 @@ use pyo3::types::PyBytes;
 
 use crate::core::Core;
 use crate::parts::{native_key, KeyParts};
+use crate::resolver::invalidations::{invalidations_of, Invalidations};
 
 /// The message cache of one core.
 #[pyclass(unsendable)]
@@ -68,8 +69,8 @@ impl Cache {
         self.with(python, |replies| replies.cache.flush_name(qname))
     }
 
-    fn flush_subtree(&self, python: Python<'_>, apex: &[u8]) -> usize {
-        self.with(python, |replies| replies.cache.flush_subtree(apex))
+    fn set_invalidations(&self, python: Python<'_>, invalidations: Option<&Invalidations>) {
+        self.with(python, |replies| replies.cache.invalidations = invalidations_of(invalidations));
     }
 
     fn flush_all(&self, python: Python<'_>) -> usize {

@@ -1,8 +1,9 @@
 //! One reply of the message cache: how it is kept, and how it becomes the reply to a query; defined
 //! by `dns_node.resolver.cache.message_cache`.
 
+use crate::resolver::cache::invalidations::{Invalidations, Table};
 use crate::resolver::policy::difference::Chain;
-use crate::rrtypes::OPT;
+use crate::rrtypes::{CNAME, OPT};
 
 /// The size of an entry without its name, its message and two octets per record.
 pub const ENTRY_SIZE_OCTETS: usize = 256;
@@ -139,6 +140,22 @@ impl CachedReply {
         now_s - self.stored_s >= f64::from(self.ttl_s) + f64::from(stale_s)
     }
 
+    /// Return whether none of the data behind this reply, stored with *stamp*, has been withdrawn.
+    #[cold]
+    pub fn is_valid(&self, stamp: u32, invalidations: &Invalidations) -> bool {
+        let is_valid = |table, name: &[u8]| invalidations.is_valid(stamp, table, [name, b""]);
+        // A failure, or the reply of a policy, does not show which aliases have led to it.
+        if self.error.is_some() || self.tag != 0 || self.ttl_offsets.is_empty() {
+            return is_valid(Table::FAILURE, &self.qname);
+        }
+        let offsets = self.ttl_offsets.iter().map(|&at| usize::from(at));
+        let mut targets = offsets
+            .filter(|at| read_u16(&self.message, at - 4) == CNAME)
+            .map(|at| read_name(&self.message, at + 6));
+        is_valid(Table::REPLY, &self.qname)
+            && targets.all(|target| target.is_some_and(|name| is_valid(Table::REPLY, &name)))
+    }
+
     /// Whether it is kept under *key*.
     pub fn is_under(&self, key: &Key) -> bool {
         self.qtype == key.qtype
@@ -241,6 +258,25 @@ fn read_u16(octets: &[u8], at: usize) -> u16 {
 
 fn read_u32(octets: &[u8], at: usize) -> u32 {
     u32::from_be_bytes([octets[at], octets[at + 1], octets[at + 2], octets[at + 3]])
+}
+
+/// Return the name at *start* of *message*, uncompressed and in lower case.
+fn read_name(message: &[u8], mut start: usize) -> Option<Vec<u8>> {
+    let (mut name, mut at) = (Vec::new(), start);
+    loop {
+        let size = usize::from(*message.get(at)?);
+        if size >= 0xC0 {
+            let target = ((size & 0x3F) << 8) | usize::from(*message.get(at + 1)?);
+            start = (target < start).then_some(target)?;
+            at = start;
+            continue;
+        }
+        name.extend(message.get(at..=at + size)?.iter().map(u8::to_ascii_lowercase));
+        if size == 0 {
+            return Some(name);
+        }
+        at += size + 1;
+    }
 }
 
 fn lay_out(key: &Key, message: &[u8]) -> Option<Layout> {

@@ -4,11 +4,14 @@
 //! One hash of the name finds the first of its entries; the entries of one name (its types, DO, CD)
 //! are a short chain.  So a name is flushed without a look at the others.
 
+use std::cell::Cell;
 use std::collections::hash_map::RandomState;
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, Hasher};
+use std::sync::Arc;
 
 use crate::cached_reply::{CachedReply, Found, Key, Prefetch, PREFETCH};
+use crate::resolver::cache::invalidations::Invalidations;
 
 /// Used entries that one new entry passes over: putting never takes long.
 pub const CHANCES_MAX: usize = 32;
@@ -17,6 +20,7 @@ const NONE: u32 = u32::MAX;
 
 struct Entry {
     reply: CachedReply,
+    stamp: Cell<u32>,
     is_used: bool,
     older: u32,
     newer: u32,
@@ -25,6 +29,8 @@ struct Entry {
 
 /// The message cache of one worker.
 pub struct MessageCache {
+    /// The invalidations against which entries are checked.
+    pub invalidations: Arc<Invalidations>,
     /// How long what is over stays.
     pub stale_s: u32,
     /// When replies are due for a refresh.
@@ -47,6 +53,7 @@ impl MessageCache {
     /// An empty cache that holds at most *size_octets_max*.
     pub fn new(size_octets_max: usize) -> Self {
         MessageCache {
+            invalidations: Arc::default(),
             stale_s: 0,
             prefetch: PREFETCH,
             tag_uses: Vec::new(),
@@ -131,8 +138,14 @@ impl MessageCache {
         });
         let hash = self.hasher.hash_one(key.qname);
         let next_of_name = self.names.insert(hash, slot).unwrap_or(NONE);
-        self.slots[slot as usize] =
-            Some(Entry { reply, is_used: false, older: NONE, newer: NONE, next_of_name });
+        self.slots[slot as usize] = Some(Entry {
+            reply,
+            stamp: self.invalidations.stamp().into(),
+            is_used: false,
+            older: NONE,
+            newer: NONE,
+            next_of_name,
+        });
         self.enqueue(slot);
         self.size_octets += size_octets;
         true
@@ -140,7 +153,7 @@ impl MessageCache {
 
     /// The entry of *key*; None when there is none, or it has expired.
     pub fn find(&mut self, key: &Key, now_s: f64) -> Option<Found<'_>> {
-        let slot = self.slot_of(key)?;
+        let slot = self.valid_slot_of(key)?;
         let reply = &self.entry(slot).reply;
         if reply.is_over(now_s) {
             if reply.is_gone(now_s, self.stale_s) {
@@ -159,7 +172,7 @@ impl MessageCache {
 
     /// Return the live reply under *key*, without counting a use.
     pub fn peek(&self, key: &Key, now_s: f64) -> Option<&CachedReply> {
-        Some(&self.entry(self.slot_of(key)?).reply).filter(|reply| !reply.is_over(now_s))
+        Some(&self.entry(self.valid_slot_of(key)?).reply).filter(|reply| !reply.is_over(now_s))
     }
 
     /// Return the extended error of the last reply under *key*, live or expired.
@@ -183,22 +196,14 @@ impl MessageCache {
         self.remove_all(&slots)
     }
 
-    /// Forget all replies about *apex* and the names below it; return how many there were.
-    pub fn flush_subtree(&mut self, apex: &[u8]) -> usize {
-        let is_meant = |entry: &Entry| is_at_or_below(entry.reply.qname(), apex);
-        let slots: Vec<u32> = (0..self.slots.len() as u32)
-            .filter(|&slot| self.slots[slot as usize].as_ref().is_some_and(is_meant))
-            .collect();
-        self.remove_all(&slots)
-    }
-
     /// Forget everything; return how many replies that were.
     pub fn flush_all(&mut self) -> usize {
         let number = self.len();
         let (stale_s, prefetch) = (self.stale_s, self.prefetch);
         let (tag_uses, empty) =
             (std::mem::take(&mut self.tag_uses), Self::new(self.size_octets_max));
-        *self = MessageCache { stale_s, prefetch, tag_uses, ..empty };
+        let invalidations = self.invalidations.clone();
+        *self = MessageCache { invalidations, stale_s, prefetch, tag_uses, ..empty };
         number
     }
 
@@ -207,7 +212,8 @@ impl MessageCache {
         let mut gone = 0;
         for _ in 0..slots_max.min(self.slots.len()) {
             let slot = self.next_slot % self.slots.len();
-            let is_gone = |entry: &Entry| entry.reply.is_gone(now_s, self.stale_s);
+            let is_gone =
+                |entry: &Entry| entry.reply.is_gone(now_s, self.stale_s) || !self.is_valid(entry);
             if self.slots[slot].as_ref().is_some_and(is_gone) {
                 self.remove(slot as u32);
                 gone += 1;
@@ -223,6 +229,21 @@ impl MessageCache {
 
     fn entry_mut(&mut self, slot: u32) -> &mut Entry {
         self.slots[slot as usize].as_mut().expect("a slot that is linked to holds an entry")
+    }
+
+    /// Return whether *entry* is valid. If so, renew its stamp, so that it is checked only once.
+    fn is_valid(&self, entry: &Entry) -> bool {
+        let stamp = self.invalidations.stamp();
+        if entry.stamp.get() != stamp
+            && entry.reply.is_valid(entry.stamp.get(), &self.invalidations)
+        {
+            entry.stamp.set(stamp);
+        }
+        entry.stamp.get() == stamp
+    }
+
+    fn valid_slot_of(&self, key: &Key) -> Option<u32> {
+        self.slot_of(key).filter(|&slot| self.is_valid(self.entry(slot)))
     }
 
     fn slot_of(&self, key: &Key) -> Option<u32> {
@@ -326,12 +347,4 @@ impl Hasher for AsItIs {
     fn write_u64(&mut self, number: u64) {
         self.0 = number;
     }
-}
-
-fn is_at_or_below(name: &[u8], apex: &[u8]) -> bool {
-    let mut rest = name;
-    while rest.len() > apex.len() {
-        rest = &rest[1 + usize::from(rest[0])..];
-    }
-    rest == apex
 }

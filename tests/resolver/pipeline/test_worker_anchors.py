@@ -8,6 +8,7 @@ from dns_node.resolver.question import Security
 from dns_node.resolver.validator.anchor_file import PATH
 from dns_node.resolver.validator.anchors import DAY_S, KeyState, Row
 from dns_node.wire.rrtypes import DNSKEY
+from tests.resolver.flushing import flush
 from tests.resolver.signed_zone import SignedZone
 from tests.resolver.signing import NOW_S, key
 from tests.resolver.validator.test_anchors import NEW, OLD, THIRD, ZONE, trusted
@@ -31,7 +32,7 @@ class Worker:
         """Validate an answer on *day*, when the zone publishes *keys* and signs with them all."""
         self.world.now_s = NOW_S + day * DAY_S
         self.world.zones = [SignedZone("example.", ksks=keys, expiration_s=NOW_S + 999 * DAY_S)]
-        self.world.validator.flush()
+        flush(self.world.invalidations)
         security = self.world.security("example.")
         self.anchors.sync()
         return security

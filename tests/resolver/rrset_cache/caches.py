@@ -28,24 +28,28 @@ OTHER = owned("www.example.com", "A", "192.0.2.2")
 needs_native = pytest.mark.skipif(native is None, reason="the native core is not built")
 
 
-def python_cache(size_octets_max=1 << 20, *, trusts=True, shared=None, **settings) -> RRsetCache:
+def python_cache(
+    size_octets_max=1 << 20, *, trusts=True, shared=None, invalidations=None, **settings
+) -> RRsetCache:
     return RRsetCache(
         size_octets_max,
         CacheSettings(**settings),
         trusts_unproven_nxdomain=trusts,
-        shared=shared and shared.table(Kind.RRSET),
+        shared=shared and shared.table(Kind.RRSET, invalidations=invalidations),
+        invalidations=invalidations,
     )
 
 
 def native_cache(
-    size_octets_max=1 << 20, *, trusts=True, shared=None, **settings
+    size_octets_max=1 << 20, *, trusts=True, shared=None, invalidations=None, **settings
 ) -> NativeRRsetCache:
     return NativeRRsetCache(
         native,
         size_octets_max,
         CacheSettings(**settings),
         trusts_unproven_nxdomain=trusts,
-        shared=shared and shared.table(Kind.RRSET, native),
+        shared=shared and shared.table(Kind.RRSET, native, invalidations=invalidations),
+        invalidations=invalidations,
     )
 
 

@@ -4,11 +4,13 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 
 from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.question import OwnedRRset, Security
 from dns_node.wire.names import ancestors, is_subdomain
 from dns_node.wire.rrset import RRset
+from tests.resolver.flushing import flush
 from tests.resolver.rrset_cache.caches import SECURE, SOA, native_cache, needs_native, python_cache
 from tests.resolver.wire import name
 
@@ -30,7 +32,13 @@ class CacheLikeADict(RuleBasedStateMachine):
 
     @initialize()
     def begin(self):
-        self.cache = self.cache_of(stale_max_s=STALE_MAX_S, ttl_max_s=100, negative_ttl_max_s=40)
+        self.invalidations = Invalidations()
+        self.cache = self.cache_of(
+            stale_max_s=STALE_MAX_S,
+            ttl_max_s=100,
+            negative_ttl_max_s=40,
+            invalidations=self.invalidations,
+        )
         self.model = {}
         self.now_s = 1000.0
 
@@ -80,7 +88,10 @@ class CacheLikeADict(RuleBasedStateMachine):
 
     @rule(apex=SOME_OWNERS)
     def flush(self, apex):
-        self.cache.flush_subtree(apex)
+        flush(self.invalidations, "subtree", apex)
+        self.cache.sweep(0, 1000)  # Nothing has expired at this time.
+        for above in ancestors(apex):
+            self.model.pop((above, WHOLE_NAME), None)
         self.model = {
             key: entry for key, entry in self.model.items() if not is_subdomain(key[0], apex)
         }

@@ -4,12 +4,13 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question
 from dns_node.wire.rrset import RRset
+from tests.resolver.flushing import flush
 from tests.resolver.rrset_cache.caches import (
     ADDRESS,
-    COM,
     EXAMPLE,
     SOA,
     WWW,
@@ -20,16 +21,19 @@ from tests.resolver.wire import name, owned, question
 
 
 def test_a_name_a_subtree_a_type_or_all_is_forgotten(cache_of):
-    cache = filled(cache_of())
-    assert cache.flush_name(WWW) == 3 and len(cache) == 12
+    def removed(*selection):
+        flush(invalidations, *selection)
+        return cache.sweep(0, 100)
+
+    cache = filled(cache_of(invalidations=(invalidations := Invalidations())))
+    assert removed("name", WWW) == 7 and len(cache) == 8, "two RRsets, and all five failures"
     assert cache.find(WWW, 1, 0) is None and cache.find(name("a.www.example.com"), 1, 0)
-    assert cache.flush_subtree(EXAMPLE) == 6
+    assert removed("subtree", EXAMPLE) == 4
     assert owners_found(cache, "com", "example.com", "notexample.com", now_s=0) == [
         "com", "notexample.com",
     ]  # fmt: skip
-    assert cache.flush_type(16) == 2 and cache.flush_type(1, COM) == 1
-    assert cache.flush_type(28) == 2, "failures too"
-    assert cache.flush_all() == 1
+    assert removed("type", name("."), 16) == 2
+    assert removed("all") == 2
     assert (len(cache), cache.size_octets) == (0, 0)
 
 

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from dns_node.resolver.cache.cache_file import compose_blocks, parse_blocks
 from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.cache.rrset_entry import USED, key_of
 from dns_node.resolver.cache.shared_entries import answer_keys
@@ -21,6 +22,7 @@ from dns_node.wire.names import ROOT, ancestors
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import CAA, CNAME, DNAME, A
 from tests.examples import first_is_quick
+from tests.resolver.flushing import change_randomly
 from tests.resolver.rrset_cache.caches import (
     SOA,
     native_cache,
@@ -69,10 +71,6 @@ def random_operation(rng, question, route, now_s):
         call("take_learnt"): 2,
         call("stop_publishing"): 1,
         call("has_no_data", owner, rrtype, now_s): 3,
-        call("flush_name", owner): 0.3,
-        call("flush_subtree", owner): 0.3,
-        call("flush_type", rrtype, owner if flag else None): 0.5,
-        call("flush_all"): 0.1,
     }
     return rng.choices(list(weights), list(weights.values()))[0]
 
@@ -110,7 +108,7 @@ def compare_failures(reference, cache, question, now_s, is_cd):
     assert cache.native.has_failure(question, now_s, is_cd) == any([failure, *holds])
 
 
-def new_workers(seed):
+def new_workers(seed, invalidations):
     """Return two pairs of a Python and a native cache. Each cache shares a table with the other
     pair's cache of the other implementation."""
     size_octets, validates = (6000, 20_000, 1 << 20)[seed % 3], seed % 2 == 0
@@ -123,7 +121,13 @@ def new_workers(seed):
     blocks, workers = [new_shared(), new_shared()], []
     for order in (blocks, blocks[::-1]):
         pair = [
-            cache_of(size_octets, trusts=not validates, shared=shared, **settings)
+            cache_of(
+                size_octets,
+                trusts=not validates,
+                shared=shared,
+                invalidations=invalidations,
+                **settings,
+            )
             for cache_of, shared in zip((python_cache, native_cache), order, strict=True)
         ]
         workers.append(pair)
@@ -132,12 +136,15 @@ def new_workers(seed):
 
 @pytest.mark.parametrize("seed", first_is_quick(range(6)))
 def test_random_operations_have_the_same_results(seed):
-    rng, workers, now_s, saved, kinds = Random(seed), new_workers(seed), 1.7e9, b"", set()
+    workers = new_workers(seed, invalidations := Invalidations())
+    rng, now_s, saved, kinds = Random(seed), 1.7e9, b"", set()
     for step in range(1500):
         reference, cache = rng.choice(workers)
         now_s += rng.choice([0, 0, 0, 0, 0.1, 0.5, 1, 2, -1.5])
         question = Question(rng.choice(OWNERS), rng.choice([A, A, CAA, CNAME, DNAME, WHOLE_NAME]))
         route = rng.choice([ROOT, ROOT, *ancestors(question.qname)])
+        if rng.random() < 0.02:
+            change_randomly(invalidations, rng, question.qname)
         operation = random_operation(rng, question, route, now_s)
         assert operation(cache) == operation(reference), operation
         for each in (reference, cache):

@@ -4,6 +4,7 @@ import pytest
 
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
+from tests.resolver.flushing import flush
 from tests.resolver.scenario.player import Player
 from tests.resolver.scenario.script import parse
 
@@ -41,11 +42,11 @@ def test_a_flushed_address_is_looked_up_again(what):
     for name in map(parse_name, ("a.hoster.", "b.hoster.", "c.hoster.")):
         match what:
             case "name":
-                player.resolver.flush_name(name)
+                flush(player.resolver.invalidations, "name", name)
             case "subtree":
-                player.resolver.flush(name)
+                flush(player.resolver.invalidations, "subtree", name)
             case "type":
-                player.resolver.flush_type(A)
+                flush(player.resolver.invalidations, "type", rrtype=A)
     exchange = player.ask("www.site.com.", "A")
     assert player.finish(exchange).answer
     assert any(query[0].startswith("198.18.") for query in exchange.log)

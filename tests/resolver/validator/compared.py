@@ -24,15 +24,17 @@ PATHS = [
 _DEFAULTS = msgspec.json.encode(ResolverSettings())
 
 
-def new_validator(settings: ResolverSettings) -> Validator:
+def new_validator(settings: ResolverSettings, invalidations=None) -> Validator:
     """Return Python's validator, compared with the core if that is built."""
-    return ComparedValidator(settings) if native and settings.validates else Validator(settings)
+    kind = ComparedValidator if native and settings.validates else Validator
+    return kind(settings, invalidations=invalidations)
 
 
-def zone_status_cache(is_native: bool, size_octets_max: int):
+def zone_status_cache(is_native: bool, size_octets_max: int, invalidations=None):
     if is_native:
-        return native.Validator(_DEFAULTS, size_octets_max, 0, None).zone_statuses(ZoneKey)
-    return ZoneStatusCache(size_octets_max)
+        checked = invalidations and invalidations.for_module(native)
+        return native.Validator(_DEFAULTS, size_octets_max, 0, None, checked).zone_statuses(ZoneKey)
+    return ZoneStatusCache(size_octets_max, None, invalidations)
 
 
 def aggressive_cache(is_native: bool, size_octets_max: int):
@@ -78,9 +80,9 @@ class ComparedValidator(Validator):
     *has_fallen_back*, *core_checks* and *core_hashes* describe the twin's last validation.
     """
 
-    def __init__(self, settings: ResolverSettings):
-        super().__init__(settings)
-        self.twin = Validator(settings, native)
+    def __init__(self, settings: ResolverSettings, invalidations=None):
+        super().__init__(settings, invalidations=invalidations)
+        self.twin = Validator(settings, native, invalidations=invalidations)
         self.has_fallen_back, self.core_checks, self.core_hashes = False, 0, 0
 
     def validate(self, claim, budget, now_s):
@@ -139,10 +141,6 @@ class ComparedValidator(Validator):
     def forget_bogus(self, zone, now_s):
         self.twin.forget_bogus(zone, now_s)
         super().forget_bogus(zone, now_s)
-
-    def flush(self, apex=None):
-        self.twin.flush(apex)
-        super().flush(apex)
 
     def sweep(self, now_s, entries_max):
         expected = super().sweep(now_s, entries_max)

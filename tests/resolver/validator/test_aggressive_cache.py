@@ -15,6 +15,7 @@ from dns_node.wire.names import ROOT, parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import DS, NS, NSEC, TXT, A
 from tests.examples import examples
+from tests.resolver.flushing import flush
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 from tests.resolver.signing import NOW_S, bitmap, question
 from tests.resolver.validator.compared import PATHS, aggressive_cache
@@ -145,7 +146,7 @@ def test_a_negative_anchor_and_a_flush_end_it(world):
     assert synthesis(world, "nx.example.") is None
     world.validator.negative_anchors.remove(parse_name("example."))
     assert synthesis(world, "nx.example.") is not None
-    world.validator.flush(parse_name("other.example."))
+    flush(world.invalidations, "subtree", parse_name("other.example."))
     assert synthesis(world, "nx.example.") is None
 
 
@@ -165,7 +166,7 @@ def test_what_is_kept_is_bounded(is_native):
         assert len(absences) <= 50
     assert absences.synthesize(question("nx.z39.", "A"), NOW_S, ROOT) is not None
     assert absences.synthesize(question("nx.z0.", "A"), NOW_S, ROOT) is None
-    absences.flush(None)
+    absences.sweep(NOW_S + 10**6, 50)
     assert len(absences) == 0
     assert RECORDS_OF_ZONE_MAX < 10_000
 

@@ -17,6 +17,7 @@ from dns_node.resolver.validator.anchors import (
 )
 from dns_node.wire.names import ROOT, parse_name
 from dns_node.wire.rrtypes import DNSKEY
+from tests.resolver.flushing import flush
 from tests.resolver.signed_zone import SignedZone
 from tests.resolver.signing import NOW_S, Key, key
 from tests.resolver.validator.world import World
@@ -214,10 +215,10 @@ def test_a_validator_follows_a_rollover_of_its_anchor_from_beginning_to_end():
     look()
     assert {anchor.tag for anchor in world.validator.anchors.ds_records(ZONE)} == {NEW.tag}
     world.zones[0] = at(40, (NEW,))
-    world.validator.flush()
+    flush(world.invalidations)
     assert world.security("www.example.") is Security.SECURE
     world.zones[0] = at(41, (OLD,))
-    world.validator.flush()
+    flush(world.invalidations)
     assert world.security("www.example.") is Security.BOGUS
 
 

@@ -14,6 +14,7 @@ from dns_node.resolver.validator.claim import Claim
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import DNSKEY, DS, NSEC, NXNAME, RRSIG, SOA, A
+from tests.resolver.flushing import flush
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 from tests.resolver.signing import DAY_S, NOW_S, bitmap, key, question, wire
 from tests.resolver.validator.forgeries import colliding, signed_by, with_rrset
@@ -133,13 +134,13 @@ def security_after(change, place: str, kind: str = "P-256") -> Security | None:
     world = World(*zones_of(kind))
     zone, (qname, asked, section, index) = world.zones[1], PLACES[place]
     assert core_security(world, qname) is not None
-    world.validator.flush()
+    flush(world.invalidations)
     claim = world.said(question(*asked))
     rrsets = list(getattr(claim, section))
     rrsets[index] = change(zone, rrsets[index], (zone.ksks if place == "DNSKEY" else zone.zsks)[0])
     world.lies[claim.question] = replace(claim, **{section: tuple(rrsets)})
     run_core_only(world, qname)  # A failed verification must not be remembered.
-    world.validator.flush()
+    flush(world.invalidations)
     return core_security(world, qname)
 
 
@@ -174,7 +175,7 @@ def test_a_remembered_signature_does_not_count_for_another_key_with_the_same_tag
     zone = SignedZone("example.", LINES)
     world = World(zone)
     assert core_security(world, "www.example.") is Security.SECURE
-    world.validator.flush()
+    flush(world.invalidations)
     claim = SignedZone("example.", ksks=zone.ksks, zsks=colliding(zone, 1)).claim(
         "example.", DNSKEY
     )
@@ -312,7 +313,7 @@ def test_rfc5011_a_revocation_falls_back_and_then_applies_to_the_core():
     world = World(SignedZone(".", ksks=(old, new)))
     for ksks in ((revoked, new), (old,)):
         world.zones = [SignedZone(".", ksks=ksks)]
-        world.validator.flush()
+        flush(world.invalidations)
         assert core_security(world, ".") is None
 
 

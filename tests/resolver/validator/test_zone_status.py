@@ -4,11 +4,13 @@ import msgspec
 import pytest
 
 from dns_node.dns.dnssec.keys import ZoneKey
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.question import Question, Security
 from dns_node.resolver.validator.claim import Claim
 from dns_node.resolver.validator.zone_status import ZoneStatus
 from dns_node.wire.edns_codes import DNSKEY_MISSING
 from dns_node.wire.rrtypes import DNSKEY, DS
+from tests.resolver.flushing import flush
 from tests.resolver.signed_zone import SignedZone
 from tests.resolver.signing import NOW_S, key, question
 from tests.resolver.validator.compared import PATHS, zone_status_cache
@@ -91,7 +93,7 @@ def test_keys_are_known_no_longer_than_the_ds_that_vouches_for_them():
 @pytest.mark.parametrize("is_native", PATHS)
 @pytest.mark.parametrize(("key_octets", "kept_min", "kept_max"), [(0, 70, 110), (4000, 3, 5)])
 def test_zone_statuses_are_bounded_by_size(is_native, key_octets, kept_min, kept_max):
-    cache = zone_status_cache(is_native, 20_000)
+    cache = zone_status_cache(is_native, 20_000, invalidations := Invalidations())
     keys = (ZoneKey(bytes(key_octets)),) if key_octets else ()
     zones = [b"\3%03d\0" % number for number in range(200)]
     for _ in range(2):
@@ -101,7 +103,7 @@ def test_zone_statuses_are_bounded_by_size(is_native, key_octets, kept_min, kept
             cache.put(status)
             assert cache.find(zones[0], NOW_S) is not None, "a status that is in use stays"
         assert kept_min <= sum(cache.find(zone, NOW_S) is not None for zone in zones) <= kept_max
-        cache.flush(None)
+        flush(invalidations)
         assert cache.find(zones[0], NOW_S) is None
 
 
@@ -165,7 +167,7 @@ def test_other_servers_are_asked_for_keys_that_are_not_good_and_then_for_the_ds(
         (1, 0, [(ds, False), (ds, True), (dnskey, True)]),
         (0, 2, [(ds, False), (dnskey, False), (dnskey, True), (ds, True), (dnskey, True)]),
     ):
-        world.validator.flush()
+        flush(world.invalidations)
         world.ask("www.example.")
         world.asked.clear()
         said.update({ds: 0, dnskey: 0})

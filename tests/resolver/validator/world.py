@@ -3,6 +3,7 @@
 from collections.abc import Callable
 
 from dns_node.resolver.budget import Budget
+from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.question import Question, Security
 from dns_node.resolver.settings import Limits, ResolverSettings
 from dns_node.resolver.validator.claim import Claim, ValidationResult, Wanted
@@ -36,7 +37,8 @@ class World:
         self.zones = list(zones)
         settings.setdefault("trust_anchors", zones[0].anchors())
         self.settings = ResolverSettings(**settings)
-        self.validator = new_validator(self.settings)
+        self.invalidations = Invalidations()
+        self.validator = new_validator(self.settings, self.invalidations)
         self.now_s = NOW_S
         self.lies: dict[Question, Claim | Lie | None] = {}
         self.asked: list[tuple[str, int, bool]] = []

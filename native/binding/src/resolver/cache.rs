@@ -8,11 +8,12 @@ use dns_node_core::resolver::cache::rrset_cache::{self, Cached, Found};
 use dns_node_core::resolver::cache::rrset_entry::{compose_key, parse_key, Key, RRsetEntry, State};
 use dns_node_core::resolver::cache::stale_entries::Search;
 use dns_node_core::resolver::question::{
-    ancestors, Credibility, LookupResult, Name, OwnedRRset, Question, Security,
+    Credibility, LookupResult, Name, OwnedRRset, Question, Security,
 };
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
+use crate::resolver::invalidations::{invalidations_of, Invalidations};
 use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{construct, field, from_json, Object, Value};
 
@@ -36,11 +37,13 @@ impl RRsetCache {
         settings: &[u8],
         trusts_unproven_nxdomain: bool,
         shared: Option<&SharedTable>,
+        invalidations: Option<&Invalidations>,
     ) -> PyResult<Self> {
         let settings = from_json(settings)?;
         let mut cache =
             rrset_cache::RRsetCache::new(size_octets_max, settings, trusts_unproven_nxdomain);
         cache.shared = table_of(shared);
+        cache.set_invalidations(invalidations_of(invalidations));
         Ok(RRsetCache { inner: Rc::new(RefCell::new(cache)) })
     }
 
@@ -232,31 +235,13 @@ impl RRsetCache {
     fn entries(&self, first_slot: usize, slots_max: usize) -> Vec<Row> {
         let cache = self.inner.borrow();
         let slots = cache.entries().slots().iter().skip(first_slot).take(slots_max);
-        slots.flatten().map(to_row).collect()
+        slots.flatten().filter(|entry| cache.entries().is_valid(entry)).map(to_row).collect()
     }
 
     fn load(&self, key: &[u8], packed: &[u8], expires_s: f64, state: u8, now_s: f64) -> bool {
         let entry = parse_key(key)
             .and_then(|key| RRsetEntry::parse(key, packed, State::from_bits(state)?, expires_s));
         entry.is_some_and(|entry| self.inner.borrow_mut().load(entry, now_s))
-    }
-
-    fn flush_name(&self, owner: &[u8]) -> usize {
-        self.inner.borrow_mut().flush(|key| key.0 == owner)
-    }
-
-    fn flush_subtree(&self, apex: &[u8]) -> usize {
-        self.inner.borrow_mut().flush(|key| ancestors(key.0).any(|name| name == apex))
-    }
-
-    fn flush_type(&self, rrtype: u16, owner: Option<&[u8]>) -> usize {
-        self.inner
-            .borrow_mut()
-            .flush(|key| key.1 == rrtype && owner.is_none_or(|owner| key.0 == owner))
-    }
-
-    fn flush_all(&self) -> usize {
-        self.inner.borrow_mut().flush_all()
     }
 
     fn sweep(&self, now_s: f64, slots_max: usize) -> usize {

@@ -1,6 +1,7 @@
 //! The resolver of the core, and the caches that it shares with Python.
 
 pub mod cache;
+pub mod invalidations;
 pub mod iterator;
 pub mod messages;
 pub mod pipeline;
@@ -14,6 +15,7 @@ use pyo3::prelude::*;
 
 /// Add the classes and functions of the resolver to *module*.
 pub fn register(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    module.add_class::<invalidations::Invalidations>()?;
     cache::register(module)?;
     iterator::register(module)?;
     messages::register(module)?;

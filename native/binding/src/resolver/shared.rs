@@ -10,6 +10,8 @@ use dns_node_core::resolver::upstreams::shared_queries;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
+use crate::resolver::invalidations::{invalidations_of, Invalidations};
+
 /// A mapping of the memory file, which lasts until the process ends.
 #[pyclass(frozen)]
 struct SharedMemory(&'static [AtomicU64]);
@@ -29,11 +31,13 @@ impl SharedMemory {
         secret: [u8; 16],
         kind: u8,
         group: [u8; 8],
+        invalidations: Option<&Invalidations>,
     ) -> PyResult<SharedTable> {
         let words = self.0.get(start / 8..end / 8).ok_or_else(too_small)?;
-        shared_store::SharedTable::new(words, &secret, kind, group)
-            .map(SharedTable)
-            .ok_or_else(too_small)
+        let mut table =
+            shared_store::SharedTable::new(words, &secret, kind, group).ok_or_else(too_small)?;
+        table.invalidations = invalidations_of(invalidations);
+        Ok(SharedTable(table))
     }
 
     /// Return the shared queries of *worker*, whose claims end at the offset *end*.

@@ -10,7 +10,7 @@ use std::task::{Context, Poll, Waker};
 
 use dns_node_core::resolver::budget::Budget;
 use dns_node_core::resolver::fallback::Fallback;
-use dns_node_core::resolver::question::{Claim, ExtendedError, Name, OwnedRRset, Question, ROOT};
+use dns_node_core::resolver::question::{Claim, ExtendedError, Name, OwnedRRset, Question};
 use dns_node_core::resolver::validator::keys::ZoneKey;
 use dns_node_core::resolver::validator::records::DsRecord;
 use dns_node_core::resolver::validator::validation::{self, Fetch, ValidationResult};
@@ -18,6 +18,7 @@ use dns_node_core::resolver::validator::zone_status::ZoneStatus;
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 
+use crate::resolver::invalidations::{invalidations_of, Invalidations};
 use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{construct, field, from_json, Object, Value};
 
@@ -34,15 +35,19 @@ pub struct Validator {
 #[pymethods]
 impl Validator {
     #[new]
+    #[pyo3(signature = (settings, status_octets_max, proof_octets_max, shared, invalidations=None))]
     fn new(
         settings: &[u8],
         status_octets_max: usize,
         proof_octets_max: usize,
         shared: Option<&SharedTable>,
+        invalidations: Option<&Invalidations>,
     ) -> PyResult<Self> {
         let settings = from_json(settings)?;
         let inner = validation::Validator::new(&settings, status_octets_max, proof_octets_max);
         inner.zone_statuses().shared = table_of(shared);
+        inner.zone_statuses().invalidations = invalidations_of(invalidations);
+        inner.aggressive_cache().invalidations = invalidations_of(invalidations);
         Ok(Validator { inner: inner.into() })
     }
 
@@ -138,10 +143,6 @@ impl ZoneStatusCache {
         self.validator.zone_statuses().forget(zone);
     }
 
-    fn flush(&self, apex: Option<&[u8]>) {
-        self.validator.zone_statuses().flush(apex.unwrap_or(ROOT));
-    }
-
     fn sweep(&self, now_s: f64, entries_max: usize) -> usize {
         self.validator.zone_statuses().sweep(now_s, entries_max)
     }
@@ -187,10 +188,6 @@ impl AggressiveCache {
         let (answer, authority) = (found.answer.to_python(py)?, found.authority.to_python(py)?);
         let fields = (found.rcode, answer, authority, found.ttl_s, found.target);
         construct!(py, CLAIM, "SynthesizedAnswer", fields).map(Some)
-    }
-
-    fn flush(&self, apex: Option<&[u8]>) {
-        self.validator.aggressive_cache().flush(apex.unwrap_or(ROOT));
     }
 
     fn sweep(&self, now_s: f64, zones_max: usize) -> usize {

@@ -135,8 +135,8 @@ impl Bench {
 
     /// Validate *claim* with empty caches. *link* replaces the genuine response to its question.
     fn validate(&self, claim: &Claim, link: &Claim) -> Option<ValidationResult> {
-        self.validator.zone_statuses().flush(ROOT);
-        self.validator.aggressive_cache().flush(ROOT);
+        self.validator.zone_statuses().sweep(f64::INFINITY, usize::MAX);
+        self.validator.aggressive_cache().sweep(f64::INFINITY, usize::MAX);
         self.validator.anchors().observations.clear();
         let fetch: Fetch = &|question, _| {
             let mut known = [link].into_iter().chain(&self.genuine);

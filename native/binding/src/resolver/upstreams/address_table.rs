@@ -9,6 +9,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
 
+use crate::resolver::invalidations::{invalidations_of, Invalidations};
 use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{construct, field, Object, Value};
 
@@ -35,9 +36,15 @@ pub struct AddressTable(pub Rc<RefCell<native::AddressTable>>);
 #[pymethods]
 impl AddressTable {
     #[new]
-    #[pyo3(signature = (size_octets_max, shared=None))]
-    fn new(size_octets_max: usize, shared: Option<&SharedTable>) -> Self {
-        AddressTable(Rc::new(native::AddressTable::new(size_octets_max, table_of(shared)).into()))
+    #[pyo3(signature = (size_octets_max, shared=None, invalidations=None))]
+    fn new(
+        size_octets_max: usize,
+        shared: Option<&SharedTable>,
+        invalidations: Option<&Invalidations>,
+    ) -> Self {
+        let mut table = native::AddressTable::new(size_octets_max, table_of(shared));
+        table.invalidations = invalidations_of(invalidations);
+        AddressTable(Rc::new(table.into()))
     }
 
     fn find<'py>(&self, py: Python<'py>, name: &[u8], now_s: f64) -> PyResult<Bound<'py, PyDict>> {
@@ -57,9 +64,5 @@ impl AddressTable {
         };
         self.0.borrow_mut().put(name, rrtype, addresses);
         Ok(())
-    }
-
-    fn flush(&self, apex: &[u8]) {
-        self.0.borrow_mut().flush(apex);
     }
 }

@@ -2,13 +2,14 @@
 
 use std::rc::Rc;
 
-use dns_node_core::resolver::question::{Name, Question, ROOT};
+use dns_node_core::resolver::question::{Name, Question};
 use dns_node_core::resolver::upstreams::delegation as native;
 use dns_node_core::resolver::upstreams::name_servers::ADDRESS_QUERIES;
 use dns_node_core::transport::Transport;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyIterator};
 
+use crate::resolver::invalidations::{invalidations_of, Invalidations};
 use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{Object, Value};
 
@@ -40,9 +41,15 @@ pub fn delegations_of(object: &Object<'_>) -> PyResult<Rc<native::Delegations>> 
 #[pymethods]
 impl Delegations {
     #[new]
-    #[pyo3(signature = (size_octets_max, shared=None))]
-    fn new(size_octets_max: usize, shared: Option<&SharedTable>) -> Self {
-        Delegations(Rc::new(native::Delegations::new(size_octets_max, table_of(shared))))
+    #[pyo3(signature = (size_octets_max, shared=None, invalidations=None))]
+    fn new(
+        size_octets_max: usize,
+        shared: Option<&SharedTable>,
+        invalidations: Option<&Invalidations>,
+    ) -> Self {
+        let mut table = native::Delegations::new(size_octets_max, table_of(shared));
+        table.invalidations = invalidations_of(invalidations);
+        Delegations(Rc::new(table))
     }
 
     #[staticmethod]
@@ -111,11 +118,6 @@ impl Delegations {
 
     fn add_names(&self, delegation: &Delegation, names: Vec<Name>, names_max: usize) {
         self.0.add_names(&delegation.0, &names, names_max);
-    }
-
-    #[pyo3(signature = (apex=None))]
-    fn flush(&self, apex: Option<&[u8]>) -> usize {
-        self.0.flush(apex.unwrap_or(ROOT))
     }
 
     fn sweep(&self, now_s: f64, entries_max: usize) -> usize {

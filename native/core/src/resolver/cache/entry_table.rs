@@ -7,7 +7,9 @@ use std::hash::{BuildHasher, RandomState};
 use std::iter::successors;
 use std::mem::replace;
 use std::ops::{Index, IndexMut};
+use std::sync::Arc;
 
+use crate::resolver::cache::invalidations::{Invalidations, Table};
 use crate::resolver::cache::rrset_entry::{Key, RRsetEntry};
 use crate::rrtypes::DNAME;
 
@@ -25,6 +27,8 @@ struct Link {
 /// The entries of a cache and their totals.
 #[derive(Default)]
 pub struct EntryTable {
+    /// The invalidations against which entries are checked.
+    pub invalidations: Arc<Invalidations>,
     slots: Vec<Option<RRsetEntry>>,
     links: Vec<Link>,
     free: Vec<u32>,
@@ -67,8 +71,22 @@ impl EntryTable {
         self.find(key).map(|slot| &self[slot])
     }
 
-    /// Return the slot of the entry under *key*.
+    /// Return whether *entry* has not been withdrawn.
+    pub fn is_valid(&self, entry: &RRsetEntry) -> bool {
+        self.invalidations.is_valid(
+            entry.stamp,
+            Table::RRSET,
+            [entry.key().0, &entry.rrtype.to_be_bytes()],
+        )
+    }
+
+    /// Return the slot of the valid entry under *key*.
     pub fn find(&self, key: Key<'_>) -> Option<usize> {
+        self.find_any(key).filter(|&slot| self.is_valid(&self[slot]))
+    }
+
+    /// Return the slot of the entry under *key*, even if it has been withdrawn.
+    pub fn find_any(&self, key: Key<'_>) -> Option<usize> {
         let hash = self.hash(key);
         self.chain(hash).find(|&slot| self.links[slot].hash == hash && self[slot].key() == key)
     }
@@ -79,7 +97,8 @@ impl EntryTable {
     }
 
     /// Put *entry*, whose key must be new, into the slot that was freed last, or into a new slot.
-    pub fn insert(&mut self, entry: RRsetEntry) {
+    pub fn insert(&mut self, mut entry: RRsetEntry) {
+        entry.stamp = self.invalidations.stamp();
         let slot = self.free.pop().map_or_else(|| self.add_slot(), |slot| slot as usize);
         self.size_octets += entry.size_octets();
         self.nxdomains += usize::from(entry.hides());

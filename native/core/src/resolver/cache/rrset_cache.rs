@@ -7,14 +7,14 @@ mod lookup;
 mod shared_entries;
 
 use std::collections::HashSet;
-use std::mem::take;
+use std::sync::Arc;
 
 use crate::cached_reply::PREFETCH;
-use crate::name::name_size;
 use crate::resolver::cache::entry_table::EntryTable;
+use crate::resolver::cache::invalidations::Invalidations;
 use crate::resolver::cache::packing::{pack_negative, pack_rrset};
 pub use crate::resolver::cache::rrset_entry::WHOLE_NAME;
-use crate::resolver::cache::rrset_entry::{parse_key, Key, Kind, RRsetEntry, State};
+use crate::resolver::cache::rrset_entry::{Kind, RRsetEntry, State};
 use crate::resolver::cache::shared_store::SharedTable;
 use crate::resolver::cache::stale_entries::find_superseded;
 use crate::resolver::question::{Credibility, LookupResult, Name, OwnedRRset, Security};
@@ -94,6 +94,11 @@ impl RRsetCache {
             hand: 0,
             next_swept: 0,
         }
+    }
+
+    /// Check the entries against *invalidations*.
+    pub fn set_invalidations(&mut self, invalidations: Arc<Invalidations>) {
+        self.entries.invalidations = invalidations;
     }
 
     /// Return the entries as they are, including expired ones and tombstones.
@@ -192,9 +197,12 @@ impl RRsetCache {
         if entry.size_octets() > RRSET_SIZE_OCTETS_MAX.min(self.size_octets_max / 4) {
             return false;
         }
-        if let Some(slot) = self.entries.find(entry.key()) {
+        if let Some(slot) = self.entries.find_any(entry.key()) {
             let old = &self.entries[slot];
-            if now_s < old.expires_s && old.strength() > entry.strength() {
+            if now_s < old.expires_s
+                && old.strength() > entry.strength()
+                && self.entries.is_valid(old)
+            {
                 return false;
             }
             self.entries.remove(slot);
@@ -216,27 +224,8 @@ impl RRsetCache {
         }
     }
 
-    /// Remove the entries whose owner and type meet *condition*; return their number.
-    pub fn flush(&mut self, condition: impl Fn(Key<'_>) -> bool) -> usize {
-        let is_own = |entry: &RRsetEntry| condition((entry.owner(), entry.rrtype));
-        let is_shared = |key: &[u8]| {
-            let parts = name_size(key).zip(parse_key(key));
-            parts.is_some_and(|(size, (_, rrtype))| condition((&key[..size], rrtype)))
-        };
-        let own =
-            (0..self.entries.slots().len()).filter(|&slot| self.remove_if(slot, is_own)).count();
-        self.shared.as_ref().map_or(own, |shared| shared.remove(is_shared))
-    }
-
-    /// Remove all entries; return their number.
-    pub fn flush_all(&mut self) -> usize {
-        (self.hand, self.next_swept) = (0, 0);
-        let own = take(&mut self.entries).count();
-        self.shared.as_ref().map_or(own, |shared| shared.remove(|_| true))
-    }
-
-    /// Remove entries too old even for a stale answer from the next *slots_max* slots; return
-    /// their number.
+    /// Remove the entries that are withdrawn, or too old even for a stale answer, from the next
+    /// *slots_max* slots; return their number.
     pub fn sweep(&mut self, now_s: f64, slots_max: usize) -> usize {
         let (slots, stale_s) = (self.entries.slots().len(), f64::from(self.settings.stale_max_s));
         let is_too_old = |entry: &RRsetEntry| {
@@ -245,17 +234,13 @@ impl RRsetCache {
         let mut removed = 0;
         for _ in 0..slots_max.min(slots) {
             let slot = advance(&mut self.next_swept, slots);
-            removed += usize::from(self.remove_if(slot, is_too_old));
+            let entry = self.entries.slots()[slot].as_ref();
+            if entry.is_some_and(|entry| is_too_old(entry) || !self.entries.is_valid(entry)) {
+                self.entries.remove(slot);
+                removed += 1;
+            }
         }
         removed
-    }
-
-    fn remove_if(&mut self, slot: usize, condition: impl Fn(&RRsetEntry) -> bool) -> bool {
-        let is_met = self.entries.slots()[slot].as_ref().is_some_and(condition);
-        if is_met {
-            self.entries.remove(slot);
-        }
-        is_met
     }
 
     /// Make room for *size_octets* with the CLOCK algorithm.

@@ -93,6 +93,8 @@ pub struct RRsetEntry {
     pub state: State,
     /// Whether the entry was used since the eviction hand last passed.
     pub is_used: bool,
+    /// The stamp that the table has given to the entry.
+    pub stamp: u32,
 }
 
 impl RRsetEntry {
@@ -106,6 +108,7 @@ impl RRsetEntry {
             expires_s,
             state,
             is_used: false,
+            stamp: 0,
         }
     }
 

@@ -4,8 +4,11 @@
 use std::hash::Hasher;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use std::sync::Arc;
 
 use siphasher::sip::SipHasher24;
+
+use crate::resolver::cache::invalidations::{Invalidations, Table};
 
 const BUCKET: usize = 8;
 const INDEX_SHARE: usize = 16;
@@ -19,11 +22,15 @@ const HEADER_OCTETS: usize = 16;
 /// The kind and the group, with which every key begins.
 const PREFIX_OCTETS: usize = 9;
 const KEY_AT: usize = HEADER_OCTETS + PREFIX_OCTETS;
+/// The stamp, with which every value begins.
+const STAMP_OCTETS: usize = 4;
 const SAMPLE: usize = 1000;
 
 /// The records of one kind and group.
 #[derive(Clone)]
 pub struct SharedTable {
+    /// The invalidations against which entries are checked.
+    pub invalidations: Arc<Invalidations>,
     head: &'static AtomicU64,
     index: &'static [AtomicU64],
     ring: &'static [AtomicU64],
@@ -50,6 +57,7 @@ impl SharedTable {
         prefix[1..].copy_from_slice(&group);
         let hasher = SipHasher24::new_with_key(secret);
         (ring.len() > RECORD_WORDS_MAX).then(|| SharedTable {
+            invalidations: Arc::default(),
             head: &index[0],
             index: &index[BUCKET..],
             ring,
@@ -70,21 +78,24 @@ impl SharedTable {
             let word = Some(slot.load(Acquire)).filter(|word| word & TAG == tag)?;
             let (mut record, value_at) = self.read(word)?;
             let key = record[HEADER_OCTETS..value_at].strip_prefix(&self.prefix)?;
-            key.strip_prefix(name).filter(|rest| *rest == suffix)?;
+            key.strip_prefix(name)
+                .filter(|rest| *rest == suffix && self.is_valid(&record, value_at))?;
             if self.age(word) > self.ring_words() / 2 {
-                // This fails if the record has been replaced or removed in the meantime.
+                // This fails if the record has been replaced in the meantime.
                 let _ = slot.compare_exchange(word, self.append(&record) | tag, Release, Relaxed);
             }
-            record.drain(..value_at);
+            record.drain(..value_at + STAMP_OCTETS);
             Some(record)
         })
     }
 
     /// Store *value* under the key that consists of *name* and *suffix*, unless it is too large.
     pub fn put(&self, name: &[u8], suffix: &[u8], value: &[u8]) {
-        let sizes = (PREFIX_OCTETS + name.len() + suffix.len()) as u64 | (value.len() as u64) << 32;
+        let sizes = (PREFIX_OCTETS + name.len() + suffix.len()) as u64
+            | ((STAMP_OCTETS + value.len()) as u64) << 32;
+        let stamp = self.invalidations.stamp_for(Table(self.prefix[0])).to_le_bytes();
         let mut record =
-            [&[0; 8][..], &sizes.to_le_bytes(), &self.prefix, name, suffix, value].concat();
+            [&[0; 8][..], &sizes.to_le_bytes(), &self.prefix, name, suffix, &stamp, value].concat();
         if record.len() > RECORD_WORDS_MAX * 8 {
             return;
         }
@@ -105,32 +116,31 @@ impl SharedTable {
         }
     }
 
-    /// Remove the records whose key *matches*, in all groups; return their number.
-    pub fn remove(&self, matches: impl Fn(&[u8]) -> bool) -> usize {
-        let meant =
-            self.records(0).filter(|(_, record, value_at)| matches(&record[KEY_AT..*value_at]));
-        let removed = meant.filter(|(slot, ..)| self.index[*slot].swap(0, Relaxed) != 0).count();
-        self.head.fetch_add(u64::from(removed > 0), Relaxed);
-        removed
+    fn is_valid(&self, record: &[u8], value_at: usize) -> bool {
+        let (table, key) = (Table(self.prefix[0]), &record[KEY_AT..value_at]);
+        record[value_at..].first_chunk().is_some_and(|&stamp| {
+            self.invalidations.is_valid(u32::from_le_bytes(stamp), table, [key, b""])
+        })
     }
 
     /// Return the slot, key and value of each record of this group, from *first_slot* on.
     pub fn items(&self, first_slot: usize) -> impl Iterator<Item = (usize, Vec<u8>, Vec<u8>)> + '_ {
         self.records(first_slot)
             .filter(|(_, record, _)| record[HEADER_OCTETS..].starts_with(&self.prefix))
+            .filter(|(_, record, value_at)| self.is_valid(record, *value_at))
             .map(|(slot, record, value_at)| {
-                (slot, record[KEY_AT..value_at].into(), record[value_at..].into())
+                (slot, record[KEY_AT..value_at].into(), record[value_at + STAMP_OCTETS..].into())
             })
     }
 
     /// Return the number of records in all groups, and their size in octets. For more than
     /// `SAMPLE` records, both are estimates.
     pub fn size(&self) -> (u64, u64) {
-        let (mut count, mut octets, mut slots) = (0, 0, 0);
-        for (slot, record, _) in self.records(0).take(SAMPLE) {
-            (count, octets, slots) = (count + 1, octets + record.len(), slot + 1);
-        }
-        let slots = if count == SAMPLE { slots } else { self.index.len() };
+        let sample: Vec<_> = self.records(0).take(SAMPLE).collect();
+        let slots = sample.get(SAMPLE - 1).map_or(self.index.len(), |(slot, ..)| slot + 1);
+        let valid = sample.iter().filter(|(_, record, value_at)| self.is_valid(record, *value_at));
+        let (count, octets) = valid
+            .fold((0, 0), |(count, octets), (_, record, _)| (count + 1, octets + record.len()));
         let scale = |number: usize| number as u64 * self.index.len() as u64 / slots as u64;
         (scale(count), scale(octets))
     }

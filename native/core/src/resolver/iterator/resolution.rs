@@ -34,6 +34,8 @@ impl<T> Resolution<T> {
         is_ours: &mut dyn FnMut(&[u8]) -> bool,
     ) -> Poll<Result<T>> {
         self.state.now_s.set(now_s);
+        let invalidations = self.state.resolver.cache.borrow().entries().invalidations.clone();
+        let previous = invalidations.enter(self.state.generation);
         let run = || loop {
             let result = self.future.as_mut().poll(&mut Context::from_waker(Waker::noop()));
             match self.state.name_to_check.take() {
@@ -42,6 +44,8 @@ impl<T> Resolution<T> {
                 Some(_) => (),
             }
         };
-        catch_unwind(AssertUnwindSafe(run)).unwrap_or(Poll::Ready(Err(Fallback::Fault)))
+        let result = catch_unwind(AssertUnwindSafe(run));
+        invalidations.enter(previous);
+        result.unwrap_or(Poll::Ready(Err(Fallback::Fault)))
     }
 }

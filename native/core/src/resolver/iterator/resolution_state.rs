@@ -42,6 +42,8 @@ pub struct ResolutionState {
     pub budget: Budget,
     /// The time of the client's query.
     pub began_s: f64,
+    /// The generation of the caches in which the resolution began.
+    pub generation: u32,
     /// The current time.
     pub now_s: Cell<f64>,
     /// The actions that the caller has not taken yet.
@@ -83,7 +85,9 @@ impl ResolutionState {
         is_cd: bool,
         purpose: Purpose,
     ) -> Self {
+        let generation = resolver.cache.borrow().entries().invalidations.latest();
         ResolutionState {
+            generation,
             budget: Budget::new(resolver.settings.limits),
             resolver,
             began_s,
@@ -104,6 +108,11 @@ impl ResolutionState {
             has_stale: Cell::default(),
             name_to_check: Cell::default(),
         }
+    }
+
+    /// Return whether nothing has been invalidated since the resolution began.
+    pub fn is_current(&self) -> bool {
+        self.generation == self.resolver.cache.borrow().entries().invalidations.latest()
     }
 
     /// Store the reply to the query *number*; return whether it was awaited.

@@ -3,10 +3,11 @@
 
 use std::hash::RandomState;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use hashlink::LinkedHashMap;
 
-use crate::name::is_at_or_below;
+use crate::resolver::cache::invalidations::{Invalidations, Table};
 use crate::resolver::cache::packing::{Reader, Writer};
 use crate::resolver::cache::shared_store::SharedTable;
 use crate::resolver::question::{Name, ALLOCATION_OCTETS};
@@ -49,11 +50,13 @@ pub fn parse_address(rdata: &[u8]) -> Option<IpAddr> {
     ipv4.or_else(|_| <[u8; 16]>::try_from(rdata).map(IpAddr::from)).ok()
 }
 
-/// The results for A and for AAAA.
-type Entry = [Addresses; 2];
+/// The results for A and for AAAA, and their stamp.
+type Entry = ([Addresses; 2], u32);
 
 /// The table of one resolver. The name that was used least recently is evicted first.
 pub struct AddressTable {
+    /// The invalidations against which entries are checked.
+    pub invalidations: Arc<Invalidations>,
     entries: LinkedHashMap<Name, Entry, RandomState>,
     size_octets: usize,
     size_octets_max: usize,
@@ -63,25 +66,31 @@ pub struct AddressTable {
 impl AddressTable {
     /// Return an empty table in front of *shared*, the table of all workers.
     pub fn new(size_octets_max: usize, shared: Option<SharedTable>) -> Self {
-        AddressTable { entries: LinkedHashMap::default(), size_octets: 0, size_octets_max, shared }
+        AddressTable {
+            invalidations: Arc::default(),
+            entries: LinkedHashMap::default(),
+            size_octets: 0,
+            size_octets_max,
+            shared,
+        }
     }
 
     /// Return the unexpired addresses of *name* with their types, A before AAAA.
     pub fn find(&mut self, name: &[u8], now_s: f64) -> impl Iterator<Item = (u16, &Addresses)> {
+        self.remove_withdrawn(name);
         if self.shared.is_some() {
             self.read_shared(name, now_s);
         }
-        let by_type = self.entries.to_back(name).map_or(&[][..], |entry| &entry[..]);
+        let by_type = self.entries.to_back(name).map_or(&[][..], |entry| &entry.0[..]);
         [A, AAAA].into_iter().zip(by_type).filter(move |(_, found)| found.expires_s > now_s)
     }
 
-    /// Remove the names at and below *apex*.
-    pub fn flush(&mut self, apex: &[u8]) {
-        if let Some(shared) = &self.shared {
-            shared.remove(|key| is_at_or_below(&key[..key.len() - 2], apex));
+    fn remove_withdrawn(&mut self, name: &[u8]) {
+        let Some(entry) = self.entries.get(name) else { return };
+        if !self.invalidations.is_valid(entry.1, Table::ADDRESS, [name, b""]) {
+            self.size_octets -= size_octets(name, entry);
+            self.entries.remove(name);
         }
-        self.entries.retain(|name, _| !is_at_or_below(name, apex));
-        self.size_octets = self.entries.iter().map(|(name, entry)| size_octets(name, entry)).sum();
     }
 
     /// Store the result of a lookup of type A or AAAA.
@@ -89,6 +98,7 @@ impl AddressTable {
         if let Some(shared) = &self.shared {
             shared.put(name, &rrtype.to_be_bytes(), &addresses.pack());
         }
+        self.remove_withdrawn(name);
         self.store(name, rrtype, addresses);
     }
 
@@ -97,7 +107,7 @@ impl AddressTable {
         let own_until_s = self
             .entries
             .get(name)
-            .map_or([0.0; 2], |entry| entry.each_ref().map(|found| found.expires_s));
+            .map_or([0.0; 2], |entry| entry.0.each_ref().map(|found| found.expires_s));
         for (rrtype, _) in
             [A, AAAA].into_iter().zip(own_until_s).filter(|&(_, until_s)| until_s <= now_s)
         {
@@ -114,7 +124,8 @@ impl AddressTable {
         let old = self.entries.remove(name);
         self.size_octets -= old.as_ref().map_or(0, |entry| size_octets(name, entry));
         let mut entry = old.unwrap_or_default();
-        entry[usize::from(rrtype == AAAA)] = addresses;
+        entry.0[usize::from(rrtype == AAAA)] = addresses;
+        entry.1 = self.invalidations.stamp();
         self.size_octets += size_octets(name, &entry);
         self.entries.insert(name.to_vec(), entry);
         while self.size_octets > self.size_octets_max {
@@ -125,6 +136,6 @@ impl AddressTable {
 }
 
 fn size_octets(name: &[u8], entry: &Entry) -> usize {
-    let addresses: usize = entry.iter().map(|found| found.ips.len()).sum();
+    let addresses: usize = entry.0.iter().map(|found| found.ips.len()).sum();
     ENTRY_OCTETS + name.len() + addresses * ALLOCATION_OCTETS
 }

@@ -8,10 +8,11 @@ use std::cell::{Cell, RefCell};
 use std::collections::hash_map::RandomState;
 use std::net::IpAddr;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use hashlink::LinkedHashMap;
 
-use crate::name::is_at_or_below;
+use crate::resolver::cache::invalidations::{Invalidations, Table};
 use crate::resolver::cache::shared_store::SharedTable;
 use crate::resolver::question::{
     ancestors, parent, Claim, Name, Question, ALLOCATION_OCTETS, ROOT,
@@ -59,6 +60,7 @@ pub struct Delegation {
     pub load: ZoneLoad,
     ds: Option<PackedDs>,
     is_used: Cell<bool>,
+    stamp: Cell<u32>,
 }
 
 /// Return *items* without spare capacity, for long-term storage.
@@ -91,6 +93,7 @@ impl Delegation {
             load: ZoneLoad::new(false),
             ds: ds.map(PackedDs::new),
             is_used: Cell::new(false),
+            stamp: Cell::new(0),
         }
     }
 
@@ -187,6 +190,8 @@ type ByApex = RefCell<LinkedHashMap<Name, Rc<Delegation>, RandomState>>;
 /// The delegations learnt from referrals, and the configured ones, which never expire.
 #[derive(Default)]
 pub struct Delegations {
+    /// The invalidations against which entries are checked.
+    pub invalidations: Arc<Invalidations>,
     learnt: ByApex,
     configured: ByApex,
     size_octets: Cell<usize>,
@@ -271,7 +276,8 @@ impl Delegations {
     }
 
     fn store(&self, delegation: Rc<Delegation>) {
-        if let Some(old) = self.forget(&delegation.apex) {
+        delegation.stamp.set(self.invalidations.stamp());
+        if let Some(old) = self.forget(&delegation.apex).filter(|old| self.is_valid(old)) {
             delegation.inherit(&old);
         }
         self.size_octets.set(self.size_octets.get() + delegation.size_octets());
@@ -295,16 +301,19 @@ impl Delegations {
         }
     }
 
-    /// Remove the learnt delegations at and below *apex*; return their number.
-    pub fn flush(&self, apex: &[u8]) -> usize {
-        let own =
-            self.forget_oldest(usize::MAX, |delegation| is_at_or_below(&delegation.apex, apex));
-        self.shared.as_ref().map_or(own, |shared| shared.remove(|key| is_at_or_below(key, apex)))
+    fn is_valid(&self, delegation: &Delegation) -> bool {
+        self.invalidations.is_valid(
+            delegation.stamp.get(),
+            Table::DELEGATION,
+            [&delegation.apex, b""],
+        )
     }
 
     /// Remove the expired delegations among the *entries_max* oldest; return their number.
     pub fn sweep(&self, now_s: f64, entries_max: usize) -> usize {
-        self.forget_oldest(entries_max, |delegation| delegation.expires_s <= now_s)
+        self.forget_oldest(entries_max, |delegation| {
+            delegation.expires_s <= now_s || !self.is_valid(delegation)
+        })
     }
 
     fn find_configured(&self, apex: &[u8]) -> Option<Rc<Delegation>> {
@@ -318,7 +327,7 @@ impl Delegations {
     fn find_learnt(&self, apex: &[u8], now_s: f64) -> Option<Rc<Delegation>> {
         let own = self.learnt.borrow().get(apex).cloned();
         if let Some(own) = own {
-            if own.expires_s > now_s {
+            if own.expires_s > now_s && self.is_valid(&own) {
                 return Some(own);
             }
             self.forget(apex);

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::hash::RandomState;
 use std::ops::Bound::{Included, Unbounded};
+use std::sync::Arc;
 
 use hashlink::LinkedHashMap;
 
-use crate::name::is_at_or_below;
 use crate::nsec3::hash_label;
 use crate::resolver::budget::Budget;
+use crate::resolver::cache::invalidations::{Invalidations, Table};
 use crate::resolver::question::{
     ancestors, parent, LookupResult, Name, OwnedRRset, Question, Security, NOERROR, NXDOMAIN,
 };
@@ -55,10 +56,13 @@ struct Zone {
     wildcards: BTreeMap<(Name, u16), Box<Cached>>,
     /// The memory of `proofs` and `wildcards`.
     records_octets: usize,
+    stamp: u32,
 }
 
 /// The cached proofs of all zones. The least recently used zone is evicted first.
 pub struct AggressiveCache {
+    /// The invalidations against which entries are checked.
+    pub invalidations: Arc<Invalidations>,
     limits: Limits,
     zones: LinkedHashMap<Name, Zone, RandomState>,
     ttl_max_s: u32,
@@ -70,6 +74,7 @@ impl AggressiveCache {
     /// Return an empty cache.
     pub fn new(settings: &ResolverSettings, size_octets_max: usize) -> Self {
         AggressiveCache {
+            invalidations: Arc::default(),
             limits: settings.limits,
             zones: LinkedHashMap::default(),
             ttl_max_s: settings.cache.ttl_max_s.min(settings.cache.negative_ttl_max_s),
@@ -92,7 +97,7 @@ impl AggressiveCache {
         wildcards: &[(Name, OwnedRRset)],
         now_s: f64,
     ) {
-        let mut zone = self.pop(apex);
+        let mut zone = self.pop(apex).filter(|zone| self.is_valid(apex, zone));
         if let Some(soa) = authority.iter().find(|owned| owned.rrtype == SOA) {
             let minimum = soa.rdatas.first().and_then(|rdata| rdata.last_chunk().copied());
             let minimum_s = minimum.map_or(0, u32::from_be_bytes).min(self.ttl_max_s);
@@ -100,6 +105,7 @@ impl AggressiveCache {
         }
         // Without the SOA, the TTL of negative answers is unknown.
         let Some(mut zone) = zone else { return };
+        zone.stamp = self.invalidations.stamp();
         zone.add_proofs(apex, authority, now_s);
         if authority.iter().all(|owned| owned.rrtype != SOA) {
             for (wildcard, owned) in wildcards {
@@ -132,7 +138,7 @@ impl AggressiveCache {
         let start = if question.qtype == DS { parent(&question.qname) } else { &question.qname };
         let mut names = ancestors(start).take_while(|name| name.len() >= route.len());
         let (apex, zone) = names.find_map(|name| Some((name, self.zones.get(name)?)))?;
-        if now_s >= zone.soa.expires_s {
+        if now_s >= zone.soa.expires_s || !self.is_valid(apex, zone) {
             self.pop(apex);
             return None;
         }
@@ -144,10 +150,8 @@ impl AggressiveCache {
         Some(found)
     }
 
-    /// Remove the zones at and below *apex*, and those above, whose proofs may cover its names.
-    pub fn flush(&mut self, apex: &[u8]) {
-        self.zones.retain(|name, _| !is_at_or_below(name, apex) && !is_at_or_below(apex, name));
-        self.size_octets = self.zones.values().map(Zone::size_octets).sum();
+    fn is_valid(&self, apex: &[u8], zone: &Zone) -> bool {
+        self.invalidations.is_valid(zone.stamp, Table::PROOF, [apex, b""])
     }
 
     /// Remove the expired zones among the *zones_max* least recently used; return their number.

@@ -2,10 +2,11 @@
 
 use std::hash::RandomState;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use hashlink::LinkedHashMap;
 
-use crate::name::is_at_or_below;
+use crate::resolver::cache::invalidations::{Invalidations, Table};
 use crate::resolver::cache::packing::{Reader, Writer};
 use crate::resolver::cache::shared_store::SharedTable;
 use crate::resolver::question::{ExtendedError, Security};
@@ -79,11 +80,16 @@ impl ZoneStatus {
     }
 }
 
+/// A status with its stamp.
+type Stamped = (Rc<ZoneStatus>, u32);
+
 /// The status of recently used zones. The least recently used is evicted first.
 pub struct ZoneStatusCache {
+    /// The invalidations against which entries are checked.
+    pub invalidations: Arc<Invalidations>,
     /// The table of all workers, if there are several.
     pub shared: Option<SharedTable>,
-    statuses: LinkedHashMap<Rc<[u8]>, Rc<ZoneStatus>, RandomState>,
+    statuses: LinkedHashMap<Rc<[u8]>, Stamped, RandomState>,
     size_octets: usize,
     size_octets_max: usize,
 }
@@ -93,6 +99,7 @@ impl ZoneStatusCache {
     pub fn new(size_octets_max: usize) -> Self {
         ZoneStatusCache {
             shared: None,
+            invalidations: Arc::default(),
             statuses: LinkedHashMap::default(),
             size_octets: 0,
             size_octets_max,
@@ -110,7 +117,9 @@ impl ZoneStatusCache {
     }
 
     fn find_own(&mut self, zone: &[u8], now_s: f64) -> Option<Rc<ZoneStatus>> {
-        self.statuses.to_back(zone).filter(|status| now_s < status.expires_s).cloned()
+        let (status, stamp) = self.statuses.to_back(zone)?;
+        let is_valid = self.invalidations.is_valid(*stamp, Table::ZONE_STATUS, [zone, b""]);
+        (is_valid && now_s < status.expires_s).then(|| status.clone())
     }
 
     /// Store the status of a zone.
@@ -124,7 +133,7 @@ impl ZoneStatusCache {
     fn store(&mut self, status: Rc<ZoneStatus>) {
         self.remove(&status.zone);
         self.size_octets += status.size_octets();
-        self.statuses.insert(status.zone.clone(), status);
+        self.statuses.insert(status.zone.clone(), (status, self.invalidations.stamp()));
         while self.size_octets > self.size_octets_max {
             self.pop_oldest();
         }
@@ -139,16 +148,8 @@ impl ZoneStatusCache {
     }
 
     fn remove(&mut self, zone: &[u8]) {
-        self.size_octets -= self.statuses.remove(zone).map_or(0, |status| status.size_octets());
-    }
-
-    /// Remove the zones at and below *apex*.
-    pub fn flush(&mut self, apex: &[u8]) {
-        if let Some(shared) = &self.shared {
-            shared.remove(|zone| is_at_or_below(zone, apex));
-        }
-        self.statuses.retain(|zone, _| !is_at_or_below(zone, apex));
-        self.size_octets = self.statuses.values().map(|status| status.size_octets()).sum();
+        self.size_octets -=
+            self.statuses.remove(zone).map_or(0, |(status, _)| status.size_octets());
     }
 
     /// Check the first *entries_max* entries, remove the expired ones and move the others to the
@@ -166,6 +167,7 @@ impl ZoneStatusCache {
     }
 
     fn pop_oldest(&mut self) {
-        self.size_octets -= self.statuses.pop_front().map_or(0, |(_, status)| status.size_octets());
+        self.size_octets -=
+            self.statuses.pop_front().map_or(0, |(_, (status, _))| status.size_octets());
     }
 }
