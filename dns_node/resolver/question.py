@@ -102,6 +102,8 @@ class Ask(msgspec.Struct, frozen=True, gc=False):
     is_lower_case: bool = False
     is_repeat: bool = False
     """Whether the query repeats one that is overdue, so that it must not just join that one."""
+    generation: int = 0
+    """The generation of the caches. A query must not join one from before an invalidation."""
     is_counted: bool = False
     """Whether the native core has already counted the query in the metrics."""
 

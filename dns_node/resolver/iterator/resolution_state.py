@@ -256,7 +256,14 @@ class ResolutionState:
         name_server.in_flight += 1
         server, is_lower_case = name_server.server, not attempt.has & CASE
         ask = Ask(
-            number, server, attempt.transport, query, timeout_s, is_lower_case, attempt.is_repeat
+            number,
+            server,
+            attempt.transport,
+            query,
+            timeout_s,
+            is_lower_case,
+            attempt.is_repeat,
+            self.resolver.invalidations.generation,
         )
         self.actions.append(ask)
         return Exchange(

@@ -424,7 +424,7 @@ def flight_key(ask: Ask) -> object:
     in lower case."""
     query, end = ask.query, _name_end(ask.query)
     message = query[2:_HEADER_OCTETS] + query[_HEADER_OCTETS:end].lower() + query[end:]
-    return ask.server, ask.transport, ask.is_lower_case, ask.is_repeat, message
+    return ask.server, ask.transport, ask.is_lower_case, ask.is_repeat, ask.generation, message
 
 
 def _shared_key(ask: Ask) -> bytes:
@@ -434,6 +434,7 @@ def _shared_key(ask: Ask) -> bytes:
     type_and_opt, client_cookie = query[end : end + 14], query[end + 20 : end + 28]
     return (
         route
+        + ask.generation.to_bytes(4, "big")
         + query[2:_HEADER_OCTETS]
         + query[_HEADER_OCTETS:end].lower()
         + type_and_opt

@@ -236,8 +236,16 @@ pub fn ask_to_python<'py>(py: Python<'py>, ask: &Ask, now_s: f64) -> PyResult<Ob
     let server = ask.server.to_python(py)?.getattr(intern!(py, "server"))?;
     let timeout_s = (ask.timeout_s - (now_s - ask.sent_s)).clamp(0.0, ask.timeout_s);
     let (transport, is_lower_case) = (ask.transport.to_python(py)?, ask.features & CASE == 0);
-    let fields =
-        (ask.number, server, transport, &ask.query, timeout_s, is_lower_case, ask.is_repeat);
+    let fields = (
+        ask.number,
+        server,
+        transport,
+        &ask.query,
+        timeout_s,
+        is_lower_case,
+        ask.is_repeat,
+        ask.generation,
+    );
     construct!(py, QUESTION, "Ask", fields)
 }
 

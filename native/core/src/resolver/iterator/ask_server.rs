@@ -152,6 +152,7 @@ impl ResolutionState {
             kind: attempt.kind,
             is_extra: false,
             is_repeat: false,
+            generation: self.generation,
             client: self.client.clone(),
             sent_s,
             timeout_s: timeout_s.max(attempt.timeout_min_s).min(left_s),

@@ -93,10 +93,11 @@ impl Questions {
         self.by_key.clear();
     }
 
-    /// Return whether the resolver and the policy of *task* are still in force.
+    /// Return whether the resolver, the policy and the cached data of *task* are still in force.
     pub fn is_current(&self, task: &Task) -> bool {
         let scope = self.scopes.get(usize::from(task.key.message_key().scope));
         scope.is_some_and(|scope| Rc::ptr_eq(scope, &task.scope))
+            && task.resolution.state.is_current()
     }
 
     /// Let *waiter*, from the netblock *client*, wait for the answer to *key*. Return whether the
@@ -109,7 +110,8 @@ impl Questions {
         waiter: Waiter,
         now_s: f64,
     ) -> bool {
-        if let Some(task) = self.by_key.get(&key).and_then(|id| self.tasks.get_mut(id)) {
+        let running = self.by_key.get(&key).and_then(|id| self.tasks.get_mut(id));
+        if let Some(task) = running.filter(|task| task.resolution.state.is_current()) {
             task.waiters.push(waiter);
             return true;
         }

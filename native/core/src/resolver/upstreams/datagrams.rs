@@ -44,6 +44,8 @@ pub struct Ask {
     pub is_extra: bool,
     /// Whether the query repeats one that is overdue, so that it must not just join that one.
     pub is_repeat: bool,
+    /// The generation of the caches. A query must not join one from before an invalidation.
+    pub generation: u32,
     /// The netblock of the client that has caused the query.
     pub client: Vec<u8>,
     /// When the query was made.
@@ -52,8 +54,9 @@ pub struct Ask {
     pub timeout_s: f64,
 }
 
-/// The server, question, header flags and optional features of a query, and whether it is a repeat.
-type FlightKey = (SocketAddr, Question, [u8; 2], u8, bool);
+/// The server, question, header flags and optional features of a query, whether it is a repeat,
+/// and its generation.
+type FlightKey = (SocketAddr, Question, [u8; 2], u8, bool, u32);
 
 /// The ID of each task that waits for a reply, with the number of its query.
 pub type Waiting = Vec<(u64, usize)>;
@@ -135,7 +138,8 @@ impl Datagrams {
         watch: &Watch,
     ) -> Option<u64> {
         let (address, flags) = (ask.server.address()?, [ask.query[2], ask.query[3]]);
-        let key = (address, ask.question.clone(), flags, ask.features, ask.is_repeat);
+        let key =
+            (address, ask.question.clone(), flags, ask.features, ask.is_repeat, ask.generation);
         if let Some(&id) = self.by_key.get(&key) {
             self.waiting.get_mut(&id)?.1.push((task, ask.number));
             self.joined += 1;
