@@ -79,6 +79,8 @@ def find_outdated(orders: Mapping[str, Order], now_ms: int) -> Iterator[str]:
 def find_news(before: Mapping[str, Order], after: Mapping[str, Order]) -> Iterator[Order]:
     """Compare two versions of the stored cache flushes and negative trust anchors, and yield the
     requests that bring the workers from *before* to *after*."""
+    if sum(before.get(name) != after[name] for name in flush_times_ms(after)) >= FLUSHES_MAX:
+        yield FlushCache("all")  # These flushes may have displaced others that this node never saw.
     for name, order in after.items():
         if before.get(name) != order:
             yield order

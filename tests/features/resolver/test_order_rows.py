@@ -105,3 +105,9 @@ def test_a_flush_under_a_clock_that_was_ahead_stops_counting_when_it_is_correcte
         node.replica.progress.now_ms = lambda: NOW_MS
         assert node.orders.flushed_ms == NOW_MS - 1
     assert list(find_outdated(orders, NOW_MS)) == [row_name(flush("ahead.", ahead_ms))]
+
+
+def test_a_node_that_may_have_missed_a_flush_flushes_everything():
+    flushes = [flush(f"n{number}.", NOW_MS - number) for number in range(FLUSHES_MAX)]
+    assert FlushCache("all") in find_news({}, rows(flushes))
+    assert FlushCache("all") not in find_news(rows(flushes[:1]), rows(flushes))
