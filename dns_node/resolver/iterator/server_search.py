@@ -22,7 +22,7 @@ from dns_node.resolver.iterator.retry_order import similarity
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.address_table import Addresses
 from dns_node.resolver.upstreams.delegation import Delegation
-from dns_node.wire.names import is_subdomain, parent
+from dns_node.wire.names import ROOT, is_subdomain, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
 
@@ -47,6 +47,10 @@ class Effort(IntEnum):
     """The second address family of a name server."""
     POSTPONED = 3
     """Lookups that were interrupted after `TIMEOUTS_MAX` timeouts."""
+
+
+def _are_siblings(one: WireName, other: WireName) -> bool:
+    return ROOT not in (one, other) and parent(one) == parent(other)
 
 
 class ServerSearch:
@@ -146,7 +150,7 @@ class ServerSearch:
         """Return the sort key of a lookup within its level. It prefers other providers than those
         of the *known* names."""
         state, name = self._state, question.qname
-        has_slow_hoster = any(parent(each.qname) == parent(name) for each in state.postponed)
+        has_slow_hoster = any(_are_siblings(each.qname, name) for each in state.postponed)
         is_begun = (self._delegation.apex, name) in state.address_lookups
         is_unreachable = self._is_unreachable(question.qtype)
         prospects = (
@@ -198,7 +202,7 @@ class ServerSearch:
         hoster = state.delegations.deepest(name, state.now_s)
         if hoster is not None and hoster.expires_s == found.expires_s:
             for other in state.resolver.unresolved_names(self._delegation, state.now_s):
-                if parent(other) == parent(name) and other in hoster.glue:
+                if _are_siblings(other, name) and other in hoster.glue:
                     glue[other] = hoster.glue[other]
         for owner, rrtype in product(glue, (A, AAAA)):
             rdatas = tuple(each for each in glue[owner] if _TYPE_OF_SIZE[len(each)] == rrtype)
