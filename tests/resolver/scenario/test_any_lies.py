@@ -3,7 +3,7 @@
 import random
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from dns_node.resolver.question import Security
@@ -125,6 +125,7 @@ def test_what_is_told_as_secure_was_signed(seed):
 
 @examples(30)
 @given(st.integers(0, 2**32))
+@example(4268204)  # A name server has the name of the root.
 def test_on_whatever_way_lies_come_in_nothing_of_a_signed_tree_is_told_that_is_not_so(seed):
     rng = random.Random(seed)
     liars = ("198.41.0.4", "192.0.2.1", "192.0.2.2", "192.0.2.3")
