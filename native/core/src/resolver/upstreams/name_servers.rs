@@ -83,6 +83,8 @@ pub struct NameServer {
     address: Option<SocketAddr>,
     shared: Option<shared_state::Place>,
     transports: Box<[(Transport, Transport)]>,
+    /// Octets that differ for any two different servers, and are the same in all workers.
+    pub id: Rc<[u8]>,
     /// The binding's description of the server, which the core does not read.
     pub description: OnceCell<Box<dyn Any>>,
     /// The name of a configured server in the query log, such as its URL.
@@ -420,6 +422,7 @@ impl NameServers {
             shared,
             address,
             transports: transports.into(),
+            id: key.octets().into(),
             family: family.unwrap_or_default(),
             line: self.lines[usize::from(ip.is_some_and(is_private))].clone(),
             is_private: Cell::new(ip.is_some_and(is_private)),
