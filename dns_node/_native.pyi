@@ -464,8 +464,9 @@ Waiter = tuple[int, float, FallbackQuery]
 # The same for a client on a connection, with its ticket instead of a descriptor.
 TicketWaiter = tuple[int, float, bytes]
 Work = tuple[
-    list[tuple[int, Ask, bytes]],  # Queries to send: task, query, client.
-    list[tuple[Ask, bytes, float, int, int]],  # Sockets, for `OutgoingQueries.adopt`.
+    list[tuple[int, Ask | None]],  # Queries to relay, by ID. None cancels an earlier one.
+    # Queries that fall back: ID, query, client, age, socket unless it is relayed, near misses.
+    list[tuple[int, Ask, bytes, float, int | None, int]],
     list[tuple[Key, Handover, list[Waiter], list[TicketWaiter]]],  # Questions that fall back.
 ]
 
@@ -476,8 +477,11 @@ class Pipeline:
     def fileno(self) -> int: ...
     def upstream_counts(self) -> tuple[int, int]: ...
     def refresh(self, key: Key, tasks_max: int, now_s: float) -> bool: ...
-    def feed(self, task: int, number: int, reply: bytes | None, rtt_s: float) -> None: ...
     def resume(
-        self, now_s: float, now_us: int, wants_answers: bool
+        self,
+        relayed: list[tuple[int, bytes | None]],
+        now_s: float,
+        now_us: int,
+        wants_answers: bool,
     ) -> tuple[list[ResolvedQuery] | None, list[TicketReply] | None, Work | None]: ...
     def stop(self, now_s: float) -> Work | None: ...

@@ -1,8 +1,8 @@
 """Connects the native core's pipeline to a worker.
 
-The core resolves queries by itself. This module wakes it for replies, sends its queries to
-encrypted upstreams and its replies to clients on connections, and passes the questions that fall
-back to `Pipeline`.
+The core resolves queries by itself. This module wakes it for replies, sends its replies to clients
+on connections, and passes the questions that fall back to `Pipeline`. It also *relays* the queries
+that need a connection or a host name; the core deduplicates them and keeps their deadlines.
 """
 
 import socket
@@ -20,8 +20,8 @@ from dns_node.resolver.pipeline.native_policy import native_policy
 from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.shared_questions import count_event
 from dns_node.resolver.pipeline.view_pipelines import Pipelines
-from dns_node.resolver.question import Event, Replied
-from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
+from dns_node.resolver.question import Ask, Failed, Replied
+from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries, SentQuery
 from dns_node.transports.answering import Answering
 
 if TYPE_CHECKING:
@@ -42,6 +42,11 @@ class NativePipeline:
         self._answering = answering
         self._pipelines = pipelines
         self._asks = asks
+        self._batch = asks.streams.batch
+        self._relayed: dict[int, SentQuery] = {}
+        """The outstanding relayed queries, by the core's ID."""
+        self._results: list[tuple[int, bytes | None]] = []
+        """The replies that the core has yet to take; None for a failure."""
         self._scopes: list[tuple[Any, Any]] = []
 
     def start(self, reactor: Any) -> None:
@@ -54,6 +59,8 @@ class NativePipeline:
         self._descriptor = -1
         if work := self._core.stop(time.time()):
             self._take(work)
+        for query_id in list(self._relayed):
+            self._end_relay(query_id)
         self._answering.cancel_tickets()
 
     def configure(self) -> None:
@@ -103,10 +110,14 @@ class NativePipeline:
 
     def doRead(self) -> None:  # noqa: N802
         """Let the core process replies and timeouts; called by the reactor."""
+        self._batch.run(self._resume)
+
+    def _resume(self) -> None:
         answering = self._answering
+        results, self._results = self._results, []
         try:
             answers, replies, work = self._core.resume(
-                time.time(), time.monotonic_ns() // 1000, bool(answering.sinks)
+                results, time.time(), time.monotonic_ns() // 1000, bool(answering.sinks)
             )
             if replies:
                 answering.send_resolved(replies)
@@ -120,19 +131,43 @@ class NativePipeline:
 
     def _take(self, work: "_native.Work") -> None:
         asks, flights, fallbacks = work
-        for task, ask, client in asks:
-            self._asks.put(ask, partial(self._feed, task), client)
-        for ask, client, sent_s, descriptor, near_misses in flights:
-            self._asks.adopt(ask, client, sent_s, socket.socket(fileno=descriptor), near_misses)
+        for query_id, to_send in asks:
+            if to_send is None:
+                self._end_relay(query_id)
+            else:
+                self._relay(query_id, to_send)
+        for query_id, ask, client, age_s, descriptor, near_misses in flights:
+            if descriptor is not None:
+                self._asks.adopt(ask, client, age_s, socket.socket(fileno=descriptor), near_misses)
+            elif relayed := self._relayed.pop(query_id, None):
+                self._asks.adopt(ask, client, age_s, relayed, near_misses)
         for key, handover, waiters, tickets in fallbacks:
             self._fall_back(MessageKey(*key), handover, waiters, tickets)
 
-    def _feed(self, task: int, event: Event) -> None:
-        if isinstance(event, Replied) and not event.near_misses:
-            self._core.feed(task, event.number, event.octets, event.rtt_s)
+    def _relay(self, query_id: int, ask: Ask) -> None:
+        on_result = partial(self._on_result, query_id)
+        try:
+            self._relayed[query_id] = self._asks.transmit(ask, on_result, on_result)
+        except OSError as error:
+            on_result(error)
+
+    def _end_relay(self, query_id: int) -> int:
+        """Cancel a relayed query, unless it has ended; return the number of its near misses."""
+        relayed = self._relayed.pop(query_id, None)
+        self._asks.cancel(relayed)
+        return 0 if relayed is None else relayed.near_misses
+
+    def _on_result(self, query_id: int, result: bytes | Exception) -> None:
+        near_misses, reply = self._end_relay(query_id), None
+        if not isinstance(result, bytes):
+            count_event(self._answering.counters, Failed(0, False, "", near_misses))
+        elif near_misses:
+            count_event(self._answering.counters, Replied(0, result, 0.0, near_misses))
         else:
-            count_event(self._answering.counters, event)
-            self._core.feed(task, event.number, None, 0.0)
+            reply = result
+        if not self._results:
+            self._batch.defer(self._resume)
+        self._results.append((query_id, reply))
 
     def _fall_back(
         self,

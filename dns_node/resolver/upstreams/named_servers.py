@@ -101,7 +101,7 @@ class NamedQuery:
         on_failure: OnFailure,
     ):
         self._host, self._send_to, self._forget = host, send_to, forget
-        self._on_reply, self._on_failure = on_reply, on_failure
+        self.on_reply, self.on_failure = on_reply, on_failure
         self._sent: dict[str, Any] = {}
         """The handle for each address that was tried, or None if nothing could be sent."""
         self._errors: dict[str, Exception] = {}
@@ -130,7 +130,7 @@ class NamedQuery:
         if host.lookups:
             host.waiting[self] = None
         elif len(self._errors) == len(self._sent):
-            self._timer = host.clock.callLater(0, self._on_failure, self._error())
+            self._timer = host.clock.callLater(0, lambda: self.on_failure(self._error()))
 
     def _send(self, address: str) -> bool:
         server = msgspec.structs.replace(self._host.server, address=address)
@@ -143,7 +143,7 @@ class NamedQuery:
 
     def _replied(self, address: str, octets: bytes) -> None:
         self._host.preferred = address
-        self._on_reply(octets)
+        self.on_reply(octets)
 
     def _failed(self, address: str, error: Exception) -> None:
         self._errors[address] = error

@@ -44,7 +44,8 @@ LINGER_S: Final = 3.0
 """Time for which a late UDP reply is still accepted after its query has timed out."""
 
 Take = Callable[[Event], None]
-_Inquiry = DatagramQuery | StreamQuery | NamedQuery | JoinedQuery
+SentQuery = DatagramQuery | StreamQuery | NamedQuery
+_Inquiry = SentQuery | JoinedQuery
 Key = TypeVar("Key")
 
 _HEADER_OCTETS: Final = 12
@@ -116,7 +117,7 @@ class OutgoingQueries:
         self._shared = shared
         self._named = named
         self._datagrams = datagrams
-        self._streams = streams
+        self.streams = streams
         self._clock = clock
         self._flights: dict[object, _Flight] = {}
         self._lingering = 0
@@ -160,20 +161,37 @@ class OutgoingQueries:
         return ticket
 
     def adopt(
-        self, ask: Ask, client: bytes, sent_s: float, made: socket.socket, near_misses: int
+        self,
+        ask: Ask,
+        client: bytes,
+        age_s: float,
+        made: socket.socket | SentQuery,
+        near_misses: int,
     ) -> None:
-        """Take over the query *ask*, which the native core sent from the socket *made* at *sent_s*.
-        It lingers until `put` is called for the same query."""
-        key, sent = flight_key(ask), _Transmission(ask.query, sent_s)
+        """Take over the query *ask*, which the native core sent *age_s* ago. *made* is its socket,
+        or the result of `transmit`. The query lingers until `put` is called for it."""
+        key, sent = flight_key(ask), _Transmission(ask.query, self._clock.seconds() - age_s)
         flight = self._flights.get(key)
         if flight is None:
             flight = self._flights[key] = _Flight(key, ask.server, client)
             self._linger(flight)
         on_reply = partial(self._on_reply, flight, sent)
         on_failure = partial(self._on_failure, flight, sent)
-        sent.inquiry = self._datagrams.adopt(made, ask.query, on_reply, on_failure)
-        sent.inquiry.near_misses = near_misses
+        if isinstance(made, socket.socket):
+            made = self._datagrams.adopt(made, ask.query, on_reply, on_failure)
+            made.near_misses = near_misses
+        else:
+            made.on_reply, made.on_failure = on_reply, on_failure
+        sent.inquiry = made
         self._note_sent(flight, sent)
+
+    def transmit(self, ask: Ask, on_reply: OnReply, on_failure: OnFailure) -> SentQuery:
+        """Send *ask* without deduplication, limits or a deadline. The caller must `cancel` the
+        result, even after a callback. Raises OSError."""
+        if self._named is not None and ask.server.is_named:
+            send_to = partial(self._send_to, ask)
+            return self._named.send(ask.server, send_to, self.cancel, on_reply, on_failure)
+        return self._send_to(ask, ask.server, on_reply, on_failure)
 
     def _join(self, ask: Ask, flight: _Flight) -> None:
         if flight.linger is not None:
@@ -252,11 +270,7 @@ class OutgoingQueries:
         sent = _Transmission(ask.query, self._clock.seconds())
         on_reply = partial(self._on_reply, flight, sent)
         on_failure = partial(self._on_failure, flight, sent)
-        if self._named is not None and ask.server.is_named:
-            send_to = partial(self._send_to, ask)
-            sent.inquiry = self._named.send(ask.server, send_to, self._cancel, on_reply, on_failure)
-        else:
-            sent.inquiry = self._send_to(ask, ask.server, on_reply, on_failure)
+        sent.inquiry = self.transmit(ask, on_reply, on_failure)
         self._note_sent(flight, sent)
 
     def _note_sent(self, flight: _Flight, sent: _Transmission) -> None:
@@ -270,7 +284,7 @@ class OutgoingQueries:
     ) -> DatagramQuery | StreamQuery:
         if ask.transport is UDP:
             return self._datagrams.send(server, ask.query, on_reply, on_failure)
-        return self._streams.send(
+        return self.streams.send(
             server, ask.transport, ask.query, ask.timeout_s, on_reply, on_failure
         )
 
@@ -298,9 +312,10 @@ class OutgoingQueries:
         flight.sent.remove(sent)
         _decrement(self._unanswered, flight.server)
         _decrement(self._unanswered_of, (flight.server, flight.client))
-        self._cancel(sent.inquiry)
+        self.cancel(sent.inquiry)
 
-    def _cancel(self, inquiry: _Inquiry | None) -> None:
+    def cancel(self, inquiry: _Inquiry | None) -> None:
+        """End one transmission; none of its callbacks is called afterwards."""
         if isinstance(inquiry, DatagramQuery):
             self._datagrams.forget(inquiry)
         elif isinstance(inquiry, NamedQuery):
@@ -309,7 +324,7 @@ class OutgoingQueries:
             if shared := self._shared():
                 shared.forget(inquiry)
         elif inquiry is not None:
-            self._streams.forget(inquiry)
+            self.streams.forget(inquiry)
 
     def _on_reply(self, flight: _Flight, sent: _Transmission, octets: bytes) -> None:
         flight.replied = (sent, octets, max(0.0, self._clock.seconds() - sent.sent_s))

@@ -101,6 +101,34 @@ class StreamQuery:
         """The connections that carry the query, and the pool while it is in the backlog."""
 
 
+class Batch:
+    """Defers calls until the current event has been handled, so that many queries share a write and
+    many replies are processed together. This is much cheaper than another reactor iteration."""
+
+    def __init__(self, clock: Any):
+        self._clock = clock
+        self._calls: list[Callable[[], None]] | None = None
+
+    def defer(self, call: Callable[[], None]) -> None:
+        """Make *call* at the end of `run` or, outside of that, in the next reactor iteration."""
+        if self._calls is None:
+            self._clock.callLater(0, self.run, call)
+        else:
+            self._calls.append(call)
+
+    def run(self, handler: Callable[..., None], *arguments: object) -> None:
+        """Call *handler*, and then the deferred calls."""
+        calls = self._calls = []
+        try:
+            handler(*arguments)
+            while calls:
+                calls.pop(0)()
+        finally:
+            self._calls = None
+            for call in calls:  # Left over after an exception.
+                self.defer(call)
+
+
 class _Timer:
     """A timer that is cheap to stop and start for each query: the reactor's call is only postponed,
     and does nothing if the timer is not running by then."""
@@ -154,7 +182,6 @@ class _Connection(Protocol):
         """The IDs of cancelled queries, whose replies may still arrive."""
         self._unsent: list[bytes] = []
         self._buffer = bytearray()
-        self._call_later = self.streams.clock.callLater
         self._idle_timer = _Timer(self.streams.clock, lambda: self.fail(ConnectionError("idle")))
         self._silence_timer = _Timer(self.streams.clock, self._on_silence)
         self._ack_timer = _Timer(self.streams.clock, self._acknowledge)
@@ -170,7 +197,7 @@ class _Connection(Protocol):
         return is_used_up or self.is_over or self.is_silent
 
     def put(self, inquiry: StreamQuery) -> None:
-        """Send a query together with the others of this reactor iteration, or as soon as the
+        """Send a query together with the others of this batch, or as soon as the
         connection is established."""
         inquiry.connections.append(self)
         self.waiting[inquiry.query[:2]] = inquiry
@@ -180,7 +207,7 @@ class _Connection(Protocol):
             self._silence_timer.start(self._silent_after_s)
         if self._is_ready:
             if not self._unsent:
-                self._call_later(0, self._flush)
+                self.streams.batch.defer(self._flush)
             self._unsent.append(inquiry.query)
 
     def connect(self, timeout_s: float) -> None:
@@ -243,6 +270,9 @@ class _Connection(Protocol):
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
         """Process *data* from the server."""
+        self.streams.batch.run(self._receive, data)
+
+    def _receive(self, data: bytes) -> None:
         if self._tls is None:
             self._read(data)
         elif not self.is_over:
@@ -570,6 +600,7 @@ class Streams:
 
     def __init__(self, clock: Any, *, ignores_dates: bool = False):
         self.clock, self.ignores_dates = clock, ignores_dates
+        self.batch = Batch(clock)
         self._pools: dict[_Key, _Pool] = {}
 
     def __len__(self) -> int:

@@ -10,7 +10,7 @@ use dns_node_core::resolver::pipeline::questions::Questions;
 use dns_node_core::resolver::pipeline::task::{ReplyPath, Scope, Task};
 use dns_node_core::serve::Server;
 use pyo3::prelude::*;
-use pyo3::types::PyList;
+use pyo3::types::{PyBytes, PyList};
 use pyo3::IntoPyObjectExt;
 
 use crate::core::Core;
@@ -68,28 +68,21 @@ impl Pipeline {
             == Some(true)
     }
 
-    /// Pass on the reply to a query that Python has sent for *task*; None if the query failed.
-    fn feed(&self, py: Python<'_>, task: u64, number: usize, reply: Option<Vec<u8>>, rtt_s: f64) {
-        self.with(py, |questions| {
-            match reply {
-                Some(octets) => questions.feed(task, number, octets, rtt_s),
-                None => questions.fail(task, number),
-            }
-            questions.schedule();
-        });
-    }
-
-    /// Read replies and continue their questions.
+    /// Read replies or take the *relayed* ones, and continue their questions.
     fn resume<'py>(
         &self,
         py: Python<'py>,
+        relayed: Vec<(u64, Option<Bound<'py, PyBytes>>)>,
         now_s: f64,
         now_us: u64,
         wants_answers: bool,
     ) -> PyResult<Resumed<'py>> {
         let core = &mut *self.core.borrow_mut(py);
         let mut told = Told::new(py, wants_answers).logging_to(&mut core.lines, now_s);
-        core.server.resume(Now { s: now_s, us: now_us }, &mut told);
+        let relayed = relayed
+            .into_iter()
+            .map(|(id, reply)| (id, reply.map(|reply| reply.as_bytes().to_vec())));
+        core.server.resume(relayed.collect(), Now { s: now_s, us: now_us }, &mut told);
         let work = take_work(py, &mut core.server, now_s)?;
         told.error.map_or(Ok((told.resolved, told.replies, work)), Err)
     }
@@ -119,13 +112,16 @@ fn take_work<'py>(
     server: &mut Server,
     now_s: f64,
 ) -> PyResult<Option<Object<'py>>> {
+    let Some(questions) = &mut server.questions else { return Ok(None) };
+    let has_work = questions.needs_python();
+    let to_relay = std::mem::take(&mut questions.datagrams.to_relay);
     let work = server.take_for_python();
-    if work.asks.is_empty() && work.fallbacks.is_empty() {
+    if !has_work {
         return Ok(None);
     }
     let (mut asks, mut flights, mut fallbacks) = (Vec::new(), Vec::new(), Vec::new());
-    for (task, ask) in work.asks {
-        asks.push((task, ask_to_python(py, &ask, now_s)?, ask.client.clone()));
+    for (id, ask) in to_relay {
+        asks.push((id, ask.map(|ask| ask_to_python(py, &ask, now_s)).transpose()?));
     }
     for (task, reason) in work.fallbacks {
         let is_current = server.questions.as_ref().is_some_and(|all| all.is_current(&task));
@@ -133,13 +129,9 @@ fn take_work<'py>(
     }
     for flight in work.flights {
         let (ask, client) = (ask_to_python(py, &flight.ask, now_s)?, flight.ask.client.clone());
-        flights.push((
-            ask,
-            client,
-            flight.ask.sent_s,
-            flight.socket.into_raw_fd(),
-            flight.near_misses,
-        ));
+        let age_s = flight.sent.elapsed().as_secs_f64();
+        let descriptor = flight.socket.map(IntoRawFd::into_raw_fd);
+        flights.push((flight.id, ask, client, age_s, descriptor, flight.near_misses));
     }
     (asks, flights, fallbacks).into_bound_py_any(py).map(Some)
 }

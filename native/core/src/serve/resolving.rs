@@ -16,6 +16,7 @@ use crate::resolver::pipeline::task::{ReplyPath, Task, Waiter};
 use crate::resolver::policy::check::Answered;
 use crate::resolver::policy::difference::Chain;
 use crate::resolver::question::Security;
+use crate::resolver::upstreams::datagrams::Relayed;
 use crate::serve::Server;
 use crate::store::Store;
 use crate::turn::compose_due;
@@ -25,13 +26,13 @@ use crate::witness::Witness;
 const SLICE: Duration = Duration::from_micros(300);
 
 impl Server {
-    /// Read the replies of servers, and continue their questions.
-    pub fn resume(&mut self, now: Now, witness: &mut dyn Witness) {
+    /// Read the replies of servers or take the *relayed* ones, and continue their questions.
+    pub fn resume(&mut self, relayed: Vec<Relayed>, now: Now, witness: &mut dyn Witness) {
         // Python decides whether a late answer is still sent.
         let age_max =
             Duration::from_millis(self.settings.config.recursion.limits.discard_ms.into());
         if let Some(questions) = &mut self.questions {
-            let timeouts = questions.receive(now.s, age_max);
+            let timeouts = questions.receive(relayed, now.s, age_max);
             if timeouts > 0 {
                 self.tally.add(Counter::UpstreamTimeouts, timeouts);
                 self.write_tally();

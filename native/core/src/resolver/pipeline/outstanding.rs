@@ -10,7 +10,7 @@ use crate::resolver::upstreams::datagrams::Datagrams;
 /// The queries of one resolution.
 pub(super) struct Outstanding {
     pub state: Rc<ResolutionState>,
-    /// The number of each query that was sent over UDP, with its ID in `Datagrams`.
+    /// The number of each query that was sent, with its ID in `Datagrams`.
     pub flights: Vec<(usize, u64)>,
     /// The time at which the resolution needs attention even without a reply.
     pub timer: Option<Instant>,
@@ -48,9 +48,10 @@ impl Outstanding {
         self.clocks.1 + delay + Duration::from_micros(10)
     }
 
-    /// Stop waiting for the query *number* of the task *id*; return whether it went over UDP.
-    pub fn forget(&self, id: u64, number: usize, datagrams: &mut Datagrams) -> bool {
-        let flight = self.flights.iter().rfind(|(other, _)| *other == number);
-        flight.inspect(|(_, flight)| datagrams.forget(*flight, id, number)).is_some()
+    /// Stop waiting for the query *number* of the task *id*.
+    pub fn forget(&self, id: u64, number: usize, datagrams: &mut Datagrams) {
+        if let Some(&(_, flight)) = self.flights.iter().rfind(|(other, _)| *other == number) {
+            datagrams.forget(flight, id, number);
+        }
     }
 }

@@ -16,7 +16,7 @@ use crate::resolver::iterator::resolution_state::Action;
 use crate::resolver::pipeline::outstanding::Outstanding;
 use crate::resolver::pipeline::task::{Scope, Task, TaskKey, Waiter};
 use crate::resolver::policy::check::Answered;
-use crate::resolver::upstreams::datagrams::{Ask, Datagrams, Flight, Received, Waiting};
+use crate::resolver::upstreams::datagrams::{Datagrams, Flight, Received, Relayed, Waiting};
 use crate::transport::Transport;
 
 /// Interval between checks whether the workers whose queries were joined have died.
@@ -27,9 +27,7 @@ const OTHER_WORKERS: u64 = 0;
 /// The work that waits for Python.
 #[derive(Default)]
 pub struct ForPython {
-    /// Queries to send over Python's connections, each with the ID of its task.
-    pub asks: Vec<(u64, Rc<Ask>)>,
-    /// The open sockets of the tasks in `fallbacks`, on which replies may still arrive.
+    /// The outstanding queries of the tasks in `fallbacks`. Their replies may still arrive.
     pub flights: Vec<Flight>,
     /// The tasks that fall back.
     pub fallbacks: Vec<(Task, Fallback)>,
@@ -39,7 +37,7 @@ pub struct ForPython {
 pub struct Questions {
     /// The scopes, indexed by their number.
     pub scopes: Vec<Rc<Scope>>,
-    /// The outstanding queries over UDP.
+    /// The outstanding queries.
     pub datagrams: Datagrams,
     /// The work that waits for Python.
     pub for_python: ForPython,
@@ -153,9 +151,10 @@ impl Questions {
         !self.ready.is_empty()
     }
 
-    /// Return whether Python has to take `for_python`.
+    /// Return whether Python has to take `for_python`, or relay queries.
     pub fn needs_python(&self) -> bool {
-        !self.for_python.asks.is_empty() || !self.for_python.fallbacks.is_empty()
+        let ForPython { flights, fallbacks } = &self.for_python;
+        !(self.datagrams.to_relay.is_empty() && flights.is_empty() && fallbacks.is_empty())
     }
 
     /// Make `descriptor` readable now if work is left, and later for the timeouts.
@@ -203,25 +202,21 @@ impl Questions {
                 self.outstanding.entry(id).or_insert_with(|| Outstanding::new(state.clone()));
             queries.set_time(now_s);
             match action {
-                Action::Forget(number) => drop(queries.forget(id, number, &mut self.datagrams)),
+                Action::Forget(number) => queries.forget(id, number, &mut self.datagrams),
                 Action::Ask(ask) => {
                     tally.add(Counter::UpstreamQueries, 1);
                     tally.add(
                         Counter::UpstreamStreams,
                         usize::from(ask.transport != Transport::Udp),
                     );
-                    if ask.transport == Transport::Udp && ask.server.address().is_some() {
-                        is_sent &= self.send(id, ask.number, now_s);
-                    } else {
-                        self.for_python.asks.push((id, ask));
-                    }
+                    is_sent &= self.send(id, ask.number, now_s);
                 }
             }
         }
         is_sent
     }
 
-    /// Send the query *number* of the task *id* over UDP; return whether that was possible.
+    /// Send the query *number* of the task *id*; return whether that was possible.
     fn send(&mut self, id: u64, number: usize, now_s: f64) -> bool {
         let Some(Outstanding { state, flights, .. }) = self.outstanding.get_mut(&id) else {
             return false;
@@ -254,7 +249,7 @@ impl Questions {
     }
 
     /// Pass the reply to the query *number* to the task *id*, if the query is still outstanding.
-    pub fn feed(&mut self, id: u64, number: usize, octets: Vec<u8>, rtt_s: f64) {
+    fn feed(&mut self, id: u64, number: usize, octets: Vec<u8>, rtt_s: f64) {
         let Some(queries) = self.outstanding.get(&id) else { return };
         if queries.state.feed(number, octets, rtt_s, queries.now_s()) {
             self.ready.push_back(id);
@@ -264,7 +259,7 @@ impl Questions {
     }
 
     /// End the failed query *number* of the task *id*. The task falls back if it waits for it.
-    pub fn fail(&mut self, id: u64, number: usize) {
+    fn fail(&mut self, id: u64, number: usize) {
         self.end_query(id, number, true, Fallback::Server);
     }
 
@@ -277,16 +272,22 @@ impl Questions {
         }
     }
 
-    /// Read the replies that have arrived, and run the timers. Tasks older than *age_max* fall back.
-    /// Return the number of background queries that have timed out.
-    pub fn receive(&mut self, now_s: f64, age_max: Duration) -> usize {
+    /// Take the *relayed* replies or, without any, read the sockets and run the timers. Tasks older
+    /// than *age_max* fall back. Return the number of background queries that have timed out.
+    pub fn receive(&mut self, relayed: Vec<Relayed>, now_s: f64, age_max: Duration) -> usize {
         self.age_max = age_max;
+        let events = if relayed.is_empty() { self.watch.look() } else { 0 };
+        for reply in relayed {
+            if let Some((waiting, received)) = self.datagrams.receive_relayed(reply) {
+                self.deliver(waiting, received, now_s);
+            }
+        }
         let (mut has_ticked, mut is_woken) = (false, false);
-        for event in 0..self.watch.look() {
+        for event in 0..events {
             let token = self.watch.token(event);
             has_ticked |= token == CLOCK;
             is_woken |= token == OTHER_WORKERS;
-            if let Some((waiting, received)) = self.datagrams.receive(token, now_s) {
+            if let Some((waiting, received)) = self.datagrams.receive(token) {
                 self.deliver(waiting, received, now_s);
             }
         }
@@ -330,8 +331,8 @@ impl Questions {
             if !state.fail_in_background(number, true, now_s) {
                 return self.fall_back(id, Fallback::Timeout);
             }
-            // Python counts the timeouts on its connections.
-            *timeouts += usize::from(queries.forget(id, number, &mut self.datagrams));
+            queries.forget(id, number, &mut self.datagrams);
+            *timeouts += 1;
         }
         let is_late = now_s >= state.deadline_s() || queries.began.elapsed() >= self.age_max;
         if is_late && self.tasks.contains_key(&id) {
@@ -350,7 +351,7 @@ impl Questions {
         }
     }
 
-    /// Leave the task *id* to Python, with its open sockets.
+    /// Leave the task *id* to Python, with its outstanding queries.
     fn fall_back(&mut self, id: u64, reason: Fallback) {
         let task = self.close(id);
         if let Some(queries) = self.outstanding.remove(&id) {
@@ -369,7 +370,9 @@ impl Questions {
 
     /// Leave *flight* to Python, with all tasks that are *waiting* for it.
     fn hand_over(&mut self, waiting: Waiting, flight: Flight, reason: Fallback) {
-        self.watch.remove(&flight.socket);
+        if let Some(socket) = &flight.socket {
+            self.watch.remove(socket);
+        }
         waiting.into_iter().for_each(|(id, number)| self.end_query(id, number, false, reason));
         self.for_python.flights.push(flight);
     }

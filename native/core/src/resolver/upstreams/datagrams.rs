@@ -1,4 +1,5 @@
-//! Outgoing queries over UDP, each from a new socket on a random port (RFC 5452).
+//! Outgoing queries over UDP, each from a new socket on a random port (RFC 5452). Queries that
+//! need a connection or a host name are tracked here too, but Python *relays* them.
 //!
 //! Concurrent queries with the same question and server share one *flight* (section 5), even
 //! if they are those of different workers.
@@ -8,6 +9,7 @@ use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::AsRawFd;
 use std::rc::Rc;
+use std::time::Instant;
 
 use crate::recursion::watch::{bind_udp, Watch};
 use crate::resolver::question::Question;
@@ -19,7 +21,7 @@ use crate::transport::Transport;
 
 /// Maximum number of random ports to try when binding fails.
 const BINDS_MAX: usize = 16;
-/// Maximum number of open sockets.
+/// Maximum number of outstanding queries.
 const FLIGHTS_MAX: usize = 4096;
 /// Maximum number of unanswered datagrams per server.
 const SERVER_DATAGRAMS_MAX: i64 = 512;
@@ -54,9 +56,9 @@ pub struct Ask {
     pub timeout_s: f64,
 }
 
-/// The server, question, header flags and optional features of a query, whether it is a repeat,
-/// and its generation.
-type FlightKey = (SocketAddr, Question, [u8; 2], u8, bool, u32);
+/// The server, transport, question, header flags and optional features of a query, whether it
+/// is a repeat, and its generation.
+type FlightKey = (Rc<[u8]>, u8, Question, [u8; 2], u8, bool, u32);
 
 /// The ID of each task that waits for a reply, with the number of its query.
 pub type Waiting = Vec<(u64, usize)>;
@@ -65,11 +67,14 @@ pub type Waiting = Vec<(u64, usize)>;
 pub struct Flight {
     /// The query that was sent.
     pub ask: Rc<Ask>,
-    /// The connected socket.
-    pub socket: UdpSocket,
+    /// The ID of the query.
+    pub id: u64,
+    /// The connected socket; None if Python relays the query.
+    pub socket: Option<UdpSocket>,
     /// The number of datagrams that did not match the query.
     pub near_misses: usize,
-    sent_s: f64,
+    /// When the query was sent.
+    pub sent: Instant,
     claim: Option<Claim>,
 }
 
@@ -79,16 +84,21 @@ pub enum Received {
     Reply(Vec<u8>, f64),
     /// A datagram that does not match the query, and may be forged.
     NearMiss(Flight),
-    /// An ICMP error.
+    /// An ICMP error, or any failure of a relayed query.
     Failure,
     /// Nothing: the worker that had claimed the query has given up, so it must be sent again.
     Abandoned,
 }
 
+/// The ID of a relayed query, with its reply; None if it has failed.
+pub type Relayed = (u64, Option<Vec<u8>>);
+
 /// The queries that the tasks of one worker wait for.
 pub struct Datagrams {
     /// The queries of the other workers, if there are any.
     pub shared: Option<Rc<SharedQueries>>,
+    /// The queries that Python has yet to relay, by ID. None cancels an earlier one.
+    pub to_relay: Vec<(u64, Option<Rc<Ask>>)>,
     waiting: HashMap<u64, (FlightKey, Waiting)>,
     by_key: HashMap<FlightKey, u64>,
     /// Each query in `waiting` is either here or in `of_others`.
@@ -105,6 +115,7 @@ impl Default for Datagrams {
         let (shared, waiting, by_key, flights, of_others) = Default::default();
         Datagrams {
             shared,
+            to_relay: Vec::new(),
             waiting,
             by_key,
             flights,
@@ -128,7 +139,7 @@ impl Datagrams {
     }
 
     /// Send *ask* for *task*, or join an identical query. Return the ID of the query, which is its
-    /// token in *watch*, or None if Python has to send it.
+    /// token in *watch*, or None if the task has to fall back.
     pub fn send(
         &mut self,
         ask: &Rc<Ask>,
@@ -137,16 +148,24 @@ impl Datagrams {
         rng: &Rng,
         watch: &Watch,
     ) -> Option<u64> {
-        let (address, flags) = (ask.server.address()?, [ask.query[2], ask.query[3]]);
-        let key =
-            (address, ask.question.clone(), flags, ask.features, ask.is_repeat, ask.generation);
+        let (server, flags) = (ask.server.id.clone(), [ask.query[2], ask.query[3]]);
+        let key = (
+            server,
+            ask.transport as u8,
+            ask.question.clone(),
+            flags,
+            ask.features,
+            ask.is_repeat,
+            ask.generation,
+        );
         if let Some(&id) = self.by_key.get(&key) {
             self.waiting.get_mut(&id)?.1.push((task, ask.number));
             self.joined += 1;
             return Some(id);
         }
+        let is_udp = ask.transport == Transport::Udp;
         // Only Python knows how many timed-out queries a silent server may still be working on.
-        let is_silent = ask.server.timeouts.get() > 0 && !ask.is_extra;
+        let is_silent = is_udp && ask.server.timeouts.get() > 0 && !ask.is_extra;
         if is_silent
             || ask.server.in_flight.get() > SERVER_DATAGRAMS_MAX
             || self.flights.len() >= FLIGHTS_MAX
@@ -161,15 +180,19 @@ impl Datagrams {
                 self.joined += 1;
             }
             Sender::Own(claim) => {
-                let sent = connect(address, rng).and_then(|socket| {
+                let sent = Instant::now();
+                let socket = ask.server.address().filter(|_| is_udp).map(|address| {
+                    let socket = connect(address, rng)?;
                     watch.add(socket.as_raw_fd(), id)?;
                     socket.send(&ask.query).and(Ok(socket))
                 });
-                let socket = sent.inspect_err(|_| self.release(claim, b"", 0.0)).ok()?;
-                self.flights.insert(
-                    id,
-                    Flight { ask: ask.clone(), socket, near_misses: 0, sent_s: now_s, claim },
-                );
+                let socket =
+                    socket.transpose().inspect_err(|_| self.release(claim, b"", 0.0)).ok()?;
+                if socket.is_none() {
+                    self.to_relay.push((id, Some(ask.clone())));
+                }
+                let flight = Flight { ask: ask.clone(), id, socket, near_misses: 0, sent, claim };
+                self.flights.insert(id, flight);
             }
         }
         self.by_key.insert(key.clone(), id);
@@ -178,13 +201,13 @@ impl Datagrams {
     }
 
     /// Read the socket of the query *id*. If anything has arrived, end the query.
-    pub fn receive(&mut self, id: u64, now_s: f64) -> Option<(Waiting, Received)> {
-        let read = self.flights.get(&id)?.socket.recv(&mut self.buffer);
+    pub fn receive(&mut self, id: u64) -> Option<(Waiting, Received)> {
+        let read = self.flights.get(&id)?.socket.as_ref()?.recv(&mut self.buffer);
         if read.as_ref().is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
             return None;
         }
         let flight = self.flights.remove(&id)?;
-        let (claim, rtt_s) = (flight.claim, (now_s - flight.sent_s).max(0.0));
+        let (claim, rtt_s) = (flight.claim, flight.sent.elapsed().as_secs_f64());
         let received = match read.map(|size| &self.buffer[..size]) {
             Ok(reply) if is_reply(&flight.ask.query, reply) => {
                 Received::Reply(reply.to_vec(), rtt_s)
@@ -197,6 +220,14 @@ impl Datagrams {
             _ => self.release(claim, b"", 0.0),
         }
         Some((self.end(id), received))
+    }
+
+    /// End a relayed query. Python has checked that the reply matches it.
+    pub fn receive_relayed(&mut self, (id, reply): Relayed) -> Option<(Waiting, Received)> {
+        let flight = self.flights.remove(&id)?;
+        let rtt_s = flight.sent.elapsed().as_secs_f64();
+        self.release(flight.claim, reply.as_deref().unwrap_or_default(), rtt_s);
+        Some((self.end(id), reply.map_or(Received::Failure, |reply| Received::Reply(reply, rtt_s))))
     }
 
     /// End the queries that other workers have finished or abandoned.
@@ -221,8 +252,12 @@ impl Datagrams {
     pub fn forget(&mut self, id: u64, task: u64, number: usize) {
         let Some((_, waiting)) = self.waiting.get_mut(&id) else { return };
         waiting.retain(|&other| other != (task, number));
-        if waiting.is_empty() && self.take(id).is_none() {
-            self.end(id);
+        if waiting.is_empty() {
+            match self.take(id) {
+                Some((_, Flight { socket: None, .. })) => self.to_relay.push((id, None)),
+                Some(_) => (),
+                None => drop(self.end(id)),
+            }
         }
     }
 
