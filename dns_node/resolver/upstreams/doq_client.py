@@ -36,18 +36,21 @@ class DoqClient:
     """A connection to *server*, whose certificate must be valid for its `tls_name`. Raises OSError
     if there is no route to the server.
 
-    *on_result* gets each query with its reply or its error. *on_end* is called if the connection
-    ends by itself, and must call `close`. Both are called only from the reactor.
+    *on_ready* is called after the handshake. *on_result* gets each query with its reply or its
+    error. *on_end* is called if the connection ends by itself, and must call `close`. All three are
+    called only from the reactor.
     """
 
     def __init__(
         self,
         reactor: Any,
         server: Server,
+        on_ready: Callable[[], None],
         on_result: Callable[[bytes, bytes | Exception], None],
         on_end: Callable[[Exception], None],
     ):
         self._reactor, self._on_result, self._on_end = reactor, on_result, on_end
+        self._on_ready = on_ready
         self._streams: dict[int, tuple[bytes, bytearray]] = {}
         """The query of each unanswered stream, and as much of its reply as has arrived."""
         self._is_closed = False
@@ -126,6 +129,8 @@ class DoqClient:
         while not self._is_closed and (event := self._quic.next_event()) is not None:
             if isinstance(event, events.ConnectionTerminated):
                 failure = _error_of(event)
+            elif isinstance(event, events.HandshakeCompleted):
+                self._on_ready()
             elif result := self._read(event):
                 self._on_result(*result)
         if failure is not None and not self._is_closed:

@@ -8,6 +8,9 @@ a connection on which a reply is overdue is marked *silent*: it accepts no new q
 has worked before, its queries are also sent over a new connection. The server may only be slow, so
 the silent connection stays open while queries wait, and the first reply wins.
 
+On a slow line, the handshakes may take longer than any query waits. So they go on without queries,
+and each of their steps counts as a sign of life.
+
 HTTP/1.1 is *serial*: a connection carries one query at a time. A server that offers nothing else
 gets more connections, and further queries wait in a backlog for the first one that becomes free.
 """
@@ -64,14 +67,17 @@ upstream (RFC 7858 section 3.4)."""
 
 SILENT_MIN_S: Final = 1.0
 SILENT_MAX_S: Final = 3.0
-"""A connection is suspected to be dead when a reply takes twice as long as the previous one. That
+"""A connection is suspected to be dead when a reply takes twice as long as the recent ones. That
 timeout is clamped between `SILENT_MIN_S` and this value."""
 
 FIRST_SILENT_S: Final = 2.0
-"""Time allowed for the handshakes and the first reply before a connection is suspected dead."""
+"""The lower bound of that timeout for each handshake and for the first reply."""
 
 CONNECT_S: Final = 5.0
-"""Connect timeout when queries are retried over a new connection."""
+"""Shortest connect timeout."""
+
+HANDSHAKES_S: Final = 10.0
+"""Time for which the handshakes go on while no query waits for them."""
 
 ACK_DELAY_S: Final = 0.003
 """Longest delay of an ACK while more replies are due; see `acknowledge_now`."""
@@ -169,7 +175,10 @@ class _Connection(Protocol):
         self.pool, self.streams, self.key = pool, pool.streams, pool.key
         self.waiting: dict[bytes, StreamQuery] = {}
         self.is_open = self.is_over = self.is_silent = False
-        self.replies = 0
+        self.is_reused = False
+        """Whether the connection has delivered a reply or has been idle. Only then may a new one
+        do better, so that queries are retried."""
+        self._replies = 0
         self.connector: Any = None
         server, transport = self.key
         self._replies_max = TLS_REPLIES_MAX if transport is TLS else REPLIES_MAX
@@ -187,13 +196,16 @@ class _Connection(Protocol):
         self._ack_timer = _Timer(self.streams.clock, self._acknowledge)
         self._silent_after_s = FIRST_SILENT_S
         self._waiting_since_s = 0.0
+        self._longest_wait_s = 0.0
+        """The longest wait since the connection was idle. The last wait would not do, because
+        pipelined replies follow each other closely however long the round trip is."""
 
     def has_capacity(self) -> bool:
         """Return whether the connection accepts another query."""
         return len(self.waiting) < INQUIRIES_MAX and not self._is_retired()
 
     def _is_retired(self) -> bool:
-        is_used_up = self.replies >= self._replies_max or len(self._abandoned) >= ABANDONED_MAX
+        is_used_up = self._replies >= self._replies_max or len(self._abandoned) >= ABANDONED_MAX
         return is_used_up or self.is_over or self.is_silent
 
     def put(self, inquiry: StreamQuery) -> None:
@@ -205,6 +217,7 @@ class _Connection(Protocol):
         if not self._silence_timer.is_running:
             self._waiting_since_s = self.streams.clock.seconds()
             self._silence_timer.start(self._silent_after_s)
+            self._longest_wait_s = 0.0
         if self._is_ready:
             if not self._unsent:
                 self.streams.batch.defer(self._flush)
@@ -223,8 +236,8 @@ class _Connection(Protocol):
     def _on_ready(self) -> None:
         """Send the queries that have waited for the handshakes."""
         self._is_ready = True
-        if not self.waiting:
-            self._silence_timer.is_running = False
+        self.is_reused = not self.waiting
+        self._note_progress(FIRST_SILENT_S)
         self._write([one.query for one in self.waiting.values()])
 
     def _flush(self) -> None:
@@ -266,6 +279,7 @@ class _Connection(Protocol):
         if self._tls is None:
             self._on_ready()
         else:
+            self._note_progress(FIRST_SILENT_S)
             self.dataReceived(b"")
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
@@ -308,8 +322,8 @@ class _Connection(Protocol):
         self.fail(getattr(reason, "value", reason))
 
     def fail(self, reason: Exception) -> None:
-        """Close the connection. Its outstanding queries are retried once if it had delivered
-        replies before; otherwise they fail with *reason*."""
+        """Close the connection. Its outstanding queries are retried once if it `is_reused`;
+        otherwise they fail with *reason*."""
         if self.is_over:
             return
         self.is_over = True
@@ -328,7 +342,7 @@ class _Connection(Protocol):
         self.streams.discard_if_empty(self.pool)
 
     def _send_again(self, inquiry: StreamQuery) -> None:
-        if self.replies and not inquiry.is_retried:
+        if self.is_reused and not inquiry.is_retried:
             inquiry.is_retried = True
             self.streams.retry(self.key, inquiry)
 
@@ -350,7 +364,7 @@ class _Connection(Protocol):
             if inquiry is not None:
                 inquiry.near_misses += 1
             if self._near_misses >= NEAR_MISSES_MAX:
-                self.replies = 0  # Prevents retries with this server.
+                self.is_reused = False  # Prevents retries with this server.
                 self.fail(ConnectionError("too many messages that match no query"))
 
     def _end_request(self, query: bytes, result: bytes | Exception) -> None:
@@ -375,16 +389,23 @@ class _Connection(Protocol):
             inquiry.on_failure(result)
 
     def _note_reply(self) -> None:
+        self._replies += 1
+        self.is_reused = True
+        self._note_progress(SILENT_MIN_S)
+
+    def _note_progress(self, silent_min_s: float) -> None:
+        """Record a sign of life, and allow at least *silent_min_s* for the next one."""
         now_s = self.streams.clock.seconds()
-        wait_s = 2 * (now_s - self._waiting_since_s)
-        self._silent_after_s = SILENT_MIN_S if wait_s < SILENT_MIN_S else min(wait_s, SILENT_MAX_S)
-        self.replies += 1
-        self.is_silent = False
-        if self.waiting:
-            self._waiting_since_s = now_s
+        self._longest_wait_s = max(self._longest_wait_s, now_s - self._waiting_since_s)
+        self._silent_after_s = min(max(2 * self._longest_wait_s, silent_min_s), SILENT_MAX_S)
+        self._waiting_since_s = now_s
+        if self.is_silent:
+            self.is_silent = False
+            self.pool.prefer(self)
+        if self.waiting or not self._is_ready:
             self._silence_timer.start(self._silent_after_s)
         else:
-            self._silence_timer.is_running = False
+            self._silence_timer.is_running = self._idle_timer.is_running = False
             self._check_idle()
 
     def _on_silence(self) -> None:
@@ -396,14 +417,19 @@ class _Connection(Protocol):
         self.pool.send_backlog()
 
     def _check_idle(self) -> None:
-        """If no query is outstanding, start the idle timer, or close the connection if it can't be
-        reused."""
+        """If no query is outstanding, start the idle timer, or close the connection if it is of no
+        further use."""
         if self.waiting or self.is_over:
             return
-        if self._is_retired() or not self.is_open:
+        if self._is_ready:
+            is_useless = self._is_retired()
+        else:
+            others = self.pool.connections
+            is_useless = any(each._is_ready and each.has_capacity() for each in others)
+        if is_useless:
             self.fail(ConnectionError("not needed any more"))
         elif not self._idle_timer.is_running:
-            self._idle_timer.start(self._idle_s)
+            self._idle_timer.start(self._idle_s if self._is_ready else HANDSHAKES_S)
 
 
 class _HttpsConnection(_Connection):
@@ -470,12 +496,13 @@ class _QuicConnection(_Connection):
     _quic: "DoqClient"
 
     def connect(self, timeout_s: float) -> None:
-        """Begin the handshake; queries can be sent at once. Raises OSError if the server can't be
-        reached."""
+        """Begin the handshake. Raises OSError if the server can't be reached."""
         from dns_node.resolver.upstreams.doq_client import DoqClient  # Slow to load.
 
-        self._quic = DoqClient(self.streams.clock, self.key[0], self._end_request, self.fail)
-        self.is_open = self._is_ready = True
+        self._quic = DoqClient(
+            self.streams.clock, self.key[0], self._on_ready, self._end_request, self.fail
+        )
+        self.is_open = True
 
     def _write(self, queries: list[bytes]) -> None:
         for query in queries:
@@ -550,6 +577,10 @@ class _Pool:
         except OSError as error:
             self._fail_backlog(error)
 
+    def prefer(self, connection: _Connection) -> None:
+        """Use *connection* before the newer ones, which may still be in their handshakes."""
+        self.connections.sort(key=lambda each: each is connection)
+
     def discard(self, connection: _Connection) -> None:
         """Remove a closed *connection*."""
         if connection in self.connections:
@@ -559,7 +590,7 @@ class _Pool:
         """Close all connections, and fail all queries with *reason*."""
         self._fail_backlog(reason)
         for connection in list(self.connections):
-            connection.replies = 0  # Prevents retries.
+            connection.is_reused = False  # Prevents retries.
             connection.fail(reason)
 
     def _fail_backlog(self, reason: Exception) -> None:
@@ -572,7 +603,7 @@ class _Pool:
     def _find(self, inquiry: StreamQuery, timeout_s: float, needs_new: bool) -> _Connection | None:
         # The newest connection is the least likely to be dead.
         for connection in reversed(self.connections):
-            is_fit = connection.has_capacity() and not (needs_new and connection.replies)
+            is_fit = connection.has_capacity() and not (needs_new and connection.is_reused)
             if is_fit and inquiry.query[:2] not in connection.waiting:
                 return connection
         return self._open(timeout_s)
@@ -580,7 +611,7 @@ class _Pool:
     def _open(self, timeout_s: float) -> _Connection | None:
         """Return a new connection, or None at a limit. Raises OSError if connecting is impossible,
         or if the pool is at a limit and has no connection to wait for."""
-        # Silent connections must not keep new ones out; they end with their last query.
+        # Silent connections must not keep new ones out; they end soon.
         in_use = sum(not each.is_silent for each in self.connections)
         in_use_max = SERIAL_CONNECTIONS_MAX if self.is_serial else CONNECTIONS_PER_SERVER_MAX
         if in_use >= in_use_max or len(self.streams) >= CONNECTIONS_MAX:
@@ -588,7 +619,7 @@ class _Pool:
                 raise OverloadError(_TOO_MANY)
             return None
         connection = _CONNECTIONS.get(self.key[1], _Connection)(self)
-        connection.connect(timeout_s)
+        connection.connect(max(timeout_s, CONNECT_S))
         if not connection.is_over:
             self.connections.append(connection)
         return connection

@@ -13,6 +13,7 @@ from dns_node.resolver.upstreams.faults import OverloadError, classify
 from dns_node.resolver.upstreams.streams import (
     BACKLOG_MAX,
     FIRST_SILENT_S,
+    HANDSHAKES_S,
     IDLE_S,
     NEAR_MISSES_MAX,
     REPLIES_MAX,
@@ -304,3 +305,42 @@ def test_an_idle_tcp_connection_is_closed_soon(client):
     client.warm_up()
     client.clock.advance(IDLE_S)
     assert not len(client.streams)
+
+
+@pytest.mark.parametrize("rtt_s", [0.65, 1.3, 2.0])
+@pytest.mark.parametrize("transport", [TLS, HTTPS], ids=["tls", "https"])
+def test_slow_handshakes_outlast_the_query_that_began_them(client, context, transport, rtt_s):
+    client.streams.forget(client.ask(transport=transport, server=DOH_SERVER))
+    client.clock.advance(3 * rtt_s)
+    peer = client.accept(context)
+    for _ in range(3):
+        client.ask(transport=transport, server=DOH_SERVER)
+        client.clock.advance(rtt_s)
+        (peer.answer if transport is TLS else peer.answer_http)()
+    assert len(client.answered) == 3 and len(client.clock.tcpClients) == 1
+
+
+def test_pipelined_replies_do_not_make_a_slow_line_seem_fast(client):
+    for _ in range(3):
+        client.ask()
+        client.ask()
+        peer = client.accept()
+        client.clock.advance(1.5)
+        peer.answer()
+    assert len(client.answered) == 6 and len(client.clock.tcpClients) == 1
+
+
+def test_a_connection_that_has_died_before_its_first_query_is_replaced(client):
+    client.streams.forget(client.ask())
+    client.accept()
+    client.ask()
+    client.clock.advance(FIRST_SILENT_S)
+    client.accept().answer()
+    assert len(client.answered) == 1 and len(client.peers) == 2
+
+
+def test_a_handshake_that_never_ends_is_given_up(client):
+    client.streams.forget(client.ask(transport=TLS))
+    peer = client.accept()
+    client.clock.advance(HANDSHAKES_S)
+    assert not len(client.streams) and peer.transport.disconnected
