@@ -16,9 +16,7 @@ gets more connections, and further queries wait in a backlog for the first one t
 """
 
 import contextlib
-import ssl
 from collections.abc import Callable
-from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from twisted.internet.protocol import ClientFactory, Protocol
@@ -26,7 +24,7 @@ from twisted.internet.protocol import ClientFactory, Protocol
 from dns_node.resolver.question import Fault, Server, UrlServer
 from dns_node.resolver.upstreams.faults import OverloadError, QueryError
 from dns_node.resolver.upstreams.message import is_reply
-from dns_node.resolver.upstreams.tls_client import TlsClient, make_context
+from dns_node.resolver.upstreams.tls_client import TlsClient, shared_context
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.sending import acknowledge_now, write_now
 from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP, Transport
@@ -227,7 +225,12 @@ class _Connection(Protocol):
         """Begin to connect. Raises OSError if that is impossible."""
         server, transport = self.key
         if transport.alpn:
-            self._tls = TlsClient(self.pool.tls_context, server.tls_name)
+            context = shared_context(
+                transport,
+                is_authenticated=bool(server.tls_name),
+                ignores_dates=self.streams.ignores_dates,
+            )
+            self._tls = TlsClient(context, server.tls_name)
         clock = self.streams.clock
         connector = clock.connectTCP(server.address, server.port, _Factory(self), timeout_s)
         if not self.is_over:
@@ -538,16 +541,6 @@ class _Pool:
         self.is_serial = False
         """Whether the server has chosen HTTP/1.1 in the last handshake."""
         self._backlog: list[StreamQuery] = []
-
-    @cached_property
-    def tls_context(self) -> ssl.SSLContext:
-        """The TLS settings that the connections share."""
-        server, transport = self.key
-        return make_context(
-            transport,
-            is_authenticated=bool(server.tls_name),
-            ignores_dates=self.streams.ignores_dates,
-        )
 
     def put(self, inquiry: StreamQuery, timeout_s: float, *, needs_new: bool = False) -> None:
         """Send *inquiry*, or add it to the backlog. Raises OSError if neither is possible."""

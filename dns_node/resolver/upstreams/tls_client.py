@@ -3,7 +3,9 @@
 Twisted's TLS layer is not used, because it takes more processor time than the rest of a query.
 """
 
+import os
 import ssl
+from functools import lru_cache
 from typing import Final
 
 from dns_node.resolver.question import Fault
@@ -20,12 +22,25 @@ _NAME_MISMATCHES: Final = (62, 64)
 """OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH."""
 
 
-def make_context(
+def shared_context(
     transport: Transport, *, is_authenticated: bool, ignores_dates: bool = False
 ) -> ssl.SSLContext:
     """Return the TLS settings for *transport*. Unless the server *is_authenticated*, any
-    certificate is accepted (RFC 8310 section 5). Reading the trusted certificates is slow, so
-    connections should share the result."""
+    certificate is accepted (RFC 8310 section 5).
+
+    Reading the trusted certificates costs as much as dozens of handshakes. So they are read again
+    only if their file or folder has changed, or a certificate was rejected. Raises OSError.
+    """
+    paths = ssl.get_default_verify_paths()
+    files = [os.stat(path) for path in (paths.cafile, paths.capath) if path]
+    version = tuple((each.st_ino, each.st_size, each.st_ctime_ns) for each in files)
+    return _make_context(transport, is_authenticated, ignores_dates, version)
+
+
+@lru_cache(maxsize=6)
+def _make_context(
+    transport: Transport, is_authenticated: bool, ignores_dates: bool, _version: object
+) -> ssl.SSLContext:
     context = client_context(transport.alpn, is_authenticated=is_authenticated)
     context.options |= ssl.OP_NO_RENEGOTIATION  # A write then never has to wait for a read.
     context.set_ciphers("DEFAULT")  # Python's own list would shut out older servers.
@@ -82,6 +97,8 @@ class TlsClient:
             pass
         except ssl.SSLError as error:
             self.end = _describe(error)
+            if self.end.fault is Fault.BAD_CERTIFICATE:
+                _make_context.cache_clear()  # The trusted certificates may have been unreadable.
         return b"".join(parts), self._outgoing.read()
 
 

@@ -344,3 +344,14 @@ def test_a_handshake_that_never_ends_is_given_up(client):
     peer = client.accept()
     client.clock.advance(HANDSHAKES_S)
     assert not len(client.streams) and peer.transport.disconnected
+
+
+def test_a_new_connection_rejects_a_certificate_that_is_no_longer_trusted(
+    client, context, tmp_path
+):
+    client.ask_https(1)
+    client.accept(context).answer_http(b"Connection: close\r\n")
+    write_certificate(tmp_path / "both.pem", "other.example")
+    client.ask_https(1)
+    assert not client.accept(context).read() and len(client.answered) == 1
+    assert [classify(error)[0] for error in client.failed] == [Fault.BAD_CERTIFICATE]
