@@ -12,6 +12,7 @@ from typing import Final
 
 import h2.events
 import h11
+from h2.config import H2Configuration
 from h2.connection import H2Connection
 from h2.exceptions import H2Error
 from h2.settings import SettingCodes
@@ -103,7 +104,10 @@ class _Http2Client(DohClient):
     def __init__(self, authority: str, path: str):
         super().__init__(authority, path)
         self._exchanges: dict[int, _Exchange] = {}
-        self._http = H2Connection()
+        # Our own header fields are always the same, so checking them would only take time.
+        self._http = H2Connection(
+            H2Configuration(validate_outbound_headers=False, normalize_outbound_headers=False)
+        )
         self._http.initiate_connection()
         self._http.update_settings({SettingCodes.ENABLE_PUSH: 0})
 

@@ -9,7 +9,7 @@ from dns_node.wire.edns import UDP_SIZE_OCTETS
 MESSAGE_SIZE_OCTETS_MAX: Final = 65535
 
 
-class Transport(msgspec.Struct, frozen=True, gc=False, kw_only=True):
+class Transport(msgspec.Struct, frozen=True, gc=False, kw_only=True, cache_hash=True):
     """The properties of one DNS transport.
 
     - *name*: its name in logs.

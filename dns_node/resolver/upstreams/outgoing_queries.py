@@ -316,15 +316,14 @@ class OutgoingQueries:
 
     def cancel(self, inquiry: _Inquiry | None) -> None:
         """End one transmission; none of its callbacks is called afterwards."""
-        if isinstance(inquiry, DatagramQuery):
+        if isinstance(inquiry, StreamQuery):
+            self.streams.forget(inquiry)
+        elif isinstance(inquiry, DatagramQuery):
             self._datagrams.forget(inquiry)
         elif isinstance(inquiry, NamedQuery):
             inquiry.cancel()
-        elif isinstance(inquiry, JoinedQuery):
-            if shared := self._shared():
-                shared.forget(inquiry)
-        elif inquiry is not None:
-            self.streams.forget(inquiry)
+        elif isinstance(inquiry, JoinedQuery) and (shared := self._shared()):
+            shared.forget(inquiry)
 
     def _on_reply(self, flight: _Flight, sent: _Transmission, octets: bytes) -> None:
         flight.replied = (sent, octets, max(0.0, self._clock.seconds() - sent.sent_s))

@@ -192,6 +192,7 @@ class _Connection(Protocol):
         self._idle_timer = _Timer(self.streams.clock, lambda: self.fail(ConnectionError("idle")))
         self._silence_timer = _Timer(self.streams.clock, self._on_silence)
         self._ack_timer = _Timer(self.streams.clock, self._acknowledge)
+        self._is_ack_due = False
         self._silent_after_s = FIRST_SILENT_S
         self._waiting_since_s = 0.0
         self._longest_wait_s = 0.0
@@ -253,7 +254,7 @@ class _Connection(Protocol):
 
     def _send_octets(self, octets: bytes) -> None:
         if octets:
-            self._ack_timer.is_running = False
+            self._ack_timer.is_running = self._is_ack_due = False
             write_now(self.transport, octets if self._tls is None else self._tls.encrypt(octets))
 
     def _close(self) -> None:
@@ -288,14 +289,15 @@ class _Connection(Protocol):
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
         """Process *data* from the server."""
         self.streams.batch.run(self._receive, data)
+        if self.waiting and self._is_ack_due and not self._ack_timer.is_running:
+            self._ack_timer.start(ACK_DELAY_S)
 
     def _receive(self, data: bytes) -> None:
         if self._tls is None:
             self._read(data)
         elif not self.is_over:
             self._decrypt(self._tls, data)
-        if self.waiting and not (self._unsent or self._ack_timer.is_running):
-            self._ack_timer.start(ACK_DELAY_S)
+        self._is_ack_due = True
 
     def _acknowledge(self) -> None:
         if self.waiting:
@@ -399,8 +401,10 @@ class _Connection(Protocol):
     def _note_progress(self, silent_min_s: float) -> None:
         """Record a sign of life, and allow at least *silent_min_s* for the next one."""
         now_s = self.streams.clock.seconds()
-        self._longest_wait_s = max(self._longest_wait_s, now_s - self._waiting_since_s)
-        self._silent_after_s = min(max(2 * self._longest_wait_s, silent_min_s), SILENT_MAX_S)
+        if now_s - self._waiting_since_s > self._longest_wait_s:
+            self._longest_wait_s = now_s - self._waiting_since_s
+        wait_s = 2 * self._longest_wait_s
+        self._silent_after_s = silent_min_s if wait_s < silent_min_s else min(wait_s, SILENT_MAX_S)
         self._waiting_since_s = now_s
         if self.is_silent:
             self.is_silent = False
@@ -653,8 +657,8 @@ class Streams:
 
     def forget(self, inquiry: StreamQuery) -> None:
         """Cancel *inquiry* on all connections that carry it."""
-        for connection in list(inquiry.connections):
-            connection.abandon(inquiry)
+        while inquiry.connections:
+            inquiry.connections[0].abandon(inquiry)
 
     def retry(self, key: _Key, inquiry: StreamQuery) -> None:
         """Retry a query over a new connection, if the limits allow one. Existing connections to the
