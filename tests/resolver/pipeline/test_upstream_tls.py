@@ -2,16 +2,21 @@
 
 import os
 import ssl
+import threading
 
 import dns.rcode
 import pytest
 
+from tests.needs import need
 from tests.resolver.pipeline.certificates import write_certificate
-from tests.resolver.pipeline.clients import addresses, ask
+from tests.resolver.pipeline.clients import addresses, ask, replies_of, send_many, until
+from tests.resolver.pipeline.test_native_pipeline import fallbacks
+from tests.resolver.pipeline.test_views import LAB, with_lab
 from tests.resolver.pipeline.upstream import Upstream, forward
 from tests.transports.worker_process import WorkerProcess
 
 NAME = "dns.upstream.test-zone"
+HELD = "held.example."
 
 
 @pytest.fixture(scope="module")
@@ -95,3 +100,46 @@ def test_a_connection_that_the_server_has_closed_is_opened_again(own_zones, cert
                 reply = ask(worker, f"n{number}.elsewhere.test-zone.")
                 assert addresses(reply) == ["192.0.2.1"]
         assert server.connections >= 3
+
+
+class HoldingUpstream(TlsUpstream):
+    """Holds the replies about HELD until *released* is set."""
+
+    def __init__(self, certificate):
+        super().__init__(certificate)
+        self.released = threading.Event()
+
+    def reply_to(self, query, is_tcp=False):
+        if query.question[0].name.to_text() == HELD:
+            self.released.wait(20)
+        return super().reply_to(query, is_tcp)
+
+
+def test_a_view_gets_no_reply_from_a_connection_with_weaker_checks(own_zones, certificate):
+    with HoldingUpstream(certificate) as server:
+        settings = with_lab(server, server) | over_tls(server)
+        settings["views"][0]["upstreams"][0]["tls_name"] = "other.test-zone"
+        with WorkerProcess(own_zones, **settings) as worker:
+            ask(worker, "first.example.")
+            waiting = send_many(worker, [HELD])
+            until(lambda: (HELD, 1) in server.asked, "the query is sent")
+            assert ask(worker, HELD, source=LAB).rcode() == dns.rcode.SERVFAIL
+            server.released.set()
+            assert addresses(replies_of(waiting)[0]) == ["192.0.2.1"]
+
+
+@pytest.mark.slow
+def test_a_query_of_the_core_stays_on_its_connection_after_a_fallback(
+    own_zones, certificate, data_path
+):
+    need("native")
+    with HoldingUpstream(certificate) as server:
+        with WorkerProcess(own_zones, **over_tls(server)) as worker:
+            ask(worker, "first.example.")
+            waiting = send_many(worker, [HELD])
+            until(lambda: fallbacks(worker) == {"timeout": 1}, "Python takes over")
+            server.released.set()
+            assert addresses(replies_of(waiting)[0]) == ["192.0.2.1"]
+            ask(worker, "last.example.")
+        # The second one is due to the silence of the first connection.
+        assert server.asked.count((HELD, 1)) <= 2
