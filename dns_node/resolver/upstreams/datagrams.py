@@ -54,6 +54,10 @@ class DatagramQuery:
         self.near_misses = 0
         self.socket: socket.socket | None = None
 
+    def redirect(self, on_reply: OnReply, on_failure: OnFailure) -> None:
+        """Pass the result to the callbacks of a new owner."""
+        self.on_reply, self.on_failure = on_reply, on_failure
+
 
 @implementer(IReadDescriptor)
 class Datagrams:

@@ -101,7 +101,7 @@ class NamedQuery:
         on_failure: OnFailure,
     ):
         self._host, self._send_to, self._forget = host, send_to, forget
-        self.on_reply, self.on_failure = on_reply, on_failure
+        self._on_reply, self._on_failure = on_reply, on_failure
         self._sent: dict[str, Any] = {}
         """The handle for each address that was tried, or None if nothing could be sent."""
         self._errors: dict[str, Exception] = {}
@@ -111,6 +111,10 @@ class NamedQuery:
     def near_misses(self) -> int:
         """The number of received messages that did not match the query."""
         return sum(each.near_misses for each in self._sent.values() if each is not None)
+
+    def redirect(self, on_reply: OnReply, on_failure: OnFailure) -> None:
+        """Pass the result to the callbacks of a new owner."""
+        self._on_reply, self._on_failure = on_reply, on_failure
 
     def cancel(self) -> None:
         """Stop waiting; no callback is called afterwards."""
@@ -130,7 +134,8 @@ class NamedQuery:
         if host.lookups:
             host.waiting[self] = None
         elif len(self._errors) == len(self._sent):
-            self._timer = host.clock.callLater(0, lambda: self.on_failure(self._error()))
+            # The query may be redirected before the timer fires.
+            self._timer = host.clock.callLater(0, lambda: self._on_failure(self._error()))
 
     def _send(self, address: str) -> bool:
         server = msgspec.structs.replace(self._host.server, address=address)
@@ -143,7 +148,7 @@ class NamedQuery:
 
     def _replied(self, address: str, octets: bytes) -> None:
         self._host.preferred = address
-        self.on_reply(octets)
+        self._on_reply(octets)
 
     def _failed(self, address: str, error: Exception) -> None:
         self._errors[address] = error

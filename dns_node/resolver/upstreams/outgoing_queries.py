@@ -181,7 +181,7 @@ class OutgoingQueries:
             made = self._datagrams.adopt(made, ask.query, on_reply, on_failure)
             made.near_misses = near_misses
         else:
-            made.on_reply, made.on_failure = on_reply, on_failure
+            made.redirect(on_reply, on_failure)
         sent.inquiry = made
         self._note_sent(flight, sent)
 

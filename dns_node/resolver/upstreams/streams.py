@@ -104,6 +104,10 @@ class StreamQuery:
         self.connections: list[_Connection | _Pool] = []
         """The connections that carry the query, and the pool while it is in the backlog."""
 
+    def redirect(self, on_reply: OnReply, on_failure: OnFailure) -> None:
+        """Pass the result to the callbacks of a new owner."""
+        self.on_reply, self.on_failure = on_reply, on_failure
+
 
 class Batch:
     """Defers calls until the current event has been handled, so that many queries share a write and
