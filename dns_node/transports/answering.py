@@ -212,6 +212,8 @@ class Answering:
         self.ignored = Ignored(self.settings.config.logging)
         self._logs: Sequence[EventRing[Event | Lines]] = ()
         self._log_source = "", 0
+        self.relays: list[Callable[[], None]] = []
+        """Listeners that send the native core's queries over connections."""
         self.readers: dict[int, QueryReader] = {}
         """The UDP readers by socket descriptor, for queries that the native core finishes later."""
         self.report = report
@@ -627,6 +629,9 @@ class Answering:
             self.send_resolved(replies)
         if answers:
             self._log_answers(answers, local, UDP)
+        if self.relays and self.native is not None and self.native.needs_relay():
+            for relay in self.relays:
+                relay()
         if not fallbacks:
             return received, []
         self.report_core_fault()

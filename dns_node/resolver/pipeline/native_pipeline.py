@@ -52,10 +52,12 @@ class NativePipeline:
     def start(self, reactor: Any) -> None:
         """Register with *reactor*. The core resolves nothing before `configure`."""
         reactor.addReader(self)
+        self._answering.relays.append(self.doRead)
 
     def stop(self, reactor: Any) -> None:
         """Stop resolving in the core; the questions in progress fall back."""
         reactor.removeReader(self)
+        self._answering.relays.remove(self.doRead)
         self._descriptor = -1
         if work := self._core.stop(time.time()):
             self._take(work)
@@ -109,7 +111,7 @@ class NativePipeline:
         """Do nothing when the reactor stops: the descriptor is closed when the process exits."""
 
     def doRead(self) -> None:  # noqa: N802
-        """Let the core process replies and timeouts; called by the reactor."""
+        """Let the core process replies and timeouts, and relay its queries."""
         self._batch.run(self._resume)
 
     def _resume(self) -> None:

@@ -309,6 +309,11 @@ impl Core {
         Ok((weight, queries))
     }
 
+    /// Return whether `Pipeline.resume` must be called after `serve`, to relay queries.
+    fn needs_relay(&self) -> bool {
+        self.server.questions.as_ref().is_some_and(|questions| questions.needs_relay())
+    }
+
     fn take_fault(&self) -> Option<String> {
         crate::take_fault()
     }

@@ -213,7 +213,8 @@ impl Server {
                 break;
             }
         }
-        if let Some(questions) = &mut self.questions {
+        // If there are queries to relay, Python resumes the questions without being woken.
+        if let Some(questions) = self.questions.as_mut().filter(|all| !all.needs_relay()) {
             questions.schedule();
         }
         self.write_tally();

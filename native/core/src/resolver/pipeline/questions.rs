@@ -16,7 +16,7 @@ use crate::resolver::iterator::resolution_state::Action;
 use crate::resolver::pipeline::outstanding::Outstanding;
 use crate::resolver::pipeline::task::{Scope, Task, TaskKey, Waiter};
 use crate::resolver::policy::check::Answered;
-use crate::resolver::upstreams::datagrams::{Datagrams, Flight, Received, Relayed, Waiting};
+use crate::resolver::upstreams::datagrams::{ById, Datagrams, Flight, Received, Relayed, Waiting};
 use crate::transport::Transport;
 
 /// Interval between checks whether the workers whose queries were joined have died.
@@ -41,12 +41,12 @@ pub struct Questions {
     pub datagrams: Datagrams,
     /// The work that waits for Python.
     pub for_python: ForPython,
-    tasks: HashMap<u64, Task>,
+    tasks: ById<Task>,
     by_key: HashMap<TaskKey, u64>,
     /// The IDs of the tasks that are new, or have received a reply.
     ready: VecDeque<u64>,
     /// The queries of the tasks that have sent any, including finished tasks.
-    outstanding: HashMap<u64, Outstanding>,
+    outstanding: ById<Outstanding>,
     timers: BTreeSet<(Instant, u64)>,
     /// The age at which a task falls back.
     age_max: Duration,
@@ -154,7 +154,12 @@ impl Questions {
     /// Return whether Python has to take `for_python`, or relay queries.
     pub fn needs_python(&self) -> bool {
         let ForPython { flights, fallbacks } = &self.for_python;
-        !(self.datagrams.to_relay.is_empty() && flights.is_empty() && fallbacks.is_empty())
+        self.needs_relay() || !flights.is_empty() || !fallbacks.is_empty()
+    }
+
+    /// Return whether Python has to relay queries.
+    pub fn needs_relay(&self) -> bool {
+        !self.datagrams.to_relay.is_empty()
     }
 
     /// Make `descriptor` readable now if work is left, and later for the timeouts.

@@ -60,6 +60,9 @@ pub struct Ask {
 /// is a repeat, and its generation.
 type FlightKey = (Rc<[u8]>, u8, Question, [u8; 2], u8, bool, u32);
 
+/// A table whose keys are our own serial numbers, so that a fast hash function is safe.
+pub type ById<T> = HashMap<u64, T, hashlink::DefaultHashBuilder>;
+
 /// The ID of each task that waits for a reply, with the number of its query.
 pub type Waiting = Vec<(u64, usize)>;
 
@@ -99,11 +102,11 @@ pub struct Datagrams {
     pub shared: Option<Rc<SharedQueries>>,
     /// The queries that Python has yet to relay, by ID. None cancels an earlier one.
     pub to_relay: Vec<(u64, Option<Rc<Ask>>)>,
-    waiting: HashMap<u64, (FlightKey, Waiting)>,
+    waiting: ById<(FlightKey, Waiting)>,
     by_key: HashMap<FlightKey, u64>,
     /// Each query in `waiting` is either here or in `of_others`.
-    flights: HashMap<u64, Flight>,
-    of_others: HashMap<u64, Claim>,
+    flights: ById<Flight>,
+    of_others: ById<Claim>,
     next_id: u64,
     buffer: Box<[u8]>,
     /// The number of queries that have shared the reply to an identical query.
