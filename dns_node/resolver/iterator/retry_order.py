@@ -6,6 +6,7 @@ their servers have similar names, such as ``ns-1.cloud-7.com`` and ``ns-2.cloud-
 
 import re
 from collections.abc import Collection, Iterable
+from functools import cache, partial
 from typing import Final
 
 from dns_node.resolver.iterator.resolution_state import ResolutionState
@@ -39,13 +40,24 @@ class RetryOrder:
         addresses = state.resolver.addresses_of(delegation, state.now_s)
         servers = state.resolver.servers_at(addresses)
         self._names = dict(zip(servers, addresses.values(), strict=True))
+        self._hosts: dict[WireName, list[NameServer]] = {}
+        for server, name in self._names.items():
+            self._hosts.setdefault(name, []).append(server)
+        self._history = cache(partial(state.resolver.history.rank, delegation.apex))
         self._failed_names = {self._names[each] for each in failed if each in self._names}
 
     def best(self, servers: list[NameServer], *, prefers_far: bool) -> NameServer:
         """Return the most promising of *servers*. Among equals, that is the nearest one, or with
         *prefers_far* the farthest."""
-        sign = -1 if prefers_far else 1
-        return min(servers, key=lambda each: (self._rank(each), sign * each.expected_s))
+
+        def key(server: NameServer) -> tuple[float, ...]:
+            # An address that was never asked is as far away as its host.
+            distance_s = (
+                min(each.expected_s for each in self._host_of(server)) if prefers_far else 0.0
+            )
+            return *self._rank(server), -distance_s, server.expected_s
+
+        return min(servers, key=key)
 
     def needs_lookup(self, best: NameServer) -> bool:
         """Return whether a name server without a known address is more promising than *best*."""
@@ -53,8 +65,12 @@ class RetryOrder:
         rank = self._rank(best)
         return any((0, 0.0, similarity(name, self._failed_names)) < rank for name in names)
 
+    def _host_of(self, server: NameServer) -> list[NameServer]:
+        """Return the servers with the same name as *server*, including itself."""
+        return self._hosts[self._names[server]] if server in self._names else [server]
+
     def _rank(self, server: NameServer) -> tuple[int, float, float]:
-        history = self._state.resolver.history.rank(self._delegation.apex, server)
+        history = self._history(server) or max(map(self._history, self._host_of(server)))
         name = self._names.get(server)
         return server.timeouts, history, similarity(name, self._failed_names) if name else 0.0
 

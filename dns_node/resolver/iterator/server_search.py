@@ -115,7 +115,8 @@ class ServerSearch:
         for question in state.handover.lookups if state.handover else ():
             if question in ranks:  # The native core has begun it.
                 return question
-        return min(ranks, key=lambda question: ranks[question])
+        # The names are sorted, so those of another provider tend to be at the other end.
+        return min(reversed(ranks) if failed == 2 else ranks, key=lambda question: ranks[question])
 
     def _lookups_of(self, name: WireName) -> Iterator[tuple[Question, Effort]]:
         """Yield the lookups that may find new addresses of *name*, each with its level."""

@@ -59,6 +59,19 @@ def test_a_bad_server_is_avoided_only_for_its_zone_and_for_a_while(fault):
     assert network.begin(1)[0].cost.seconds < 0.1
 
 
+@pytest.mark.parametrize("answers_before", [0, 1, 2, 3])
+def test_the_two_addresses_of_a_host_count_as_one(answers_before):
+    hosts = [(f"192.0.2.{number}", f"2001:db8::{number}") for number in range(1, 7)]
+    zone = f"zone example. at {','.join(sum(hosts, ()))} signed\n  * A 192.0.2.80"
+    for number, (ipv4, ipv6) in enumerate(hosts):
+        zone += f"\n  @ NS ns{number}\n  ns{number} A {ipv4}\n  ns{number} AAAA {ipv6}"
+    network = Network(f"zone . at {ROOT} signed\n{zone}")
+    network.servers.distances_s = dict.fromkeys(hosts[-1], 0.1)
+    network.stream(answers_before)
+    spoil(network, sum(hosts[:-1], ()), "wrong signatures")
+    assert network.stream(4, every_s=6).endswith("++")
+
+
 def test_a_name_that_is_bogus_everywhere_counts_against_no_server():
     network = recursive(servers := addresses(4))
     network.servers.distances_s = dict.fromkeys(servers[1:], 0.1)
@@ -86,11 +99,13 @@ def test_the_farthest_upstream_answers_when_the_others_go_bad(fault, mode):
 
 
 @pytest.mark.parametrize("fault", ["silent", "REFUSED"])
-@pytest.mark.parametrize(("live", "failures_max"), [("nsz.provider.", 0), ("ns9.cloud9.", 2)])
+@pytest.mark.parametrize(
+    ("live", "failures_max"), [("nsz.provider.", 0), ("ns9.cloud9.", 0), ("ns4.cloud9.", 2)]
+)
 def test_the_second_provider_is_looked_up(fault, live, failures_max):
     dead = [f"ns{number}.cloud{number}." for number in range(8)]
     lines = [f"zone . at {ROOT}", "zone example. at 192.0.2.1", "  * A 192.0.2.80"]
-    lines += [f"  @ NS {name}" for name in (*dead, live)]
+    lines += [f"  @ NS {name}" for name in sorted((*dead, live))]
     for number, name in enumerate(dead):
         lines += [f"zone {name[4:]} at {','.join(addresses(4, f'198.18.{number}'))}"]
     lines += [f"zone {live[4:]} at 192.0.2.2", f"  {live} A 192.0.2.1"]
