@@ -3,4 +3,6 @@
 An Internet (`internet`) has one site (`sites`) for each kind of zone or server (`kinds`). `run`
 puts it on sockets (`network`), starts the `resolvers`, and has `clients` ask all of them the same
 questions. `rules` compares the results, and `tolerated` lists the intended differences.
+
+`faults` uses the same Internets and resolvers for faults that begin and end.
 """

@@ -8,6 +8,7 @@ import dns.name
 from dns.rdatatype import CNAME, DS
 
 from tests.end_to_end.peers.kinds import KINDS
+from tests.end_to_end.peers.kinds.registry import Builder
 from tests.end_to_end.peers.questions import FAILURE, Question, Result, result_of
 from tests.end_to_end.peers.servers import correct_reply
 from tests.end_to_end.peers.sites import NSEC_SIGNED, TOP_LEVEL_DOMAINS, Site, add
@@ -36,11 +37,21 @@ LINES = (
 """Consecutive seeds take these in turn."""
 
 
+def _build_kind(site: Site) -> None:
+    KINDS[site.kind].build(site)
+
+
 class Internet:
     """A backbone with the root, the top-level domains and a CDN, and a site for each kind."""
 
-    def __init__(self, seed: int, kinds: Iterable[str]):
-        self.line = LINES[seed % len(LINES)]
+    def __init__(
+        self,
+        seed: int,
+        kinds: Iterable[str],
+        build: Builder = _build_kind,
+        line: Line | None = None,
+    ):
+        self.line = line or LINES[seed % len(LINES)]
         self.backbone = Site("backbone", seed, 1)
         root = self.backbone.zone(".", signing=NSEC_SIGNED)
         for apex, signing in TOP_LEVEL_DOMAINS.items():
@@ -48,7 +59,7 @@ class Internet:
         self.backbone.zone("cdn.beta.", "edge A 192.0.2.9", "*.pool A 192.0.2.9")
         self.sites = [Site(kind, seed, number) for number, kind in enumerate(kinds, 2)]
         for site in self.sites:
-            KINDS[site.kind].build(site)
+            build(site)
             self._delegate_and_sign(site)
         self._delegate_and_sign(self.backbone)
         self.hints = "".join(f"{line}\n" for line in self.backbone.delegations[dns.name.root])

@@ -14,21 +14,28 @@ import dns.rdatatype
 
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.peers.internet import Line
-from tests.end_to_end.peers.resolvers import NODE, RESOLVERS
+from tests.end_to_end.peers.resolvers import ALL_RESOLVERS, NODE
 from tests.end_to_end.peers.servers import Exchange, Server
 from tests.end_to_end.peers.sites import Site
 
 _IP_FREEBIND = 15
-_RESOLVER_AT = {source: each.name for each in RESOLVERS for source in (each.ipv4, each.ipv6)}
+_ROUTES = (4, "198.18.0.0/15", NODE.ipv4), (6, "2001:db8::/32", NODE.ipv6)
+_RESOLVER_AT = {source: each.name for each in ALL_RESOLVERS for source in (each.ipv4, each.ipv6)}
 
 
 def add_routes(namespace: Namespace, line: Line) -> None:
     """Give *namespace* the resolvers' addresses, and make those of the servers local."""
     for address in _RESOLVER_AT:
         namespace.add(address)
-    for family, prefix, source in (4, "198.18.0.0/15", NODE.ipv4), (6, "2001:db8::/32", NODE.ipv6):
+    for family, prefix, source in _ROUTES:
         if family != line.unrouted_family:
             namespace.run("ip", "route", "add", "local", prefix, "dev", "lo", "src", source)
+
+
+def remove_routes(namespace: Namespace) -> None:
+    """Make all servers unreachable, so that sending to them fails at once."""
+    for _, prefix, _ in _ROUTES:
+        namespace.run("ip", "route", "delete", "local", prefix, "dev", "lo")
 
 
 class Network:
@@ -40,7 +47,7 @@ class Network:
         self._losses_left: Counter[str] = Counter()
         self._connections: set[asyncio.StreamWriter] = set()
         self._start_s = time.monotonic()
-        self.log: dict[str, list[str]] = {each.name: [] for each in RESOLVERS}
+        self.log: dict[str, list[str]] = {each.name: [] for each in ALL_RESOLVERS}
         """A line for each query, by resolver."""
 
     def begin_step(self, resolver: str) -> None:
@@ -49,7 +56,7 @@ class Network:
 
     @contextlib.asynccontextmanager
     async def listening(self) -> AsyncIterator[None]:
-        """Serve the site on port 53 of its addresses while the context is open."""
+        """Serve the site at its addresses while the context is open."""
         loop = asyncio.get_running_loop()
         with contextlib.ExitStack() as stack:
             for server in self._site.servers:
@@ -61,7 +68,8 @@ class Network:
                     if server.has_tcp:
                         listener = await asyncio.start_server(
                             partial(self._on_connection, server, family),
-                            sock=_bind(address, socket.SOCK_STREAM),
+                            sock=_bind(address, socket.SOCK_STREAM, 853 if server.tls else 53),
+                            ssl=server.tls,
                         )
                         stack.callback(listener.close)
             yield
@@ -102,7 +110,12 @@ class Network:
                 octets = await reader.readexactly(size_octets)
                 exchange = server.respond(octets, _RESOLVER_AT[source[0]], is_tcp=True)
                 self._transmit(exchange, family)
-                asyncio.get_running_loop().call_later(2 * exchange.delay_s, send, exchange)
+                if exchange.stalls_connection:
+                    await reader.read()
+                    return
+                round_trips = 1 if server.tls else 2  # Resolvers keep TLS connections open.
+                delay_s = round_trips * exchange.delay_s
+                asyncio.get_running_loop().call_later(delay_s, send, exchange)
 
     def _transmit(self, exchange: Exchange, family: int) -> None:
         """Apply the delay and the loss of the line to *exchange*, and log it."""
@@ -133,9 +146,9 @@ class Network:
         return True
 
 
-def _bind(address: str, kind: int) -> socket.socket:
+def _bind(address: str, kind: int, port: int = 53) -> socket.socket:
     made = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, kind)
     made.setsockopt(socket.SOL_IP, _IP_FREEBIND, 1)
     made.setblocking(False)
-    made.bind((address, 53))
+    made.bind((address, port))
     return made

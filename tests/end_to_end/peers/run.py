@@ -5,9 +5,11 @@ import gc
 import resource
 import tempfile
 import threading
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
+from typing import TypeVar
 
 import dns.name
 from dns.rdatatype import SOA
@@ -18,8 +20,10 @@ from tests.end_to_end.peers.comparison import Comparison
 from tests.end_to_end.peers.internet import Internet
 from tests.end_to_end.peers.network import Network, add_routes
 from tests.end_to_end.peers.questions import NO_REPLY, Client, Question, Result
-from tests.end_to_end.peers.resolvers import RESOLVERS, Resolver, running
+from tests.end_to_end.peers.resolvers import RESOLVERS, Resolver, running, running_validators
 from tests.end_to_end.peers.sites import TOP_LEVEL_DOMAINS, Site, Step
+
+Outcome = TypeVar("Outcome")
 
 START_MAX_S = 90
 CHANGE_MAX_S = 20
@@ -39,30 +43,48 @@ class Visit:
 
 def run(seed: int, kinds: Iterable[str], workers: int) -> list[Visit]:
     """Return the results of new resolvers in the Internet of *seed*, which has only *kinds*."""
+    internet = Internet(seed, kinds)
+    return run_in_namespace(internet, partial(_visit_sites, internet, workers))
+
+
+def run_in_namespace(
+    internet: Internet, work: Callable[[Namespace, Path, threading.Event], Awaitable[Outcome]]
+) -> Outcome:
+    """Return the outcome of *work*, which runs in a new namespace with the routes of *internet*.
+
+    *work* gets the namespace, a temporary folder, and an event that tells it to stop early.
+    """
+
+    async def checked_work() -> Outcome:
+        errors: list[dict] = []
+        asyncio.get_running_loop().set_exception_handler(lambda _, error: errors.append(error))
+        outcome = await work(namespace, Path(folder), stop)
+        assert not errors, f"a generated server failed: {errors[0]}"
+        return outcome
+
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
-    internet = Internet(seed, kinds)
     stop = threading.Event()
     with Namespace() as namespace, tempfile.TemporaryDirectory() as folder:
         add_routes(namespace, internet.line)
-        work = _run_inside(namespace, internet, Path(folder), workers, stop)
         gc.disable()  # A full collection pauses the servers long enough to cause timeouts.
         try:
-            return namespace.inside(lambda: asyncio.run(work))
+            return namespace.inside(lambda: asyncio.run(checked_work()))
         finally:
             stop.set()  # Ctrl-C does not reach the thread in the namespace.
             gc.enable()
 
 
-async def _run_inside(
-    namespace: Namespace, internet: Internet, folder: Path, workers: int, stop: threading.Event
+async def _visit_sites(
+    internet: Internet, workers: int, namespace: Namespace, folder: Path, stop: threading.Event
 ) -> list[Visit]:
-    errors: list[dict] = []
-    asyncio.get_running_loop().set_exception_handler(lambda _, error: errors.append(error))
     slots = asyncio.Semaphore(SITES_AT_ONCE_MAX)
     tasks = []
     async with Network(internet.backbone, internet.line).listening():
-        with running(namespace, internet, folder, workers) as node:
+        with (
+            running(namespace, internet, folder, workers) as node,
+            running_validators(namespace, folder),
+        ):
             await asyncio.to_thread(node.wait_ready, 0, START_MAX_S)
             await _check_resolvers(internet, folder)
             for site in internet.sites:
@@ -74,7 +96,6 @@ async def _run_inside(
                 tasks[-1].add_done_callback(lambda _: slots.release())
             visits = await asyncio.gather(*tasks)
             await _check_resolvers(internet, folder)
-    assert not errors, f"a generated server failed: {errors[0]}"
     return visits
 
 
@@ -115,7 +136,7 @@ class _Visitor:
     def __init__(self, internet: Internet, site: Site):
         self._site = site
         self._network = Network(site, internet.line)
-        self._source = "127.{}.{}.1".format(*divmod(site.number, 256))
+        self._source = site.client_address
         self._right = {
             question: internet.right_answer(site, question)
             for step in site.steps

@@ -1,5 +1,6 @@
 """Authoritative servers that prepare the correct reply, and let a behaviour change it."""
 
+import ssl
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
@@ -47,6 +48,8 @@ class Exchange:
     packets: list[bytes] | None = None
     """If set, these messages are sent instead of the reply."""
     closes_connection: bool = False
+    stalls_connection: bool = False
+    """If set, the connection stays open but never carries another reply."""
 
     @property
     def name(self) -> dns.name.Name:
@@ -120,7 +123,10 @@ class Server:
     behaviour: Behaviour | None = None
     has_udp: bool = True
     has_tcp: bool = True
-    _replies: dict[tuple, dns.message.Message] = field(default_factory=dict)
+    tls: ssl.SSLContext | None = None
+    """If set, the server accepts TLS on port 853 instead of TCP on port 53."""
+    replies: dict[tuple, dns.message.Message] = field(default_factory=dict)
+    """A cache of correct replies, which servers with the same zones may share."""
 
     def address_lines(self, host: object, ttl_s: int = 3600) -> list[str]:
         """Return the records that give the server the name *host*."""
@@ -133,9 +139,9 @@ class Server:
         exchange = Exchange(self, resolver, query, reply, is_tcp, self.delay_s)
         is_do = bool(query.ednsflags & dns.flags.DO)
         key = (exchange.name, exchange.rrtype, is_do)
-        if key not in self._replies:
-            self._replies[key] = correct_reply(self.zones, *key)
-        exchange.answer_from(self._replies[key])
+        if key not in self.replies:
+            self.replies[key] = correct_reply(self.zones, *key)
+        exchange.answer_from(self.replies[key])
         reply.want_dnssec(is_do)
         if self.behaviour:
             self.behaviour(exchange)

@@ -72,6 +72,7 @@ class Site:
     def __init__(self, kind: str, seed: int, number: int):
         self.kind = kind
         self.number = number
+        self.client_address = "127.{}.{}.1".format(*divmod(number, 256))
         self.rng = random.Random(f"{seed} {kind}")
         self._partial_share = 0.3 if seed % 5 else 0.0
         self.apex = self.domain("")
