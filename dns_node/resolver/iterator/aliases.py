@@ -81,7 +81,8 @@ def resolve(state: ResolutionState) -> Subtask[Outcome]:
         return outcome
     _note_failure(state)
     errors, cache = tuple(state.errors.values()), state.resolver.cache
-    ttl_s = cache.settings.failure_ttl_s
+    # A failure from the cache may be about to expire, and must not start its time again.
+    ttl_s = 1 if CACHED_ERROR in state.errors else cache.settings.failure_ttl_s
     if not state.is_known_failure and state.may_ask:
         cache.put_failure(state.question, ttl_s, state.now_s, errors, is_cd=state.is_cd)
     return Outcome(
