@@ -22,16 +22,20 @@ from dns_node.resolver.iterator.resolver_state import FALLBACK_S, RESERVE_S
 from dns_node.resolver.question import Event, Question, Replied
 from dns_node.resolver.upstreams.capabilities import Rank, Result, rank_of
 from dns_node.resolver.upstreams.delegation import Delegation
+from dns_node.resolver.upstreams.line import SLOW_S
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.resolver.upstreams.response_kinds import ClassifiedResponse
 from dns_node.resolver.upstreams.server_sets import Finding, ServerSet
 from dns_node.wire.edns_codes import NO_REACHABLE_AUTHORITY
+from dns_node.wire.transport import UDP
 
 CONTROL_S: Final = 0.45
 """The wait for the upstreams' control queries before the reserve gets one. With `RESERVE_S`, it
 leaves time to answer the client. Both are lengthened by the delay of the line."""
 GRACE_S: Final = 0.1
 """The least time by which the reserve must be quicker than the upstreams."""
+HANDSHAKE_ROUND_TRIPS: Final = 3
+"""The additional round trips of the first query on an encrypted connection."""
 
 
 def ask_with_reserve(
@@ -95,14 +99,17 @@ class _Comparison:
         state, upstreams = self._state, self._upstreams
         try:
             is_working = yield from self._await_upstreams()
+            # On a slow line, the queries may time out before the upstreams have had their time.
+            is_early = state.now_s < state.timer_s < math.inf and not upstreams.is_lost
         finally:
             state.timer_s = math.inf
             self._to_upstreams.detach()
             self._to_reserve.detach()
         failures = self._to_upstreams.failures
+        is_cut_short = is_early and any(each.is_timeout for each in failures)
         if is_working:
             upstreams.delegation.note_answer()
-        elif all(map(ask_server.was_sent, failures)):
+        elif all(map(ask_server.was_sent, failures)) and not is_cut_short:
             if failures:
                 finding = Finding(*cause_of_failures(failures))
             else:
@@ -152,10 +159,20 @@ class _Comparison:
         if _is_good(response):
             self._is_reserve_heard = True
             self._to_reserve.detach()
-            self._state.timer_s = self._state.now_s + max(GRACE_S, event.rtt_s / 2)
+            self._state.timer_s = self._state.now_s + self._grace_s(event.rtt_s)
         elif self._control != self._question:
             self._control = self._question
             self._compare()
+
+    def _grace_s(self, rtt_s: float) -> float:
+        """Return how much longer to wait, now that the reserve has replied after *rtt_s*."""
+        grace_s, delegation = max(GRACE_S, rtt_s / 2), self._upstreams.delegation
+        transports = {
+            each.server.transport_for(delegation.transport) for each in delegation.servers
+        }
+        if rtt_s < SLOW_S or self._upstreams.is_lost or transports == {UDP}:
+            return grace_s
+        return grace_s + HANDSHAKE_ROUND_TRIPS * rtt_s
 
     def _take_from_upstream(self, event: Event) -> bool:
         """Return whether *event* shows that an upstream works."""

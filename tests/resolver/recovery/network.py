@@ -21,6 +21,7 @@ class DistantServers(Servers):
     """Servers behind a line that adds *line_s* to each round trip, or is down if that is None."""
 
     line_s: float | None = 0.0
+    stream_round_trips: int = 2
     distances_s: dict[str, float] = field(default_factory=dict)
     queries: list[Query] = field(default_factory=list)
 
@@ -29,7 +30,7 @@ class DistantServers(Servers):
             return []
         self.queries.append(query)
         delay_s = self.line_s + self.distances_s.get(query.address, 0.0)
-        delay_s *= 1 if query.is_udp else 2
+        delay_s *= 1 if query.is_udp else self.stream_round_trips
         return [Sent(each.after_s + delay_s, each.octets) for each in super().serve(query)]
 
 
@@ -97,7 +98,7 @@ def recursive(servers, roots=(ROOT,), **options):
     return Network(f"{zones}\n  * A 192.0.2.80", **options)
 
 
-def forwarding(upstreams, others=(), mode="forwarding", **options):
+def forwarding(upstreams, /, others=(), mode="forwarding", **options):
     """Return a network that forwards to *upstreams*. The servers *others* know as much as they."""
     at = ",".join((*upstreams, *others))
     zones = f"zone . at {at} signed\nzone example. at {at} signed\n  * A 192.0.2.80"

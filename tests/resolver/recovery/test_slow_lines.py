@@ -79,6 +79,17 @@ def test_a_dead_upstream_is_bypassed_on_any_line_until_it_is_back(bypass, line_s
     assert network.stream(3) == "+++" and not bypassing_names(network)
 
 
+@pytest.mark.parametrize("bypass", BYPASSES)
+@pytest.mark.parametrize("line_s", [0.65, 1.3])
+def test_the_handshakes_of_an_encrypted_upstream_get_their_time(bypass, line_s):
+    network = with_bypass(bypass, upstreams=(Server(UPSTREAM, 853),))
+    network.servers.line_s, network.servers.stream_round_trips = line_s, 4
+    network.begin(1, every_s=2 * line_s)
+    network.servers.stream_round_trips = 1
+    network.wait(10)
+    assert network.stream(2) == "++" and not bypassing_names(network)
+
+
 @pytest.mark.parametrize("questions", [3, 5, 8, 20, 43, 47])
 def test_the_reserve_gets_no_questions_after_an_outage_of_the_line(questions):
     network = with_bypass("reserve")
