@@ -4,7 +4,6 @@ import contextlib
 import logging
 import time
 from collections.abc import Callable, Iterable
-from functools import partial
 from math import inf
 from pathlib import Path
 from typing import Any, Final
@@ -16,7 +15,6 @@ from dns_node.config.recursion import RecursionSection as Section
 from dns_node.config.views_section import is_resolving
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.access import Networks
-from dns_node.dns.answer.pool_answer import ANYBODY
 from dns_node.native_module import loaded_module
 from dns_node.resolver.cache.cached_replies import Messages, PythonMessages
 from dns_node.resolver.cache.invalidations import Invalidation, Invalidations, Listed
@@ -29,12 +27,12 @@ from dns_node.resolver.from_config import bootstrap_settings, resolver_settings
 from dns_node.resolver.iterator.anchor_refresh import refresh_trust_anchors
 from dns_node.resolver.iterator.recall import group_of
 from dns_node.resolver.iterator.resolver import Resolver
-from dns_node.resolver.iterator.root_probe import (
-    note_outage,
-    probe_lost_servers,
-    probe_root_servers,
-)
 from dns_node.resolver.pipeline.admission import Admission
+from dns_node.resolver.pipeline.background_questions import (
+    begin_in_background,
+    check_servers,
+    look_up_more_servers,
+)
 from dns_node.resolver.pipeline.bootstrap import Bootstrap
 from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
 from dns_node.resolver.pipeline.device_pipelines import DevicePipelines
@@ -62,11 +60,9 @@ from dns_node.resolver.policy.known_name_servers import find_name_servers
 from dns_node.resolver.policy.local_names import build_local_names
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
-from dns_node.resolver.question import Outcome
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.table_sizes import table_sizes
 from dns_node.resolver.upstreams.datagrams import Datagrams
-from dns_node.resolver.upstreams.outage import EXPLANATION
 from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.random_numbers import RandomBits
@@ -612,17 +608,14 @@ class Resolving:
             self._assign_scopes()
         resolvers = self.pipelines.resolvers
         for resolver in resolvers:
-            self._check_outage(self.pipelines.first, resolver, now_s)
+            check_servers(self.pipelines.first.questions, resolver, now_s)
         if self._tables is not None:
             self._tables.check()
         if self.sharing is not None:
             self.sharing.look(now_s, resolvers)
         for pipeline in self.pipelines.by_view.values():
             pipeline.is_asked |= pipeline.resolver.sync_core(now_s)
-            local = partial(pipeline.zones.look_up, asker=ANYBODY)
-            for resolution in pipeline.resolver.look_up_more_servers(now_s, local):
-                shared = pipeline.questions.open(resolution.question, False, _ignore)
-                pipeline.questions.begin(shared, resolution)
+            look_up_more_servers(pipeline, now_s)
 
     def _reset(self, pipelines: Pipelines) -> None:
         """Forget everything after the clock was set back.  Cached failures, pauses and deadlines
@@ -636,39 +629,15 @@ class Resolving:
         self._assign_scopes()
         self._flush_messages()
 
-    def _check_outage(self, pipeline: Pipeline, resolver: Resolver, now_s: float) -> None:
-        """Probe the root servers, and any failing forwarders or routes, when a probe is due. Handle
-        the start or end of a network outage."""
-        probes = filter(None, [probe_root_servers(resolver, now_s)])
-        for resolution in (*probes, *probe_lost_servers(resolver, now_s)):
-            shared = pipeline.questions.open(resolution.question, False, _ignore)
-            pipeline.questions.begin(shared, resolution)
-        is_on = resolver.outage.take_change(now_s)
-        if is_on:
-            note_outage(resolver, now_s)
-        elif is_on is False:
-            resolver.forget_failures()
-        found, resolver.outage.found = resolver.outage.found, None
-        if found:
-            _log.warning("%s; names outside our zones get SERVFAIL until one replies", EXPLANATION)
-        elif found is False:
-            _log.warning("the root servers can be reached again; names are resolved as usual")
-
     def _refresh_anchors(self, pipeline: Pipeline, now_s: float) -> None:
         """Refresh the trust anchors that are due (RFC 5011)."""
         if self._anchor_refresh is not None and self._anchor_refresh.resolution is not None:
             return
         resolution = refresh_trust_anchors(pipeline.resolver, now_s)
         if resolution is not None:
-            question = resolution.question
-            self._anchor_refresh = pipeline.questions.open(question, False, _ignore)
-            pipeline.questions.begin(self._anchor_refresh, resolution)
+            self._anchor_refresh = begin_in_background(pipeline.questions, resolution)
 
 
 def _tag(resolver: Resolver, partition: CachePartition) -> bytes:
     """Return the tag of the cache of *resolver* in files and in Redis, besides its settings."""
     return partition.octets + resolver.revoked_keys
-
-
-def _ignore(_outcome: Outcome, _shared: SharedQuestion) -> None:
-    """No-op callback for background resolutions that no client waits for."""
