@@ -47,6 +47,7 @@ def test_the_node_cannot_resolve_if_the_reserve_fails_too():
     node = Forwarder()
     node.do("\n".join(f"server {each}: silent" for each in (UPSTREAM, SECOND, RESERVE)))
     assert node.resolve_new(4) == {2} and cannot_resolve(node.reports())
+    assert any(UPSTREAM in text for text in find_problems(node.reports()).values())
     node.do(f"heal {RESERVE}")
     node.wait(4)
     assert node.resolve_new(1) == {0} and not cannot_resolve(node.reports())

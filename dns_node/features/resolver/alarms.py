@@ -72,7 +72,15 @@ _ACTIVITY: Final = "upstream_queries", "recursion_faults", "servfail"
 
 
 def merge(reports: Sequence[SetReport]) -> SetReport:
-    """Merge several workers' *reports* about the same set of servers."""
+    """Merge several workers' *reports* about the same set of servers. Failing upstreams take
+    precedence over their reserve."""
+    regular = [each for each in reports if not each.is_reserve and each.cause is not None]
+    if regular and any(each.is_reserve for each in reports):
+        merged = merge(regular)
+        if not any(each.is_reserve and each.cause is not None for each in reports):
+            return merged
+        detail = "; ".join(filter(None, (merged.detail, "the reserve upstreams fail too")))
+        return msgspec.structs.replace(merged, detail=detail)
     latest = {one.domain: one for one in _by_time(one for each in reports for one in each.results)}
     results = tuple(_by_time(latest.values())[-DOMAINS_MAX:])
     lost = {each.cause: each for each in reports if each.cause is not None}
