@@ -68,7 +68,7 @@ class SetReport(msgspec.Struct, frozen=True):
     - *view*: the view that configures these servers as its own route or upstreams, if any.
     - *unanswered*: number of questions that failed since the last successful probe.
     - *cause*, *detail*, *since_s*: why the servers are failing, and since when (Unix time).
-    - *is_reserve*: these are the reserve upstreams. *is_replaced*: the reserve is asked instead.
+    - *is_reserve*: these are the reserve upstreams. *is_replaced*: the reserve stands in for them.
     """
 
     route: str
@@ -251,7 +251,7 @@ class ServerSet:
             cause=self.finding.cause,
             detail=self.finding.detail,
             is_reserve=self.is_reserve,
-            is_replaced=self.is_replaced,
+            is_replaced=self.is_lost and self.reserve is not None and not self.reserve.is_down,
             results=tuple(one for one in self._results.values() if now_s - one.at_s <= FORGOTTEN_S),
         )
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from dns_node.features.resolver.alarms import cannot_resolve
 from dns_node.resolver.question import Server
 from tests.resolver.recovery.network import ROOT, addresses, forwarding, recursive
 
@@ -88,6 +89,20 @@ def test_the_handshakes_of_an_encrypted_upstream_get_their_time(bypass, line_s):
     network.servers.stream_round_trips = 1
     network.wait(10)
     assert network.stream(2) == "++" and not bypassing_names(network)
+
+
+def test_an_idle_node_can_resolve_if_only_the_reserve_returns_after_an_outage():
+    network = with_bypass("reserve")
+
+    def is_failing():
+        return cannot_resolve([each.report(network.now_s) for each in network.resolver.server_sets])
+
+    network.do(f"server {UPSTREAM}: silent")
+    network.servers.line_s = None
+    assert network.stream(12) == "-" * 12 and is_failing()
+    network.servers.line_s = 0.0
+    network.wait(10)
+    assert not is_failing() and network.stream(1) == "+"
 
 
 @pytest.mark.parametrize("questions", [3, 5, 8, 20, 43, 47])
