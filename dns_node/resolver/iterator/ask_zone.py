@@ -295,6 +295,7 @@ class _ZoneQuery:
             transport=delegation.transport,
             scope=delegation.scope,
             timeouts=SILENT_TRIAL_TIMEOUTS if is_zone_silent else name_server.timeouts,
+            is_retry=self._timeouts > 0,
         )
         attempt.tests_errors = self._has_tested and name_server == self._suspect
         servers = self._untried(self._search.servers)

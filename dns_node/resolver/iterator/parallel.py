@@ -142,6 +142,7 @@ def _ask_next(
             transport=delegation.transport,
             scope=delegation.scope,
             timeouts=name_server.timeouts,
+            is_retry=number > 0,
         )
         one = _PendingQuery(name_server, attempt, number)
         pending[ask_server.send_query(state, name_server, question, attempt, number).ask.number] = (

@@ -66,13 +66,15 @@ def first_attempt(
     transport: Transport,
     scope: WireName | None = None,
     timeouts: int = 0,
+    is_retry: bool = False,
 ) -> Attempt:
     """Return the parameters of the first query to *name_server*, based on its known capabilities
     and the *transport* of its delegation.
 
     *scope* is the suffix for which the server is a forwarder, or b"" for an authoritative server.
     Unless it is None, the server may be tested with fewer query features (`capabilities.Trial`).
-    *timeouts* counts the unanswered queries that suggest such a test.
+    *timeouts* counts the unanswered queries that suggest such a test. *is_retry*: a query for
+    this question has timed out.
     """
     transport = name_server.server.transport_for(transport)
     if transport is UDP and name_server.over_tcp_until_s > now_s:
@@ -87,7 +89,7 @@ def first_attempt(
         else:
             # A server that used to reply may be behind a new firewall now.
             is_due = (
-                timeouts and name_server.timeouts and not name_server.timeouts % RETRIAL_TIMEOUTS
+                is_retry and name_server.timeouts and not name_server.timeouts % RETRIAL_TIMEOUTS
             )
             suspects = (CASE | COOKIE) & ~attempt.without if is_due and capabilities.is_heard else 0
         if suspects:
