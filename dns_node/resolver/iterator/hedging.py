@@ -99,13 +99,18 @@ class Race:
     def finish(self) -> Subtask[tuple[NameServer, Message | UnusableResponse | None] | None]:
         """Return the first server to reply, with its result as in `ask_server.ask`. Return None if
         all queries fail. Raises BudgetExceeded."""
-        state, question = self._state, self._question
+        state, question, outage = self._state, self._question, self._state.resolver.outage
         while self._pending:
-            state.timer_s = self._hedge_s
+            # Later queries have long timeouts, which are not worth waiting for in an outage.
+            awaits_probe = state.timeouts and state.now_s < outage.decided_s < self._hedge_s
+            state.timer_s = outage.decided_s if awaits_probe else self._hedge_s
             event: Event | None = yield
             state.timer_s = math.inf
             if event is None:
-                self._hedge()
+                if not awaits_probe:
+                    self._hedge()
+                elif outage.is_on(state.now_s) and state.delegations.is_learnt(self._delegation):
+                    self._detach_others()
                 continue
             exchange, attempt = self._pending.pop(event.number)
             server = exchange.name_server

@@ -47,7 +47,7 @@ def probe_root_servers(resolver: ResolverState, now_s: float) -> Resolution | No
     outage = resolver.outage
     if not outage.is_due(now_s) or not resolver.hints.servers:
         return None
-    outage.begin_probe()
+    outage.begin_probe(now_s)
     state = _probe_state(resolver, ROOT_SERVERS, now_s)
     return Resolution(state, _probe(state, outage))
 

@@ -13,7 +13,7 @@ from dns_node.wire.names import ROOT
 
 EXPLANATION: Final = "no root server can be reached: the network of this node may be down"
 
-LOOK_S: Final = 3.5
+LOOK_S: Final = 3.0
 """Timeout for a probe. It is long, so that a congested line does not look like an outage."""
 EVERY_S: Final = 2.0
 """Interval between probes during an outage."""
@@ -43,6 +43,8 @@ class Outage:
         self._is_suspected = self._was_on = self._is_probing = False
         self._wanted_s = -math.inf
         self._next_probe_s = 0.0
+        self.decided_s = 0.0
+        """The time by which the latest probe has its result."""
 
     def is_on(self, now_s: float) -> bool:
         """Return whether there is an outage."""
@@ -72,9 +74,10 @@ class Outage:
         is_fresh = self.shared[0] > (now_s + HOLD_S - EVERY_S) * 1000
         return (self._is_suspected or self.is_on(now_s)) and not is_fresh
 
-    def begin_probe(self) -> None:
+    def begin_probe(self, now_s: float) -> None:
         """Record that a probe has started."""
         self._is_probing, self._is_suspected = True, False
+        self.decided_s = now_s + LOOK_S + 0.1
 
     def end_probe(self, now_s: float, *, has_reply: bool | None) -> None:
         """Record the result of a probe; *has_reply* is None when it was inconclusive."""
