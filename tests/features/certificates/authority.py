@@ -108,11 +108,13 @@ class Authority:
 
     def _answer(self, method: str, path: str, body: bytes, headers: dict[str, str]) -> Reply:
         payload = base64.urlsafe_b64decode(json.loads(body)["payload"] + "==") if body else b""
-        self.requests.append((path, json.loads(payload or "{}")))
+        self.requests.append(request := (path, json.loads(payload or "{}")))
         for beginning, hook in list(self.hooks.items()):
             if path.startswith(beginning) and (reply := hook()):
                 return reply
         status, fields, octets = self._ask(self._port, method, path, body or None, headers)
+        if b"error:badNonce" in octets and request in self.requests:
+            self.requests.remove(request)  # Pebble rejects some at random, and they are repeated.
         if path == "/dir" and WINDOW in self.hooks:
             url = self.url.replace("/dir", WINDOW)
             octets = json.dumps(json.loads(octets) | {"renewalInfo": url}).encode()
