@@ -30,11 +30,7 @@ ROOT = Path(__file__).resolve().parents[1]
 WORKER = "dns_node.processes.worker.worker_start"
 COMMAND_LINE = "dns_node.__main__"
 LATER_IMPORTS = {
-    WORKER: (
-        "dns_node.processes.worker.worker",
-        "dns_node.resolver.pipeline.worker_resolver",
-        *(f"dns_node.transports.{each.name}" for each in ENCRYPTED),
-    ),
+    WORKER: tuple(f"dns_node.transports.{each.name}" for each in ENCRYPTED),
     COMMAND_LINE: ("dns_node.features.backups.restore", "dns_node.processes.node.features"),
 }
 """The large modules that a program imports only while it runs."""
@@ -212,6 +208,7 @@ def _renumber(descriptors: Mapping[int, int]) -> None:
 def _adopt(request: Mapping[str, Any]) -> None:
     """Give this process the arguments, folder and environment in *request*."""
     sys.argv[1:] = request["words"]
+    sys.orig_argv[1:] = "-m", "dns_node", *request["words"]
     os.chdir(request["cwd"])
     os.environ.clear()
     os.environ.update(request["environment"])

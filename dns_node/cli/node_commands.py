@@ -3,6 +3,7 @@
 import os
 import sys
 from dataclasses import replace
+from typing import NoReturn
 
 from dns_node.cluster.members.join_options import (
     JOIN,
@@ -23,24 +24,20 @@ from dns_node.config.launch import (
 from dns_node.config.node_options import node_arguments
 from dns_node.config.option_parser import SUBCOMMANDS, add_node_options, new_parser
 from dns_node.config.schema import Settings
-from dns_node.diagnostics.errors import DnsNodeError, InputError
-from dns_node.diagnostics.printable import counted, printable, say
-from dns_node.diagnostics.sd_notify import notify
-from dns_node.system.systemd_service import START_FAILED
+from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.printable import counted, say
+from dns_node.system.systemd_service import reporting_failed_start
 from dns_node.version import describe_version
 
 
-def run_command(words: list[str]) -> int:
-    """Run a node until it stops; return the exit status."""
+def run_command(words: list[str]) -> NoReturn:
+    """Replace this program with the supervisor of a node."""
     environment = dict(os.environ)
     if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
         # The previous release accepted these variables; don't stop a serving node over them.
         say(f"{unknown}\nThis is ignored now, but the next start will fail.", sys.stderr)
-    try:
-        return _supervise(read_launch(words), words, environment)
-    except DnsNodeError as error:
-        notify(f"STATUS={START_FAILED}{printable(str(error).splitlines()[0])}")
-        raise
+    with reporting_failed_start():
+        _supervise(read_launch(words), words, environment)
 
 
 def read_launch(words: list[str]) -> Launch:
@@ -111,15 +108,17 @@ def read_launch(words: list[str]) -> Launch:
     return with_token(check_alone(prepare(arguments)), options.token_file, token)
 
 
-def _supervise(launch: Launch, words: list[str], environment: dict[str, str]) -> int:
+def _supervise(launch: Launch, words: list[str], environment: dict[str, str]) -> NoReturn:
     from dns_node.config.address import places
-    from dns_node.config.child_arguments import node_arguments, worker_settings
-    from dns_node.processes.supervisor import supervisor
+    from dns_node.config.child_arguments import private_parts
+    from dns_node.processes.supervisor.clean_start import become_supervisor
+    from dns_node.processes.supervisor.private_files import PrivateFiles
+    from dns_node.system.launch import SupervisedNode
     from dns_node.system.sockets import without_unavailable_ipv6
 
     node, settings = launch.node, launch.settings
-    return supervisor.run(
-        supervisor.SupervisedNode(
+    become_supervisor(
+        SupervisedNode(
             node=node.id,
             config=settings.source or None,
             data_dir=node.data_dir,
@@ -132,17 +131,14 @@ def _supervise(launch: Launch, words: list[str], environment: dict[str, str]) ->
             workers=worker_count(launch),
             workers_max=0 if node.is_witness else len(os.sched_getaffinity(0)),
             user=settings.user,
-            worker_settings=worker_settings(launch),
-            arguments=node_arguments(launch),
             log_format=settings.logging.format,
             log_level=settings.logging.level,
             log_time_zone=settings.logging.time_zone,
             advice=tuple(
                 f"{settings.source}: {advice}".removeprefix(": ") for advice in settings.advice
             ),
-            words=tuple(words),
-            environment=environment,
-        )
+        ),
+        PrivateFiles.write(words, environment, private_parts(launch)),
     )
 
 

@@ -41,8 +41,7 @@ from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
 from dns_node.native_module import find_module
 from dns_node.resolver.from_config import wire_name
-from dns_node.resolver.pipeline.deferred_start import DRAIN_S
-from dns_node.resolver.pipeline.worker_resolver import Resolving
+from dns_node.resolver.pipeline.worker_resolver import DRAIN_S, Resolving
 from dns_node.resolver.policy.policy import Policy, PolicySettings
 from dns_node.resolver.question import Server
 from dns_node.resolver.settings import CacheSettings, ResolverSettings, Route

@@ -1,7 +1,6 @@
 """Serializes a node's startup configuration (`Launch`) for the supervisor's child processes."""
 
 import ipaddress
-import json
 from dataclasses import fields, replace
 from typing import Any, Final
 
@@ -15,28 +14,25 @@ from dns_node.config.worker_settings import WorkerSettings
 LOOPBACK: Final = ipaddress.ip_address("127.0.0.1")
 _DERIVED: Final = ("http_proxies", "ports")
 _SECTIONS: Final = [each.name for each in fields(WorkerSettings) if each.name not in _DERIVED]
-_INLINE_SIZE_OCTETS_MAX = 8 << 20
-"""Maximum size of a serialized launch: well below the size limit of a supervisor message."""
 
 
-def node_arguments(launch: Launch) -> dict[str, Any]:
-    """Return the arguments for the node process; `launch_from` turns them back into a `Launch`.
+def private_parts(launch: Launch) -> dict[str, bytes]:
+    """Return the configuration for the start descriptions of a "worker" and the "node", as JSON.
 
-    They contain the whole launch: somebody may have edited or broken the configuration file since
-    it was read, and a node that restarts after a crash must not fail because of that. If the launch
-    is too large for a message, only its command line is passed.
+    The node process gets the whole launch: somebody may have edited or broken the configuration
+    file since it was read, and a node that restarts after a crash must not fail because of that.
     """
-    whole = msgspec.to_builtins(launch)
-    if len(json.dumps(whole)) <= _INLINE_SIZE_OCTETS_MAX:
-        return {"launch": whole}
-    return {"command_line": msgspec.to_builtins(launch.arguments)}
+    return {
+        "worker": msgspec.json.encode({"settings": settings_for_workers(launch)}),
+        "node": msgspec.json.encode({"arguments": {"launch": launch}}),
+    }
 
 
 def launch_from(arguments: dict[str, Any]) -> Launch:
-    """Rebuild the `Launch` that `node_arguments` serialized as *arguments*.
+    """Rebuild the `Launch` from the *arguments* in the node's start description.
 
-    If *arguments* holds only the command line, the configuration file is read again. Raises
-    InputError if that file has become invalid.
+    Supervisors up to 1.2.0 pass only the command line of a very large launch. The configuration
+    file is then read again, which raises InputError if it has become invalid.
     """
     if "launch" in arguments:
         return msgspec.convert(arguments["launch"], Launch)

@@ -7,7 +7,6 @@ import os
 import select
 import shutil
 import socket
-import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -26,6 +25,7 @@ from dns_node.dns.zone.owner import is_secondary
 from dns_node.processes.supervisor.slots import WorkerSlot, make_block, note_running
 from dns_node.store.reader import LmdbReader
 from dns_node.system import pipe, process
+from dns_node.system.forking import Child, start_child
 from dns_node.system.launch import WORKER_COMMAND
 from dns_node.system.sockets import bind_worker, resolve_ports
 from dns_node.transports.native_core import BUILT, CHOICE_VARIABLE, NATIVE, PYTHON
@@ -46,8 +46,8 @@ def try_worker(launch: Launch) -> None:
     with (
         _trial_folder(launch.node.data_dir) as folder,
         closing(WorkerSlot.make(0, sockets)) as slot,
-        _start(launch, slot, folder) as worker,
     ):
+        worker = _start(launch, slot, folder)
         try:
             while not _next_report(worker, slot.pair.far, folder).get("loaded"):
                 pass
@@ -57,6 +57,7 @@ def try_worker(launch: Launch) -> None:
                 _next_report(worker, slot.pair.far, folder)
         finally:
             worker.kill()
+            worker.wait()
 
 
 def _name_to_ask(data_dir: str) -> str:
@@ -77,7 +78,7 @@ def _trial_folder(data_dir: str) -> Iterator[Path]:
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def _start(launch: Launch, slot: WorkerSlot, folder: Path) -> "subprocess.Popen[bytes]":
+def _start(launch: Launch, slot: WorkerSlot, folder: Path) -> Child:
     settings = worker_settings(launch)
     settings["access"] |= {"query": ["any"], "proxy": [], "recursion": []}
     settings["logging"] |= {"query_log": None, "dnstap": None, "format": "text"}
@@ -93,19 +94,15 @@ def _start(launch: Launch, slot: WorkerSlot, folder: Path) -> "subprocess.Popen[
     }
     with open(block, "rb"), open(folder / "log", "wb") as log:
         descriptors = [*slot.descriptors(), block]
-        return process.start_child(
-            WORKER_COMMAND, start, descriptors, is_foreground=False, stderr=log.fileno()
-        )
+        return start_child(WORKER_COMMAND, lambda: start, descriptors, stderr=log.fileno())
 
 
-def _next_report(
-    worker: "subprocess.Popen[bytes]", control: socket.socket, folder: Path
-) -> dict[str, Any]:
+def _next_report(worker: Child, control: socket.socket, folder: Path) -> dict[str, Any]:
     """Return the worker's next message, or {} after a short wait. Raises DnsNodeError if the worker
     has ended or reports a failure."""
     select.select([control], [], [], _POLL_S)
-    if worker.poll() is not None:
-        reason = process.exit_reason(worker.returncode)
+    if (returncode := worker.poll()) is not None:
+        reason = process.exit_reason(returncode)
         raise DnsNodeError(f"its worker ended by {reason}. {_last_logged(folder)}")
     report = pipe.receive(control) or {}
     if "recursion" in report.get("unapplied", ()):

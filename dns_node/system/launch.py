@@ -5,15 +5,13 @@ descriptors that it inherits.
 """
 
 import json
-import os
 import re
 import sys
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from dns_node.system.memory_file import create_memory_file
+from dns_node.system.memory_file import write_memory_file
 
 START_VARIABLE = "DNS_NODE_START"
 """The environment variable that contains a child's start description (one JSON object)."""
@@ -60,11 +58,9 @@ class SupervisedNode:
     interface, where the node process itself accepts connections.
 
     *workers* is the initial number of workers; sockets are bound for *workers_max*, so that more
-    can be started later. Every worker gets *worker_settings*, and the node process gets
-    *arguments*. *user* is the user to switch to when started as root; *advice* is logged at
-    startup. The node process starts when a worker is ready, or after *first_worker_s* at the
-    latest. *environment* is the original environment, including secrets that were later removed
-    from it, for executing the next release, which is first tried with the command line *words*.
+    can be started later. *user* is the user to switch to when started as root; *advice* is logged
+    at startup. The node process starts when a worker is ready, or after *first_worker_s* at the
+    latest. Nothing here is secret.
     Only tests replace the commands.
     """
 
@@ -77,14 +73,10 @@ class SupervisedNode:
     encrypted: dict[str, tuple[tuple[str, int], ...]] = field(default_factory=dict)
     listeners: dict[str, tuple[tuple[str, int], ...]] = field(default_factory=dict)
     user: str | None = None
-    worker_settings: dict[str, Any] = field(default_factory=dict)
-    arguments: dict[str, Any] = field(default_factory=dict)
     log_format: str = "text"
     log_level: str = "info"
     log_time_zone: str = "UTC"
     advice: tuple[str, ...] = ()
-    words: tuple[str, ...] | None = None
-    environment: dict[str, str] = field(default_factory=os.environ.copy)
     node_command: tuple[str, ...] = module_command("dns_node.processes.node")
     worker_command: tuple[str, ...] = WORKER_COMMAND
     upgrade_check_command: tuple[str, ...] = (sys.executable, "-P", "-c", _UPGRADE_CHECK)
@@ -94,18 +86,14 @@ class SupervisedNode:
     stop_workers_s: float = 16.0
 
 
-@contextmanager
-def passed_start(description: Mapping[str, Any]) -> Iterator[tuple[str, tuple[int, ...]]]:
-    """Serialize a child process's start parameters. Yield the value for its environment variable
-    `START_VARIABLE`, and the descriptors that it must inherit. Raises OSError."""
+def passed_start(description: Mapping[str, Any]) -> tuple[str, tuple[int, ...]]:
+    """Serialize a child process's start parameters. Return the value for its environment variable
+    `START_VARIABLE`, and the new descriptors that it must inherit. Raises OSError."""
     text = json.dumps(description, separators=(",", ":"))
     if len(text) <= START_SIZE_OCTETS_MAX and not _URL_WITH_LOGIN.search(text):
-        yield text, ()
-        return
-    with open(create_memory_file("start"), "w+b") as file:
-        file.write(text.encode())
-        file.seek(0)
-        yield str(file.fileno()), (file.fileno(),)
+        return text, ()
+    descriptor = write_memory_file("start", text.encode())
+    return str(descriptor), (descriptor,)
 
 
 def read_start(environment: dict[str, str]) -> dict[str, Any]:

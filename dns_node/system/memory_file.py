@@ -18,3 +18,16 @@ def create_memory_file(name: str) -> int:
         number = ctypes.get_errno()
         raise OSError(number, os.strerror(number))
     return descriptor
+
+
+def write_memory_file(name: str, octets: bytes) -> int:
+    """Like `create_memory_file`, for a file that contains *octets*."""
+    with open(create_memory_file(name), "wb") as file:
+        file.write(octets)
+        file.seek(0)
+        return os.dup(file.fileno())
+
+
+def read_memory_file(descriptor: int) -> bytes:
+    """Return the whole file, without moving the position that processes share."""
+    return os.pread(descriptor, os.fstat(descriptor).st_size, 0)

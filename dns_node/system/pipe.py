@@ -12,7 +12,7 @@ import socket
 from dataclasses import dataclass
 from typing import Any
 
-from dns_node.system.memory_file import create_memory_file
+from dns_node.system.memory_file import write_memory_file
 
 MESSAGE_SIZE_OCTETS_MAX = 64 * 1024
 """Maximum size of a message sent inline. A longer message is written to a memfd, whose descriptor
@@ -61,36 +61,41 @@ def parse_control_message(octets: bytes) -> dict[str, Any]:
     return message if isinstance(message, dict) else {}
 
 
-def send(end: socket.socket, message: dict[str, Any]) -> bool:
+def send(end: socket.socket, message: dict[str, Any], attachment: bytes = b"") -> bool:
     """Send one message from *end*.  Return False when it was dropped because the other side does
-    not read."""
+    not read. An *attachment* to a short message travels as a file."""
     octets = compose_control_message(message)
+    if len(octets) > MESSAGE_SIZE_OCTETS_MAX:
+        octets, attachment = b"{}", octets
     try:
-        if len(octets) <= MESSAGE_SIZE_OCTETS_MAX:
+        if not attachment:
             return end.send(octets) > 0
-        with open(create_memory_file("message"), "wb") as file:
-            file.write(octets)
-            file.flush()
-            return socket.send_fds(end, [b"{}"], [file.fileno()]) > 0
+        with open(write_memory_file("message", attachment), "rb") as file:
+            return socket.send_fds(end, [octets], [file.fileno()]) > 0
     except (BlockingIOError, ConnectionError):
         return False
 
 
-def tell(descriptor: int, message: dict[str, Any]) -> None:
-    """Like `send`, but for a channel end given as a file *descriptor*."""
-    with socket.socket(fileno=os.dup(descriptor)) as end:
-        send(end, message)
-
-
-def receive(end: socket.socket) -> dict[str, Any] | None:
-    """Return the next message at *end*, None when there is none."""
+def receive_with_attachment(end: socket.socket) -> tuple[dict[str, Any], int | None] | None:
+    """Return the next message at *end*, and the descriptor of its unread attachment if it has one.
+    Return None when there is no message."""
     try:
         octets, descriptors, _, _ = socket.recv_fds(end, MESSAGE_SIZE_OCTETS_MAX, 1)
     except (BlockingIOError, ConnectionError):
         return None
     for descriptor in descriptors:
+        os.set_inheritable(descriptor, False)
+    return (parse_control_message(octets), next(iter(descriptors), None)) if octets else None
+
+
+def receive(end: socket.socket) -> dict[str, Any] | None:
+    """Return the next message at *end*, None when there is none. An attachment takes the place of
+    its message."""
+    message, descriptor = receive_with_attachment(end) or (None, None)
+    if descriptor is not None:
         with contextlib.suppress(OSError):
             size_octets = min(os.fstat(descriptor).st_size, LONG_MESSAGE_OCTETS_MAX)
-            octets = os.pread(descriptor, size_octets, 0) or octets
+            if octets := os.pread(descriptor, size_octets, 0):
+                message = parse_control_message(octets)
         os.close(descriptor)
-    return parse_control_message(octets) if octets else None
+    return message

@@ -1,8 +1,8 @@
 """Start child processes, tie their lives to the parent's, and set titles and resource limits.
 
-The supervisor starts the node process and the workers with `start_child`.  The node process starts
-its helpers with `start_helper`, and each of them calls `init_helper` first.  A process that reads
-untrusted files is started with `start_isolated`.
+The supervisor's own children are forks (`forking`).  The node process starts its helpers with
+`start_helper`, and each of them calls `init_helper` first.  A process that reads untrusted files is
+started with `start_isolated`.
 """
 
 import ctypes
@@ -12,7 +12,6 @@ import signal
 import subprocess
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +19,10 @@ from dns_node.diagnostics.errors import InputError, Problem, this_user
 from dns_node.system.launch import START_VARIABLE, module_command, passed_start, read_start
 
 PR_SET_PDEATHSIG = 1
+PR_SET_DUMPABLE = 4
 PR_SET_NAME = 15
+PR_SET_THP_DISABLE = 41
+ADMIN_VARIABLES = "DNS_NODE_ADMIN_"
 TITLE_OCTETS_MAX = 15
 PACKAGE_ROOT = str(Path(__file__).resolve().parents[2])
 
@@ -42,6 +44,18 @@ def set_title(title: str) -> None:
     """Set the title of the calling thread in `ps -T` and `top -H` (15 octets; longer ones are cut
     off).  The main thread's title is the process's.  Never raises."""
     _libc.prctl(PR_SET_NAME, title.encode()[:TITLE_OCTETS_MAX], 0, 0, 0)
+
+
+def avoid_huge_pages() -> None:
+    """Turn off transparent huge pages for this process and its children. Over time, the kernel
+    would merge the pages that they share into private ones."""
+    _libc.prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0)
+
+
+def allow_inspection() -> None:
+    """Let this user read /proc for this process and its forks. After a change of user, the kernel
+    forbids that until the next exec."""
+    _libc.prctl(PR_SET_DUMPABLE, 1, 0, 0, 0)
 
 
 def die_with(parent_pid: int) -> None:
@@ -76,27 +90,6 @@ def check_runnable(program: str) -> None:
         raise InputError([Problem(path, f"cannot be {what} by the user {user}.", hint)])
 
 
-def start_child(
-    command: tuple[str, ...],
-    start: Mapping[str, Any],
-    descriptors: Iterable[int],
-    *,
-    is_foreground: bool,
-    stderr: int | None = None,
-) -> "subprocess.Popen[bytes]":
-    """Start a child of the supervisor; raises OSError.
-
-    It inherits *descriptors* under the same numbers, gets *start* in its environment, and ends with
-    this process.  A foreground child keeps stdin and the process group, so that it gets the
-    terminal's keys; others get their own group and no stdin.
-    """
-    return _spawn(
-        command, start, descriptors, is_foreground=is_foreground,
-        stdin=None if is_foreground else subprocess.DEVNULL, stderr=stderr,
-        preexec_fn=partial(die_with, os.getpid()),  # safe: the supervisor has no threads
-    )  # fmt: skip
-
-
 def start_helper(
     module: str,
     start: Mapping[str, Any],
@@ -114,10 +107,20 @@ def start_helper(
     """
     # This process has threads, so it can't safely call `die_with` between fork and exec.
     command = (*module_command("dns_node.system.helper_start"), module, str(os.getpid()))
-    return _spawn(
-        command, {**start, "parent": os.getpid()}, descriptors,
-        is_foreground=False, stdin=stdin, stdout=stdout, stderr=stderr,
-    )  # fmt: skip
+    # Helpers process input from unauthenticated peers, so they get no administrator's password.
+    environment = {
+        name: text for name, text in os.environ.items() if not name.startswith(ADMIN_VARIABLES)
+    }
+    value, more = passed_start({**start, "parent": os.getpid()})
+    try:
+        return subprocess.Popen(
+            command, env=environment | {START_VARIABLE: value, "PYTHONPATH": python_path()},
+            pass_fds=(*descriptors, *more), process_group=0,
+            stdin=stdin, stdout=stdout, stderr=stderr,
+        )  # fmt: skip
+    finally:
+        for descriptor in more:
+            os.close(descriptor)
 
 
 def init_helper(title: str) -> dict[str, Any]:
@@ -136,7 +139,7 @@ def start_isolated(module: str, descriptor: int, *words: str) -> "subprocess.Pop
     """
     return subprocess.Popen(
         (*module_command(module), str(descriptor), *words),
-        env={"PYTHONPATH": _python_path()},
+        env={"PYTHONPATH": python_path()},
         cwd="/",
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
@@ -145,33 +148,10 @@ def start_isolated(module: str, descriptor: int, *words: str) -> "subprocess.Pop
     )
 
 
-def _spawn(
-    command: tuple[str, ...],
-    start: Mapping[str, Any],
-    descriptors: Iterable[int],
-    *,
-    is_foreground: bool,
-    **options: Any,
-) -> "subprocess.Popen[bytes]":
-    # Only the foreground child gets the first administrator's password, because the others process
-    # input from unauthenticated peers.
-    environment = {
-        name: value
-        for name, value in os.environ.items()
-        if is_foreground or not name.startswith("DNS_NODE_ADMIN_")
-    }
-    with passed_start(start) as (value, more):
-        return subprocess.Popen(
-            command,
-            env=environment | {START_VARIABLE: value, "PYTHONPATH": _python_path()},
-            pass_fds=(*descriptors, *more),
-            process_group=None if is_foreground else 0,
-            **options,
-        )
-
-
-def _python_path() -> str:
-    return os.pathsep.join([PACKAGE_ROOT, *filter(None, [os.environ.get("PYTHONPATH")])])
+def python_path() -> str:
+    """Return the PYTHONPATH with which a new interpreter finds this package."""
+    given = filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep))
+    return os.pathsep.join(dict.fromkeys([PACKAGE_ROOT, *given]))
 
 
 def has_crashed(returncode: int) -> bool:

@@ -2,7 +2,13 @@
 
 import os
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Final
+
+from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.diagnostics.printable import printable
+from dns_node.diagnostics.sd_notify import notify
 
 UNIT: Final = "dns-node.service"
 STATE_DIRECTORY: Final = "/var/lib/dns-node/"
@@ -52,3 +58,13 @@ def describe_file_error(error: Exception) -> str:
                 remedy = "move the file to a directory such as /etc/dns-node"
                 return f"{reason} (systemd hides {folder} from the service; {remedy})"
     return reason
+
+
+@contextmanager
+def reporting_failed_start() -> Iterator[None]:
+    """Show a DnsNodeError that leaves the block in ``systemctl status``."""
+    try:
+        yield
+    except DnsNodeError as error:
+        notify(f"STATUS={START_FAILED}{printable(str(error).splitlines()[0])}")
+        raise

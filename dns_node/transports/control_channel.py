@@ -39,7 +39,7 @@ class Channel:
         while (message := pipe.receive(self._end)) is not None:
             self._on_message(message)
 
-    def send(self, message: dict[str, Any]) -> bool:
+    def send(self, message: dict[str, Any], attachment: bytes = b"") -> bool:
         """Send *message* without blocking. Return False if it was dropped, because the other
         process has gone or is not reading."""
-        return pipe.send(self._end, message)
+        return pipe.send(self._end, message, attachment)

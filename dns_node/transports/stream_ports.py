@@ -3,7 +3,7 @@ limits."""
 
 import importlib
 import socket
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -13,8 +13,6 @@ from dns_node.system.sockets import BACKLOG
 from dns_node.transports.answering import Answering
 from dns_node.transports.clients import parse_proxies
 from dns_node.transports.connection_limits import ConnectionLimits
-from dns_node.transports.first_streams import Stream
-from dns_node.transports.sending import write_now
 from dns_node.transports.tcp import TcpFactory
 from dns_node.wire.transport import ENCRYPTED, Transport
 
@@ -25,14 +23,6 @@ if TYPE_CHECKING:
 
 def _module_of(transport: Transport) -> Any:
     return importlib.import_module(f"dns_node.transports.{transport.name}")
-
-
-def load_encrypted(start: dict[str, Any]) -> None:
-    """Import the modules of the encrypted transports that have sockets in the worker's *start*
-    parameters."""
-    for transport in ENCRYPTED:
-        if start.get(transport.name):
-            _module_of(transport)
 
 
 class StreamPorts:
@@ -72,16 +62,6 @@ class StreamPorts:
         self._tcp.use_fast_path()
         self._listen("tcp", self._tcp)
         self.refresh()
-
-    def take_over(self, streams: Iterable[Stream]) -> None:
-        """Adopt the TCP connections that were accepted while the worker was loading."""
-        for stream in streams:
-            with stream.socket as client:  # the reactor has a duplicate descriptor
-                transport = self._reactor.adoptStreamConnection(
-                    client.fileno(), client.family, self._tcp
-                )
-            write_now(transport, stream.replies)
-            transport.protocol.dataReceived(stream.octets)
 
     def refresh(self) -> None:
         """Read the certificate again if it has changed."""

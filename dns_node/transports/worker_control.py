@@ -83,12 +83,6 @@ ToWorker = (
 )
 
 
-class Answering(msgspec.Struct, frozen=True):
-    """A worker's report that its native core already answers queries while the rest is loading."""
-
-    answering: bool
-
-
 class Ready(msgspec.Struct, frozen=True, omit_defaults=True):
     """A worker's report that it is ready, sent after its own start and after each start of the node
     process. *unapplied* lists the settings that the worker can't apply."""
@@ -121,4 +115,4 @@ class Response(msgspec.Struct, frozen=True):
     reply: dict[str, Any]
 
 
-FromWorker = Pong | Response | Ready | Answering | Loaded
+FromWorker = Pong | Response | Ready | Loaded

@@ -15,10 +15,11 @@ from tests.chaos.failpoints import SEAM, Failpoint
 from tests.chaos.seam.sitecustomize import POINTS
 from tests.end_to_end.cluster import environment
 
-# A "node process": what is on its command line makes it one.
+# A "node process": its title makes it one.
 PROGRAM = """
 from pathlib import Path
 from dns_node.store import generation
+Path("/proc/self/comm").write_text("dns-node")
 Path("store").mkdir()
 for number in range(1, 4):
     generation.point_at(Path("."), number)
@@ -36,7 +37,7 @@ def test_each_named_step_is_a_function_of_the_product(name: str) -> None:
 def run_program(folder: Path) -> "subprocess.CompletedProcess[str]":
     plain = environment()
     return subprocess.run(
-        [sys.executable, "-c", PROGRAM, "dns_node.processes.node"],
+        [sys.executable, "-c", PROGRAM],
         cwd=folder, capture_output=True, text=True, timeout=30,
         env={**plain, "CHAOS_SEAM": str(folder / "seam"), "CHAOS_DISK": str(folder),
              "PYTHONPATH": f"{SEAM}:{plain['PYTHONPATH']}"},

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from dns_node.config.child_arguments import launch_from, node_arguments, worker_settings
+from dns_node.config.child_arguments import launch_from, private_parts, worker_settings
 from dns_node.config.launch import Arguments, data_dir_of, prepare
 from dns_node.diagnostics.errors import InputError
 from dns_node.system.pipe import LONG_MESSAGE_OCTETS_MAX
@@ -76,11 +76,15 @@ def test_the_command_line_overrides_the_file(config, tmp_path):
     assert launch.settings.workers == 2
 
 
+def node_arguments(launch):
+    return json.loads(private_parts(launch)["node"])["arguments"]
+
+
 def test_a_launch_survives_the_hand_over_to_a_child(config):
     joiner = Arguments(node_id="3", join="127.0.0.1:1")
     for arguments in Arguments(), Arguments(node_id="1", config=config), joiner:
         launch = prepare(arguments)
-        assert launch_from(json.loads(json.dumps(node_arguments(launch)))) == launch
+        assert launch_from(node_arguments(launch)) == launch
 
 
 def test_a_launch_survives_a_configuration_that_was_broken_since(config, tmp_path):

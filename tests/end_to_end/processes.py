@@ -191,13 +191,11 @@ class NodeProcess:
 
     def workers(self) -> list[int]:
         """Return the worker processes, oldest first."""
-        return [pid for pid in children(self.pid) if "worker" in title(pid)]
+        return [pid for pid in children(self.pid) if title(pid).startswith("dns-worker")]
 
     def nodes(self) -> list[int]:
         """Return the node process (one, none while it is being restarted)."""
-        return [
-            pid for pid in children(self.pid) if "worker" not in title(pid) and "node" in title(pid)
-        ]
+        return [pid for pid in children(self.pid) if "processes.node" in title(pid)]
 
     def pid_of(self, which: str) -> int:
         """Return the process id of "supervisor", "node" or "worker" (the first), waiting for it."""

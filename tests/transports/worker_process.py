@@ -1,12 +1,15 @@
 """A worker as a real process over a real store, started as the supervisor starts it."""
 
 import contextlib
+import json
 import mmap
 import os
 import signal
 import socket
 import struct
+import subprocess
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, Counters
@@ -14,9 +17,9 @@ from dns_node.dns.zone.snapshot import Tally
 from dns_node.processes.supervisor.slots import make_block, note_running
 from dns_node.store.writer import StoreWriter
 from dns_node.system import pipe
-from dns_node.system.launch import WORKER_COMMAND
+from dns_node.system.launch import START_VARIABLE, WORKER_COMMAND
 from dns_node.system.memory_file import create_memory_file
-from dns_node.system.process import start_child
+from dns_node.system.process import die_with, python_path
 from dns_node.system.sockets import WorkerSockets, bind_worker
 from dns_node.transports.native_core import CHOICE_VARIABLE
 from dns_node.wire.transport import ENCRYPTED
@@ -116,7 +119,11 @@ class WorkerProcess:
         if is_forked and before_start is None:
             self.child = fork_helper(WORKER, start, descriptors)
         else:
-            self.child = start_child(WORKER_COMMAND, start, descriptors, is_foreground=False)
+            variables = {START_VARIABLE: json.dumps(start), "PYTHONPATH": python_path()}
+            self.child = subprocess.Popen(
+                WORKER_COMMAND, env=os.environ | variables, pass_fds=descriptors,
+                preexec_fn=partial(die_with, os.getpid()),
+            )  # fmt: skip
         self.pair.far.settimeout(DEADLINE_S)
         if before_start is None:
             try:
@@ -128,13 +135,9 @@ class WorkerProcess:
     def await_ready(self) -> None:
         """Wait until the worker has loaded everything."""
         ready = self.receive()
-        if ready == {"answering": True}:
-            ready = self.receive()
         assert ready["ready"]
         wanted = os.environ.get(CHOICE_VARIABLE, ready["data_path"])
         assert ready["data_path"].startswith(wanted), "what was asked for, not what is left of it"
-        # Its resolver is loaded after it is ready; on a busy machine that takes seconds, in which
-        # questions would grow too old.
         assert self.receive() == {"loaded": True}
 
     def receive(self) -> dict:

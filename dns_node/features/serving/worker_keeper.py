@@ -2,18 +2,14 @@
 
 from typing import Any, Final
 
-import msgspec
-
-from dns_node.config.child_arguments import node_arguments, settings_for_workers, worker_settings
+from dns_node.config.child_arguments import private_parts, settings_for_workers
 from dns_node.config.launch import Launch, worker_count
-from dns_node.config.live_changes import find_changes
 from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.members.health_rules import describe_absent
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.workers import Workers
-from dns_node.system.pipe import MESSAGE_SIZE_OCTETS_MAX
 from dns_node.transports.control_channel import Channel
 from dns_node.transports.worker_control import LAN_SETTINGS
 
@@ -34,8 +30,6 @@ class WorkerManager:
 
     def __init__(self, reactor: Any, workers: Workers, supervisor: Channel):
         self._reactor, self._workers, self._supervisor = reactor, workers, supervisor
-        self._sent: Launch | None = None
-        """The launch that the supervisor has, if it can be sent changes to that."""
         self._since_s: float | None = None
         """The time at which serving started or the number of workers last changed; None before
         serving starts."""
@@ -72,20 +66,11 @@ class WorkerManager:
         return f"takes a restart: {number} workers; until then, {self._workers.room} run"
 
     def _tell_supervisor(self, launch: Launch, workers: int) -> None:
-        if self._sent is not None and self._supervisor.takes_changes:
-            old, new = map(settings_for_workers, (self._sent, launch))
-            changes = [
-                *find_changes(old, new, ("settings",)),
-                *find_changes(self._sent, launch, ("arguments", "launch")),
-            ]
-            if len(msgspec.json.encode(changes)) < MESSAGE_SIZE_OCTETS_MAX:
-                message = {"changes": msgspec.to_builtins(changes), "workers": workers}
-                self._sent = launch if self._supervisor.send(message) else None
-                return
-        arguments = node_arguments(launch)
-        is_sent = self._supervisor.send({"settings": worker_settings(launch), "workers": workers})
-        is_sent = self._supervisor.send({"arguments": arguments}) and is_sent
-        self._sent = launch if is_sent and "launch" in arguments else None
+        for child, part in private_parts(launch).items():
+            # Older supervisors read the attachment as a message, with the same effect.
+            self._supervisor.send({"keep_for": child}, part)
+        logs = launch.settings.logging
+        self._supervisor.send({"workers": workers, "log": [logs.level, logs.time_zone]})
 
     def replace(self, worker: int, why: str) -> None:
         """Ask the supervisor to kill and restart a worker."""

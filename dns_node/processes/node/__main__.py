@@ -107,7 +107,6 @@ class NodeProcess:
         self._is_stopping = False
         self._addresses = [(host, port) for host, port in start["addresses"]]
         self._supervisor = Channel(start["supervisor"], self._on_supervisor)
-        self._supervisor.takes_changes = start.get("takes_changes", False)
         self._workers = Workers(
             start["workers"], start["running"], lambda path: self._print(f"data path: {path}")
         )

@@ -1,7 +1,6 @@
 """Slots: the resources of each child process that survive its restarts."""
 
 import os
-import subprocess
 from dataclasses import dataclass, field
 
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
@@ -12,6 +11,7 @@ from dns_node.dns.answer.block_layout import (
     compose_head,
 )
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
+from dns_node.system.forking import Child
 from dns_node.system.memory_file import create_memory_file
 from dns_node.system.pipe import Pair, make_pair
 from dns_node.system.restart_backoff import RestartBackoff
@@ -25,7 +25,7 @@ class NodeSlot:
 
     pair: Pair
     listeners: ListenerSockets
-    child: "subprocess.Popen[bytes] | None" = None
+    child: Child | None = None
     plan: RestartBackoff = field(default_factory=RestartBackoff)
     due_s: float = 0.0
     starts: int = 0
@@ -56,7 +56,7 @@ class WorkerSlot:
     sockets: WorkerSockets
     pair: Pair
     counters: int
-    child: "subprocess.Popen[bytes] | None" = None
+    child: Child | None = None
     plan: RestartBackoff = field(default_factory=RestartBackoff)
     due_s: float = 0.0
     is_resting: bool = False

@@ -11,13 +11,14 @@ import signal
 import socket
 import sys
 import time
-from collections.abc import Iterable, Mapping, MutableMapping, Sequence
+from collections.abc import Iterable, MutableMapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NoReturn
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.processes.supervisor.log import SupervisorLog
+from dns_node.processes.supervisor.private_files import Invocation
 from dns_node.processes.supervisor.readdressing import readdress
 from dns_node.processes.supervisor.slots import WorkerSlot
 from dns_node.system import data_directory, pipe
@@ -136,9 +137,9 @@ def hand_over(
     addresses: tuple[tuple[str, int], ...],
     slots: Iterable[WorkerSlot],
     listeners: ListenerSockets,
-    environment: Mapping[str, str],
+    invocation: Invocation,
 ) -> NoReturn:
-    """Execute the installed release with *environment* in place of this process; raises OSError if
+    """Execute the installed release with *invocation* in place of this process; raises OSError if
     that fails."""
     slots, left_listeners = tuple(slots), listeners.hand_over()
     workers = [(slot.child.pid, slot.pair.far.fileno()) for slot in slots if slot.child is not None]
@@ -161,8 +162,7 @@ def hand_over(
         "doors": left_listeners,
         "workers": workers,
     })  # fmt: skip
-    words = [sys.executable, *sys.orig_argv[1:]]
-    os.execve(sys.executable, words, {**environment, VARIABLE: left})
+    os.execve(sys.executable, [*invocation.command], {**invocation.environment, VARIABLE: left})
 
 
 def _sockets(guards: list[int], **described: list[dict[str, Any]]) -> WorkerSockets:

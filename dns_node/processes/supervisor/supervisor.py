@@ -1,10 +1,10 @@
 """The supervisor: creates the sockets, drops root, and starts and restarts node and workers.
 
-It has no threads, no LMDB, no DNS and no Twisted, so that little in it can fail.  When it ends,
-even by ``kill -9``, the kernel ends all other processes of the node.
+Its children are forks that share its imported code. It has no threads, reactor, store or secrets,
+so that they inherit none, and little in it can fail.  When it ends, even by ``kill -9``, the kernel
+ends all other processes of the node.
 """
 
-import contextlib
 import os
 import select
 import signal
@@ -12,18 +12,21 @@ import socket
 import sys
 import time
 from collections.abc import Iterable
+from functools import partial
 from typing import Any
 
-from dns_node.config.live_changes import with_changes
 from dns_node.diagnostics.logs import set_time_zone
 from dns_node.processes.supervisor import succession
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.processes.supervisor.log import SupervisorLog
+from dns_node.processes.supervisor.preload import SharedCode
+from dns_node.processes.supervisor.private_files import PrivateFiles
 from dns_node.processes.supervisor.slots import NodeSlot, WorkerSlot, make_block, note_running
 from dns_node.processes.supervisor.terminal import Terminal
 from dns_node.processes.supervisor.upgrade_check import UpgradeCheck
 from dns_node.processes.supervisor.worker_pool import WorkerPool
 from dns_node.system import data_directory, pipe, privileges, process
+from dns_node.system.forking import start_child
 from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_REPAIRED, SupervisedNode
 from dns_node.system.memory_file import create_memory_file
 
@@ -34,7 +37,7 @@ _HANDLED = (*_STOPPING, signal.SIGHUP, signal.SIGUSR2, signal.SIGCHLD)
 _TERMINAL_CLOSED = "its terminal was closed. To prevent that, start it with nohup or as a service"
 
 
-def run(launch: SupervisedNode) -> int:
+def run(launch: SupervisedNode, files: PrivateFiles) -> int:
     """Run the node until it ends; return the process's exit status.
 
     That is 0 after SIGTERM, SIGINT or a regular end of the node, and 78 when the node has reported
@@ -53,8 +56,9 @@ def run(launch: SupervisedNode) -> int:
     held = succession.take_over(os.environ, launch, notes) or succession.begin(launch, notes)
     data_directory.note(held.lock, held.addresses if held.sockets else ())
     try:
-        supervisor = Supervisor(launch, held)
+        supervisor = Supervisor(launch, files, held)
         privileges.confine()
+        process.allow_inspection()
         return supervisor.run()
     finally:
         os.close(held.lock)
@@ -64,7 +68,7 @@ class Supervisor:
     """The supervisor's main loop: waits for signals and for messages from the node process, and
     starts, restarts and stops the children."""
 
-    def __init__(self, launch: SupervisedNode, held: succession.Holdings):
+    def __init__(self, launch: SupervisedNode, files: PrivateFiles, held: succession.Holdings):
         self._launch = launch
         self._addresses = held.addresses
         self._lock = held.lock
@@ -76,8 +80,8 @@ class Supervisor:
         self._workers = WorkerPool(held.sockets, launch.workers, self._notes)
         self._resolver_memory = create_memory_file("dns-node-resolver")
         note_running(self._block, self._workers.running)
-        self._worker_settings: dict[str, Any] = dict(launch.worker_settings)
-        self._arguments = launch.arguments
+        self._files = files
+        self._code = SharedCode()
         self._is_serving = data_directory.has_store(launch.data_dir)
         self._upgrade_check: UpgradeCheck | None = None
         self._upgrade_refusal = ""
@@ -103,6 +107,8 @@ class Supervisor:
                 self._notes.say("warning", advice)
             if self._terminal.take_recorded_loss(self._launch.data_dir):
                 self._notes.say("info", f"this node last stopped because {_TERMINAL_CLOSED}")
+            if self._workers.running:
+                self._code.load(name for name, places in self._launch.encrypted.items() if places)
             self._start_workers(time.monotonic())
             self._await_first_worker(wake_read)
             self._predecessors.retire(self._workers, self._launch.stop_workers_s)
@@ -111,7 +117,7 @@ class Supervisor:
             if self._has_successor:
                 succession.hand_over(
                     self._lock, self._addresses, self._workers, self._node.listeners,
-                    self._launch.environment,
+                    self._files.read_invocation(),
                 )  # fmt: skip
             return self._exit_status
         finally:
@@ -208,8 +214,6 @@ class Supervisor:
             "running": self._workers.running,
             "starts": node.starts,
             "last_returncode": node.last_returncode,
-            "arguments": self._arguments,
-            "takes_changes": True,
         }
         descriptors = [
             node.pair.far.fileno(),
@@ -221,9 +225,10 @@ class Supervisor:
             descriptors += worker.pair.far.fileno(), worker.counters
         node.plan.on_start(now_s)
         try:
-            node.child = process.start_child(
-                self._launch.node_command, start, descriptors, is_foreground=True
-            )
+            node.child = start_child(
+                self._launch.node_command, partial(self._files.prepare, "node", start),
+                descriptors, is_foreground=True, shares_code=self._code.is_current(),
+            )  # fmt: skip
         except OSError as error:
             node.due_s = now_s + max(0.5, node.plan.on_death(now_s))
             self._notes.say("error", f"the node process can't be started: {error}")
@@ -247,12 +252,12 @@ class Supervisor:
                 "resolver_memory": self._resolver_memory,
                 "store": os.path.join(self._launch.data_dir, "store"),
                 "node": self._launch.node,
-                "settings": self._worker_settings,
             }
             descriptors = [*worker.descriptors(), self._lock, self._block, self._resolver_memory]
-            worker.child = process.start_child(
-                self._launch.worker_command, start, descriptors, is_foreground=False
-            )
+            worker.child = start_child(
+                self._launch.worker_command, partial(self._files.prepare, "worker", start),
+                descriptors, shares_code=self._code.is_current(),
+            )  # fmt: skip
         except OSError as error:
             worker.due_s = now_s + max(0.5, worker.plan.on_death(now_s))
             self._workers.rest(worker)
@@ -265,11 +270,11 @@ class Supervisor:
     def _reap(self, now_s: float) -> None:
         self._predecessors.reap(now_s)
         for worker in self._workers:
-            if worker.child is not None and worker.child.poll() is not None:
-                self._on_worker_end(worker, worker.child.returncode, now_s)
+            if worker.child is not None and (returncode := worker.child.poll()) is not None:
+                self._on_worker_end(worker, returncode, now_s)
         node = self._node
-        if node.child is not None and node.child.poll() is not None:
-            self._on_node_end(node.child.returncode, now_s)
+        if node.child is not None and (returncode := node.child.poll()) is not None:
+            self._on_node_end(returncode, now_s)
 
     def _on_worker_end(self, worker: WorkerSlot, returncode: int, now_s: float) -> None:
         self._tell_node(worker, "ended", process.exit_reason(returncode))
@@ -321,18 +326,17 @@ class Supervisor:
         pipe.send(self._node.pair.near, message)
 
     def _on_node_messages(self, channel: socket.socket) -> None:
-        while (message := pipe.receive(channel)) is not None:
+        while (received := pipe.receive_with_attachment(channel)) is not None:
+            message, attachment = received
+            if attachment is not None and message.get("keep_for") in self._files.parts:
+                self._files.replace_part(message["keep_for"], attachment)
+            elif attachment is not None:
+                os.close(attachment)
             if message.get("serve"):
                 self._is_serving = True
-            if isinstance(changes := message.get("changes"), list):
-                held = {"settings": self._worker_settings, "arguments": self._arguments}
-                message |= with_changes(held, changes)
-            if isinstance(settings := message.get("settings"), dict):
-                self._worker_settings = settings
-                self._notes.threshold = settings["logging"]["level"]
-                set_time_zone(settings["logging"].get("time_zone", "UTC"))
-            if isinstance(arguments := message.get("arguments"), dict):
-                self._arguments = arguments
+            if "log" in message:
+                self._notes.threshold, time_zone = message["log"]
+                set_time_zone(time_zone)
             if isinstance(number := message.get("workers"), int) and not self._stop_stage:
                 self._workers.use(number)
                 note_running(self._block, self._workers.running)
@@ -379,7 +383,7 @@ class Supervisor:
         self._cancel_upgrade()  # The installation may have changed since an earlier signal.
         self._notes.notify("RELOADING=1")
         try:
-            self._upgrade_check = UpgradeCheck(self._launch, now_s)
+            self._upgrade_check = UpgradeCheck(self._launch, self._files, now_s)
         except OSError as error:
             self._refuse_upgrade(str(error))
 
@@ -469,7 +473,6 @@ class Supervisor:
     def _kill_all(self) -> None:
         for slot in self._slots:
             if slot.child is not None:
-                with contextlib.suppress(ProcessLookupError):
-                    slot.child.kill()
+                slot.child.kill()
                 slot.child.wait()
                 slot.child = None

@@ -14,29 +14,21 @@ The messages on its control channel are defined in `transports.worker_control`.
 """
 
 import gc
-import importlib
 import logging
 import mmap
 import os
 import signal
 import socket
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import msgspec
-from twisted.internet.threads import deferToThread
 
-from dns_node.config.live_changes import with_changes
-
-# First, because other modules may import Twisted's default reactor.
-from dns_node.system.gc_pauses import collect_in_this_thread
-from dns_node.transports.monotonic_reactor import reactor
-
-# isort: split
 from dns_node.cluster.replication.ticker import until_next
+from dns_node.config.live_changes import with_changes
 from dns_node.config.local_names import with_renamed_views
 from dns_node.config.typed_values import for_node
 from dns_node.config.worker_settings import Logging, WorkerSettings
@@ -49,17 +41,20 @@ from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.link import ExchangeLink
 from dns_node.native_module import why_not_built
-from dns_node.resolver.pipeline.deferred_start import DRAIN_S, LazyResolver
+from dns_node.resolver.pipeline.control_requests import answer_request
+from dns_node.resolver.pipeline.worker_resolver import DRAIN_S, Resolving
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.geo_copy import GeoCopy
 from dns_node.store.lmdb_snapshot import DamageReport
 from dns_node.store.reader import LmdbReader
+from dns_node.system.gc_pauses import collect_in_this_thread
 from dns_node.system.process import allow_descriptors
 from dns_node.system.typed_messages import parse_message
 from dns_node.transports import worker_control
 from dns_node.transports.answering import Answering
 from dns_node.transports.control_channel import Channel
 from dns_node.transports.events import EventRing, Writer
+from dns_node.transports.kept_queries import DIRECTORY, KeptLog
 from dns_node.transports.lan_watcher import LanWatcher
 from dns_node.transports.native import NativeReader
 from dns_node.transports.native_core import (
@@ -71,14 +66,12 @@ from dns_node.transports.native_core import (
     load_core,
     make_core,
 )
+from dns_node.transports.query_log import QueryLog
+from dns_node.transports.query_sample import QuerySample
 from dns_node.transports.stream_ports import StreamPorts
 from dns_node.transports.timers import UnixClock
 from dns_node.transports.udp import UdpReader
-
-if TYPE_CHECKING:
-    from dns_node._native import Core
-    from dns_node.transports.first_answers import Datagrams
-    from dns_node.transports.first_streams import Stream
+from dns_node.transports.worker_requests import SampleQueries, TakeRefused, TakeTop, WorkerRequest
 
 FINISH_S: Final = 3.0
 """How long a stopping worker waits for clients to read their replies."""
@@ -105,12 +98,10 @@ REPORT_S: Final = 60.0
 
 
 class Worker:
-    """A worker process that answers DNS queries; *start* has the supervisor's parameters.
+    """A worker process that answers DNS queries; *start* has the supervisor's parameters."""
 
-    *core* is a native core that was created during startup, if any. It must not have a store open.
-    """
-
-    def __init__(self, start: dict[str, Any], core: "Core | None" = None):
+    def __init__(self, reactor: Any, start: dict[str, Any]):
+        self._reactor = reactor
         self._number = int(start["worker"])
         self._log = logging.getLogger(f"worker {self._number}")
         settings = msgspec.convert(start.get("settings", {}), WorkerSettings)
@@ -125,7 +116,6 @@ class Worker:
         counters.clear_gauges()
         shared = mmap.mmap(start["limits"], 0)
         block = SharedBlock(shared, self._number)
-        self._has_started = False
         self._received: WorkerSettings | None = None
         """The settings that the node has sent last. Before that, changes are for a predecessor."""
         self._shared = start["counters"], start["limits"], self._number
@@ -137,11 +127,12 @@ class Worker:
         self._withheld: frozenset[bytes] = frozenset()
         self._geo = GeoCopy(self._data_directory)
         self._awaits_core = False
-        self._data_path = self._take_core(core)
-        self._resolving = LazyResolver(
+        self._data_path = self._take_core()
+        self._resolving = Resolving(
             self._answering, UnixClock(reactor), self._data_directory, self._number,
             [(item["address"], item["port"]) for item in start["udp"]],
-            lambda: sum(udp.waiting() for udp in self._udp), start.get("resolver_memory"),
+            lambda: sum(udp.waiting() for udp in self._udp), 
+            memory_file=start.get("resolver_memory"),
         )  # fmt: skip
         self._streams = StreamPorts(start, self._answering, reactor, self._report)
         self._udp = [
@@ -158,11 +149,11 @@ class Worker:
         self._lan = LanWatcher(reactor, self._answering, self._reapply)
         self.apply(settings)
 
-    def _take_core(self, made: "Core | None" = None) -> str:
-        """Switch to the native core (*made*, or a new one) if possible. Return the text that STATUS
+    def _take_core(self) -> str:
+        """Switch to the native core if possible. Return the text that STATUS
         shows for the data path: native, or Python with the reason."""
         try:
-            core = made or make_core(load_core(), *self._shared)
+            core = make_core(load_core(), *self._shared)
         except NoNativeError as error:
             self._awaits_core = isinstance(error, NotBuiltError)
             return f"{PYTHON} ({error})"
@@ -172,43 +163,23 @@ class Worker:
         self._answering.native = core
         return NATIVE
 
-    def run(self, datagrams: "Datagrams", streams: "Iterable[Stream]") -> None:
-        """Answer until SIGTERM or a stop message, starting with the *datagrams* and *streams* left
-        over from startup."""
-        signal.signal(signal.SIGTERM, lambda *_: reactor.callFromThread(self.stop))
+    def run(self) -> None:
+        """Answer until SIGTERM or a stop message."""
+        signal.signal(signal.SIGTERM, lambda *_: self._reactor.callFromThread(self.stop))
         for ignored in (signal.SIGINT, signal.SIGHUP, signal.SIGPIPE):
             signal.signal(ignored, signal.SIG_IGN)
         self.check_store()
         self._streams.start()
         for udp in self._udp:
-            udp.start(reactor)
-            for waited_s, query in datagrams.get(udp.fileno(), ()):
-                udp.take_pending(query, waited_s, None)
-        self._streams.take_over(streams)
-        reactor.addReader(self._control)
-        reactor.callWhenRunning(self.report_ready)
-        # In the reactor's second iteration: in the first, it answers the queries that are waiting
-        # already.
-        reactor.callLater(0, reactor.callLater, 0, self._complete)
-        reactor.run(installSignalHandlers=False)
+            udp.start(self._reactor)
+        self._reactor.addReader(self._control)
+        self._reactor.callWhenRunning(self.report_ready)
+        self._reactor.callWhenRunning(self._send, worker_control.Loaded(loaded=True))
+        # The current objects live as long as the process, so exclude them from garbage collection.
+        gc.freeze()
+        self._reactor.run(installSignalHandlers=False)
         for ring in self._logs.values():
             ring.close()
-
-    def _complete(self) -> None:
-        """Finish startup: import the resolver in a thread, while the reactor keeps answering."""
-        loading = deferToThread(
-            importlib.import_module, "dns_node.resolver.pipeline.worker_resolver"
-        )
-        loading.addBoth(lambda _: self._end_start())
-
-    def _end_start(self) -> None:
-        # The current objects live as long as the process, so exclude them from garbage collection.
-        # Don't collect first: that would free almost nothing, and pause the answers.
-        gc.freeze()
-        self._has_started = True
-        if not self._try("recursion", self._resolving.load):
-            self._note_unapplied(("recursion", *self._unapplied))
-        self._send(worker_control.Loaded(loaded=True))
 
     def _send(self, message: worker_control.FromWorker) -> None:
         # A reply may contain subclasses of str, which msgspec leaves to the hook.
@@ -230,20 +201,22 @@ class Worker:
     def check_store(self) -> None:
         """Open the store, or its newest generation, if there is one; retry every second."""
         if not self._is_stopping:
-            reactor.callLater(until_next(reactor.seconds(), STORE_CHECK_S), self.check_store)
+            self._reactor.callLater(
+                until_next(self._reactor.seconds(), STORE_CHECK_S), self.check_store
+            )
         if self._may_files_have_changed() or self._answering.reader is None:
             self.follow_generation()
             self._follow_exchange()
             self._follow_geo()
-        if reactor.running:
+        if self._reactor.running:
             self._streams.refresh()
         if self._awaits_core:
             self._look_for_core()
-        if self._has_started:
+        if self._reactor.running:
             collect_in_this_thread()
-        if reactor.running and self._data_path == NATIVE and self._answering.native is None:
+        if self._reactor.running and self._data_path == NATIVE and self._answering.native is None:
             self._data_path = f"{PYTHON} (the native one failed; see the log)"
-            self._resolving.load().core_changed()
+            self._resolving.core_changed()
             self.report_ready()
 
     def _may_files_have_changed(self) -> bool:
@@ -254,7 +227,7 @@ class Worker:
             stamps = [os.stat(directory).st_mtime_ns for directory in self._directories]
         except OSError:
             return True
-        before, self._stamps = self._stamps, (reactor.seconds() // FILES_S, stamps)
+        before, self._stamps = self._stamps, (self._reactor.seconds() // FILES_S, stamps)
         # Two changes can have the same timestamp, so check once more after each.
         was_changed, self._is_changed = self._is_changed, not before or before[1] != stamps
         return was_changed or before != self._stamps
@@ -277,7 +250,7 @@ class Worker:
         if BUILT.exists():
             self._awaits_core = False
             # One worker after the other, so that the node never pauses as a whole.
-            reactor.callLater(self._number * CORE_STEP_S, self._change_to_core)
+            self._reactor.callLater(self._number * CORE_STEP_S, self._change_to_core)
         elif (data_path := f"{PYTHON} ({why_not_built()})") != self._data_path:
             self._data_path = data_path
             self.report_ready()
@@ -295,7 +268,7 @@ class Worker:
             answering.configure(answering.settings)
             answering.use_geo(self._geo.path)
             self.follow_generation()
-            self._resolving.load().core_changed()
+            self._resolving.core_changed()
         self.report_ready()
 
     def follow_generation(self) -> None:
@@ -314,8 +287,7 @@ class Worker:
             elif isinstance(reader, LmdbReader | NativeReader):
                 reader.reopen()
                 reader.reset()
-            if self._resolving.loaded is not None:
-                self._resolving.loaded.check_zone_changes()
+            self._resolving.check_zone_changes()
         except StoreError as error:
             self._report("no store to answer from", error)
 
@@ -333,9 +305,12 @@ class Worker:
             has_relay=self._exchange.is_there(),
             expired=self._expired.read() | self._withheld,
         )
-        if answers.designated != self._answering.settings.designated:
-            self._resolving.forget(OWNER)
+        pipeline = self._resolving.pipeline
+        if pipeline is not None and answers.designated != self._answering.settings.designated:
+            pipeline.messages.flush_name(OWNER)
         self._answering.configure(answers)
+        if self._answering.reader is None:
+            self.follow_generation()  # The resolver depends on the zones.
         self._follow_geo()
         # The settings above are essential. Each of the parts below may fail independently.
         parts: dict[str, Callable[[], None]] = {
@@ -364,7 +339,7 @@ class Worker:
         """Report to the node which settings could not be applied."""
         if names != self._unapplied:
             self._unapplied = names
-            if reactor.running:
+            if self._reactor.running:
                 self.report_ready()
 
     def _try(self, name: str, apply: Callable[[], object]) -> bool:
@@ -405,8 +380,8 @@ class Worker:
                 self._send(worker_control.Pong(echo))
             case worker_control.Stop():
                 self._retire()
-            case worker_control.SaveCache() if self._resolving.load().is_persistent:
-                self._resolving.load().dump()
+            case worker_control.SaveCache() if self._resolving.is_persistent:
+                self._resolving.dump()
             case worker_control.NodeStarted():
                 self.report_ready()
 
@@ -419,13 +394,6 @@ class Worker:
     ) -> None:
         """Carry out a control request from the node process, such as sampling queries. Call
         *answer* once with the reply, now or later."""
-        from dns_node.transports.worker_requests import (
-            SampleQueries,
-            TakeRefused,
-            TakeTop,
-            WorkerRequest,
-        )
-
         try:
             request: WorkerRequest = msgspec.convert(message, WorkerRequest)
         except msgspec.ValidationError as error:  # The node may be of another release.
@@ -437,29 +405,27 @@ class Worker:
             case TakeRefused():
                 answer({"clients": self._answering.take_refused()})
             case SampleQueries(seconds=seconds):
-                from dns_node.transports.query_sample import QuerySample
-
                 QuerySample(
-                    reactor,
+                    self._reactor,
                     self._answering,
                     seconds,
                     lambda rows: answer({"queries": rows}),
                     request,
                 )
             case _:
-                from dns_node.resolver.pipeline.control_requests import answer_request
-
-                answer_request(self._resolving.load(), request, answer)
+                answer_request(self._resolving, request, answer)
 
     def _retire(self) -> None:
         """Stop for good, without a successor: accept no new connections, and exit once the clients
         have closed theirs or the idle timeout has passed."""
         self._streams.retire()
-        self._stop_when_drained(reactor.seconds() + self._streams.connections.limits.tcp_idle_s)
+        self._stop_when_drained(
+            self._reactor.seconds() + self._streams.connections.limits.tcp_idle_s
+        )
 
     def _stop_when_drained(self, deadline_s: float) -> None:
-        if self._streams.connections and reactor.seconds() < deadline_s:
-            reactor.callLater(0.1, self._stop_when_drained, deadline_s)
+        if self._streams.connections and self._reactor.seconds() < deadline_s:
+            self._reactor.callLater(0.1, self._stop_when_drained, deadline_s)
         else:
             self.stop()
 
@@ -468,26 +434,26 @@ class Worker:
         if self._is_stopping:
             return
         self._is_stopping = True
-        self._resolving.load().begin_stop()
+        self._resolving.begin_stop()
         for udp in self._udp:
-            udp.stop(reactor)
+            udp.stop(self._reactor)
         self._streams.stop()
-        self._end_when_resolved(reactor.seconds() + DRAIN_S)
+        self._end_when_resolved(self._reactor.seconds() + DRAIN_S)
 
     def _end_when_resolved(self, deadline_s: float) -> None:
-        is_busy = not self._resolving.load().is_idle or self._streams.is_handing_over
-        if is_busy and reactor.seconds() < deadline_s:
-            reactor.callLater(0.02, self._end_when_resolved, deadline_s)
+        is_busy = not self._resolving.is_idle or self._streams.is_handing_over
+        if is_busy and self._reactor.seconds() < deadline_s:
+            self._reactor.callLater(0.02, self._end_when_resolved, deadline_s)
             return
-        self._resolving.load().give_up()
+        self._resolving.give_up()
         self._streams.finish_all()
-        self._end_when_finished(reactor.seconds() + FINISH_S)
+        self._end_when_finished(self._reactor.seconds() + FINISH_S)
 
     def _end_when_finished(self, deadline_s: float) -> None:
-        if self._streams.connections and reactor.seconds() < deadline_s:
-            reactor.callLater(0.02, self._end_when_finished, deadline_s)
+        if self._streams.connections and self._reactor.seconds() < deadline_s:
+            self._reactor.callLater(0.02, self._end_when_finished, deadline_s)
         else:
-            reactor.stop()
+            self._reactor.stop()
 
     def _begin_logging(self, settings: Logging) -> None:
         logs.set_time_zone(settings.time_zone)
@@ -497,13 +463,9 @@ class Worker:
         wanted: dict[tuple[str, str, int], Writer[Any]] = {}
         size = settings.query_log_mib << 20
         if settings.keep_queries:
-            from dns_node.transports.kept_queries import DIRECTORY, KeptLog
-
             directory = self._data_directory / DIRECTORY
             wanted["queries", "", size] = KeptLog(directory, self._node, self._number, size)
         if path := settings.query_log:
-            from dns_node.transports.query_log import QueryLog  # it takes long to load
-
             path = for_node(path, self._node)
             wanted["query_log", path, size] = QueryLog(path, self._node, self._number, size)
         if path := settings.dnstap:
@@ -525,13 +487,13 @@ class Worker:
 
     def _on_lost(self, number: int, error: OSError) -> None:
         # The block allows only one writing thread, so hand the call over to it.
-        reactor.callFromThread(self._answering.counters.add, INDEX["log_dropped"], number)
-        reactor.callFromThread(self._report, "queries are not logged", error)
+        self._reactor.callFromThread(self._answering.counters.add, INDEX["log_dropped"], number)
+        self._reactor.callFromThread(self._report, "queries are not logged", error)
 
     def _report(self, what: str, error: BaseException) -> None:
         """Log a problem on standard error, with a traceback if it is a bug. Repeats are suppressed
         for `REPORT_S`."""
-        now_s = reactor.seconds()
+        now_s = self._reactor.seconds()
         key = f"{what.split(' of ')[0]} {type(error).__name__}"
         if now_s < self._reported.get(key, float("-inf")) + REPORT_S:
             return
@@ -547,14 +509,8 @@ class Worker:
                 DamageReport(generation_path(self._data_directory, current)).report(str(error))
 
 
-def run_worker(
-    start: dict[str, Any],
-    core: "Core | None",
-    datagrams: "Datagrams",
-    streams: "Iterable[Stream]",
-) -> None:
-    """Run a worker until it stops, taking over the native *core*, the unanswered *datagrams* and
-    the open *streams* from early startup."""
+def run_worker(reactor: Any, start: dict[str, Any]) -> None:
+    """Run a worker until it stops."""
     allow_descriptors(DESCRIPTORS)
     logs.redirect_twisted()
-    Worker(start, core).run(datagrams, streams)
+    Worker(reactor, start).run()

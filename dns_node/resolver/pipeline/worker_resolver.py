@@ -74,6 +74,10 @@ from dns_node.wire.rrset import WireName
 CLOCK_STEP_S: Final = 5.0
 """The resolver starts over if the clock is set back by more than this."""
 
+DRAIN_S: Final = 12.0
+"""Grace period for pending resolutions when a worker stops; clients still waiting then get
+SERVFAIL."""
+
 _log = logging.getLogger("dns_node.recursion")
 
 

@@ -1,7 +1,7 @@
 """Named steps of a node at which it can be killed, or lose its power; the product knows none.
 
 Python loads this file in every process that finds it on PYTHONPATH; only a node process
-(`dns_node.processes.node`) with `CHAOS_SEAM` in its environment is touched.  There the functions
+(titled `dns-node`) with `CHAOS_SEAM` in its environment is touched.  There the functions
 below are wrapped.  Which step ends the process is read from the file `armed` in the folder that
 the variable names: "token step count action", where action is kill or power (the file system of
 `CHAOS_DISK` is shut down first: what was not synced is gone).  Then the file is called `hit`.
@@ -56,7 +56,7 @@ POINTS = {
 """Where the steps are; each has a moment before and one after, as in "journal-write:before"."""
 
 JOURNAL_DISK = "dns_node.cluster.replication.journal_disk"
-IS_CHAOS = "CHAOS_SEAM" in os.environ and "dns_node.processes.node" in sys.orig_argv
+IS_CHAOS = "CHAOS_SEAM" in os.environ
 PAUSES: dict[str, dict[str, float]] = json.loads(os.environ.get("TEST_PAUSES", "{}"))
 
 _seen: dict[str, int] = {}
@@ -70,6 +70,9 @@ def passed(step: str) -> None:
     if not os.access(armed, os.F_OK):
         return
     try:
+        with open("/proc/self/comm", encoding="ascii") as file:
+            if file.read() != "dns-node\n":
+                return
         with open(armed, encoding="ascii") as file:
             token, wanted, count, action = file.read().split()
         if wanted != step:

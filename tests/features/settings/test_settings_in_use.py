@@ -11,7 +11,7 @@ import pytest
 from twisted.internet.testing import MemoryReactorClock
 from twisted.web.client import URI
 
-from dns_node.config.child_arguments import node_arguments, worker_settings
+from dns_node.config.child_arguments import private_parts, worker_settings
 from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.launch import Arguments, prepare, with_shared
 from dns_node.config.secondary_servers import parse_secondary
@@ -90,7 +90,7 @@ def complain(what, error):
 def use(launch):
     """Give the settings of *launch* to the workers and to all else that reads them."""
     collect_in_this_thread()
-    json.dumps(node_arguments(launch))
+    json.loads(private_parts(launch)["node"])
     given = msgspec.convert(json.loads(json.dumps(worker_settings(launch))), WorkerSettings)
     answering = Answering(Counters(), complain)
     with suppress(NoNativeError):

@@ -20,6 +20,11 @@ def note(folder: Path, **values: Any) -> None:
         out.write(json.dumps({"pid": os.getpid(), **values}) + "\n")
 
 
+def encoded(**values: Any) -> bytes:
+    """Return *values* as a JSON object."""
+    return json.dumps(values).encode()
+
+
 def worker(folder: Path) -> None:
     """Answer every datagram with the worker's number; die at once while a file ``die-N`` is there.
     Control messages are noted.  It is not ready while a file ``slow`` is there.  SIGTERM ends it
@@ -80,7 +85,9 @@ def node(folder: Path) -> None:
             pipe.send(channel, {"replace": 0, "why": "a test"})
         if (folder / "workers").exists():
             if (folder / "settings").exists():
-                pipe.send(channel, {"settings": json.loads((folder / "settings").read_text())})
+                settings = json.loads((folder / "settings").read_text())
+                pipe.send(channel, {"keep_for": "worker"}, encoded(settings=settings))
+                pipe.send(channel, {"log": [settings["logging"]["level"], "UTC"]})
             pipe.send(channel, {"workers": int((folder / "workers").read_text())})
             (folder / "workers").unlink()
         for number, control in enumerate(workers):
@@ -96,6 +103,7 @@ def node(folder: Path) -> None:
 def supervisor(folder: Path) -> None:
     """Run a supervisor over these children, with the options of ``options.json``."""
     from dns_node.diagnostics.errors import InputError
+    from dns_node.processes.supervisor.private_files import PrivateFiles
     from dns_node.processes.supervisor.supervisor import SupervisedNode, run
 
     options = json.loads((folder / "options.json").read_text())
@@ -109,17 +117,21 @@ def supervisor(folder: Path) -> None:
     def command(kind: str) -> tuple[str, ...]:
         return (sys.executable, "-m", "tests.processes.supervisor.children", kind, str(folder))
 
+    parts = {
+        "worker": encoded(settings=options.pop("worker_settings", {})),
+        "node": encoded(arguments=options.pop("arguments", {})),
+    }
+    files = PrivateFiles.write(None, options.pop("environment", os.environ), parts)
     launch = SupervisedNode(
         node="0", config=None, data_dir=str(folder / "data"), node_command=command("node"),
         worker_command=command("worker"), **options,
     )  # fmt: skip
     try:
-        status = run(launch)
+        status = run(launch, files)
     except InputError as error:
         print(error, file=sys.stderr)
         status = 1
-    heavy = [name for name in ("twisted", "lmdb", "dns") if name in sys.modules]
-    note(folder, kind="supervisor-end", status=status, heavy=heavy)
+    note(folder, kind="supervisor-end", has_reactor="twisted.internet.reactor" in sys.modules)
     sys.exit(status)
 
 

@@ -1,5 +1,6 @@
 """The supervisor's parts."""
 
+import os
 import socket
 import sys
 from pathlib import Path
@@ -10,6 +11,7 @@ from hypothesis import strategies as st
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.sd_notify import notify, watchdog_interval_s
+from dns_node.processes.supervisor.private_files import PrivateFiles
 from dns_node.processes.supervisor.succession import Holdings
 from dns_node.processes.supervisor.supervisor import SupervisedNode, Supervisor
 from dns_node.system import data_directory, pipe, process
@@ -134,9 +136,10 @@ def test_a_node_that_cannot_be_started_is_tried_again_ever_more_slowly(
     def refuse(*_: object, **__: object) -> None:
         raise PermissionError(13, "Permission denied")
 
-    monkeypatch.setattr(process, "start_child", refuse)
+    monkeypatch.setattr(os, "fork", refuse)
     launch = SupervisedNode("0", None, str(tmp_path), (), 0)
-    supervisor, delays_s, now_s = Supervisor(launch, Holdings(0, (), ())), [], 100.0
+    files = PrivateFiles(0, {})
+    supervisor, delays_s, now_s = Supervisor(launch, files, Holdings(0, (), ())), [], 100.0
     for _ in range(6):
         supervisor._start_due(now_s)
         delays_s.append(supervisor._next_due_s() - now_s)

@@ -183,7 +183,7 @@ def test_sigterm_stops_the_node_first_and_then_everything_with_status_0(
     os.kill(supervised.pid, signal.SIGTERM)
     assert supervised.end()[0] == 0
     assert supervised.events("node-signal", signal="TERM")
-    assert supervised.events("supervisor-end")[0]["heavy"] == []
+    assert not supervised.events("supervisor-end")[0]["has_reactor"]
     assert not any(is_alive(pid) for pid in supervised.pids())
 
 

@@ -115,5 +115,6 @@ def test_a_compressed_list_is_bounded_and_must_be_whole(tmp_path):
 
 
 def test_a_password_in_a_url_stays_out_of_the_environment_of_a_child():
-    with passed_start({"block_lists": ["https://me:sesame@lists.example/"]}) as (value, more):
-        assert "sesame" not in value and more
+    value, (file,) = passed_start({"block_lists": ["https://me:sesame@lists.example/"]})
+    with open(file) as passed:
+        assert "sesame" not in value and "sesame" in passed.read()

@@ -1,0 +1,53 @@
+"""Imports the code that the workers and the node process share, before they are forked.
+
+Importing these modules must create no thread, descriptor, reactor or random state.
+"""
+
+import gc
+import os
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from importlib import import_module
+from typing import Final
+
+from dns_node.native_module import find_module
+
+_MODULES: Final = (
+    "twisted.internet.epollreactor",
+    "dns_node.processes.worker.worker",
+)
+
+
+class SharedCode:
+    """The modules that the supervisor has imported for its children."""
+
+    def __init__(self) -> None:
+        self._note_files()
+
+    def load(self, transports: Iterable[str]) -> None:
+        """Import the modules of a worker, and those of the encrypted *transports*."""
+        gc.disable()  # Imports create little garbage.
+        with suppress(Exception):  # A child imports the module again, and reports the error.
+            for name in (*_MODULES, *(f"dns_node.transports.{each}" for each in transports)):
+                import_module(name)
+            find_module()
+        self._note_files()
+        gc.freeze()
+        gc.enable()
+
+    def _note_files(self) -> None:
+        specs = (getattr(module, "__spec__", None) for module in [*sys.modules.values()])
+        self._files = [spec.origin for spec in specs if spec and spec.has_location]
+        self._version = hash(tuple(self._stamps()))
+
+    def is_current(self) -> bool:
+        """Return whether the imported files are still the installed ones. If they are not, a fork
+        would mix two releases when it imports the rest of its code."""
+        return hash(tuple(self._stamps())) == self._version
+
+    def _stamps(self) -> Iterator[tuple[int, int]]:
+        for file in self._files:
+            with suppress(OSError):
+                status = os.stat(file)
+                yield status.st_mtime_ns, status.st_size
