@@ -155,6 +155,21 @@ def test_the_questions_of_a_killed_worker_are_in_flight_no_more(
         server.delay_s = 0.0
 
 
+@pytest.mark.slow
+def test_expired_rrsets_leave_the_memory_that_workers_share(tmp_path: Path) -> None:
+    with Upstream(ttl_s=1) as server:
+        given = settings(server)
+        given["recursion"]["cache"] = {"stale_max_s": 0, "rrsets_mib": 1, "messages_mib": 1}
+        cluster = Cluster(tmp_path, nodes=1, workers=2, settings=given)
+        try:
+            cluster.start_all()
+            for number in range(50):
+                assert values(cluster, f"n{number}.elsewhere.test-zone")
+            eventually(lambda: "rrsets 0," in cluster.say(0, "CACHE").lines[-1], 60, "no RRsets")
+        finally:
+            cluster.stop()
+
+
 FLOOD_PER_S = 600
 FLOOD_S_MAX = 20.0
 

@@ -183,6 +183,10 @@ class Invalidations:
         resolutions, so it is always in the latest generation."""
         return self.applied.generation << 1 if table is Table.SERVER else self.stamp
 
+    def is_withdrawn(self, stamp: int, table: int, key: bytes) -> bool:
+        """Return whether an entry is invalid, also for workers that have a later list."""
+        return stamp >> 1 < self.generation and not self.is_valid(stamp, Table(table), key)
+
     def is_valid(self, stamp: int, table: Table, key: bytes) -> bool:
         """Return whether the entry of *table* with *stamp* and *key* is valid."""
         own, generation, listed = self.stamp_for(table), stamp >> 1, self.applied

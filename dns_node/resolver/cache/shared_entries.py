@@ -9,6 +9,7 @@ from dns_node.resolver.cache.rrset_entry import USED, RRsetEntry, RRsetKey, key_
 from dns_node.resolver.cache.shared_store import SharedTable
 from dns_node.resolver.cache.stale_entries import learnt_s_of
 from dns_node.resolver.question import Question
+from dns_node.resolver.settings import CacheSettings
 from dns_node.wire.names import ROOT, ancestors
 from dns_node.wire.rrtypes import AAAA, CNAME, DNAME, A
 
@@ -52,6 +53,17 @@ def fresh_entries(table: SharedTable, now_s: float) -> Iterator[RRsetEntry]:
             entry = _parse(key, value)
             if now_s < entry.expires_s and entry.packed and not entry.is_failure:
                 yield entry
+
+
+def needed_until_s(value: bytes, settings: CacheSettings) -> float:
+    """Return the time from which the shared *value* has no effect, even on stale answers."""
+    entry = _parse(b"", value)
+    if entry.is_failure:
+        return entry.expires_s
+    if not entry.packed and settings.stale_max_s:
+        # A tombstone must outlast the other workers' copies of the data that it has ended.
+        return entry.expires_s + settings.ttl_max_s + settings.stale_max_s
+    return entry.expires_s + settings.stale_max_s
 
 
 def answer_keys(question: Question) -> list[RRsetKey]:

@@ -11,7 +11,7 @@ from hashlib import blake2b
 from typing import Any, Final, NamedTuple
 
 from dns_node.resolver.cache.invalidations import Invalidations
-from dns_node.resolver.cache.shared_store import GROUP_OCTETS, Kind, SharedTable
+from dns_node.resolver.cache.shared_store import GROUP_OCTETS, Kind, Ring, SharedTable
 
 CLAIMS_OCTETS: Final = 256 << 10
 INVALIDATIONS_AT: Final = CLAIMS_OCTETS + (1 << 20)
@@ -35,6 +35,7 @@ class SharedMemory:
         self._octets = memoryview(self._map)[:end]
         self._native: Any = None
         self.claims = self._octets[:CLAIMS_OCTETS].cast("Q")
+        self.ring = Ring(self._octets[STORE_AT:], self._store_secret)
         if len(self._map) > end:
             self._map.madvise(mmap.MADV_REMOVE, end)
 
@@ -62,6 +63,18 @@ class SharedMemory:
         if self._native is None:
             self._native = native.SharedMemory(self._descriptor)
         return self._native
+
+    def free(self, position: int, words: int) -> None:
+        """Free the whole pages within *words* of the ring, from *position* on."""
+        ring_at, ring_words = STORE_AT + self.ring.ring_at_octets, self.ring.ring_words
+        first = position % ring_words
+        last = first + words
+        for start, end in (first, min(last, ring_words)), (0, last - ring_words):
+            start_at, end_at = ring_at + start * 8, ring_at + end * 8
+            start_at += -start_at % mmap.PAGESIZE
+            end_at -= end_at % mmap.PAGESIZE
+            if start_at < end_at:
+                self._map.madvise(mmap.MADV_REMOVE, start_at, end_at - start_at)
 
     def clear(self) -> None:
         """Empty the store, and free its memory."""

@@ -3,10 +3,12 @@
 Records are appended to a ring, over the oldest ones. A record that is read shortly before its turn
 is appended again, so that a flood of new names does not displace those in use. Each record has a
 keyed checksum. If its writer has died, or two writers have collided, it reads as missing.
+`shared_sweep` frees the room of expired records.
 
 The layout, in little-endian *words* of 8 octets:
 
-- The first bucket holds only the *head*: the number of words appended so far.
+- The first bucket holds the *head*: the number of words appended so far. For statistics, it also
+  has the oldest position in use after the last sweep, and the number of words evicted until then.
 - The index has buckets of 8 words. Each word is 0, or has a record's position (48 bits), part of
   the hash of its key (13 bits) and its `Kind` (3 bits).
 - The ring is followed by room for its last record. A record is the checksum, the sizes of key and
@@ -21,6 +23,7 @@ from enum import IntEnum
 from itertools import compress, islice
 from typing import Final
 
+import msgspec
 from siphash24 import siphash24
 
 from dns_node.resolver.cache.invalidations import Invalidations, Table
@@ -36,6 +39,7 @@ _POSITION: Final = (1 << 48) - 1
 _SIZES: Final = struct.Struct("<II")
 _STAMP: Final = struct.Struct("<I")
 _SAMPLE: Final = 1000
+_HEAD, _TAIL, _EVICTED = range(3)
 
 
 class Kind(IntEnum):
@@ -49,7 +53,129 @@ class Kind(IntEnum):
     REPLY = 6
 
 
-class SharedTable:
+class Record(msgspec.Struct, frozen=True, gc=False):
+    """An intact record, without its group."""
+
+    kind: int
+    key: bytes
+    stamp: int
+    value: bytes
+
+
+class Place(msgspec.Struct, frozen=True, order=True, gc=False):
+    """The *position* and the size in *words* of the record to which *slot* points."""
+
+    position: int
+    words: int
+    slot: int
+    index_word: int
+    checksum: bytes
+
+
+class Ring:
+    """The records of all kinds and groups in the store at *octets*."""
+
+    def __init__(self, octets: memoryview, secret: bytes):
+        self._secret = secret
+        words = octets.cast("Q")
+        ring_at = len(words) // _INDEX_SHARE // _BUCKET * _BUCKET
+        self._header = words[:_BUCKET]
+        self._index = words[_BUCKET:ring_at]
+        self._ring = octets[ring_at * 8 :]
+        self.slots = len(self._index)
+        self.ring_at_octets = ring_at * 8
+        self.ring_words = len(words) - ring_at - _RECORD_WORDS_MAX
+
+    @property
+    def head(self) -> int:
+        """A number that changes whenever records are added."""
+        return self._header[_HEAD]
+
+    @property
+    def turnovers(self) -> float:
+        """How many times the whole ring has been overwritten, apart from swept room."""
+        return self._evicted_words() / self.ring_words
+
+    def hash(self, octets: bytes) -> bytes:
+        """Return 8 octets that only the workers of this node can derive from *octets*."""
+        digest: bytes = siphash24(octets, key=self._secret).digest()
+        return digest
+
+    def set_tail(self, position: int) -> None:
+        """Record that no record before *position* is in use."""
+        self._header[_EVICTED] = self._evicted_words() & _POSITION
+        self._header[_TAIL] = position
+
+    def used_slots(self, start: int, end: int) -> Iterator[int]:
+        """Yield the slots from *start* to *end* that are not empty."""
+        return compress(range(start, end), self._index[start:end])
+
+    def place(self, slot: int) -> Place | None:
+        """Return the place of the record in *slot*, or None if the head has overwritten it."""
+        word = self._index[slot]
+        head = self.head
+        age = (head - (word >> _TAG_BITS)) & _POSITION
+        if not word or age > min(head, self.ring_words):
+            return None
+        at = self._offset(word)
+        words = (16 + sum(_SIZES.unpack_from(self._ring, at + 8)) + 7) // 8
+        checksum = bytes(self._ring[at : at + 8])
+        return Place(head - age, min(words, _RECORD_WORDS_MAX), slot, word, checksum)
+
+    def record(self, place: Place) -> Record | None:
+        """Return the record at *place*, or None if it is damaged or is being written."""
+        if (found := self._read(place.index_word)) is None:
+            return None
+        key, value = found
+        [stamp] = _STAMP.unpack_from(value)
+        return Record(key[0], key[1 + GROUP_OCTETS :], stamp, value[_STAMP.size :])
+
+    def remove(self, place: Place) -> bool:
+        """Remove the record at *place*. Return False if a worker has replaced it meanwhile."""
+        return self._redirect(place, 0)
+
+    def move(self, place: Place, position: int) -> bool:
+        """Move the record at *place* to the unused room at *position*. Return False if it is not
+        intact, or a worker has replaced it meanwhile."""
+        word = (position & _POSITION) << _TAG_BITS | place.index_word & _TAG
+        source, target, size = self._offset(place.index_word), self._offset(word), place.words * 8
+        if self._age(place.index_word) > self.ring_words:
+            return False
+        self._ring[target : target + size] = self._ring[source : source + size]
+        return self._read(word) is not None and self._redirect(place, word)
+
+    def _redirect(self, place: Place, word: int) -> bool:
+        at, slot = self._offset(place.index_word), place.slot
+        if self._ring[at : at + 8] != place.checksum or self._index[slot] != place.index_word:
+            return False
+        self._index[slot] = word
+        return True
+
+    def _evicted_words(self) -> int:
+        return self._header[_EVICTED] + max(0, self.head - self.ring_words - self._header[_TAIL])
+
+    def _age(self, word: int) -> int:
+        """Return the number of words appended since the record that the index *word* points to."""
+        return (self.head - (word >> _TAG_BITS)) & _POSITION if word else _POSITION
+
+    def _offset(self, word: int) -> int:
+        return (word >> _TAG_BITS) % self.ring_words * 8
+
+    def _read(self, word: int) -> tuple[bytes, bytes] | None:
+        if self._age(word) > self.ring_words:
+            return None  # Reading a freed page would allocate it again.
+        at = self._offset(word)
+        size = 16 + sum(_SIZES.unpack_from(self._ring, at + 8))
+        if size > _RECORD_WORDS_MAX * 8:
+            return None
+        record = bytes(self._ring[at : at + size])
+        if self.hash(record[8:]) != record[:8]:
+            return None
+        value_at = 16 + _SIZES.unpack_from(record, 8)[0]
+        return record[16:value_at], record[value_at:]
+
+
+class SharedTable(Ring):
     """The records of one *kind* in the store at *octets*. Only tables with the same *secret* and
     *group* find each other's records."""
 
@@ -62,32 +188,11 @@ class SharedTable:
         invalidations: Invalidations | None = None,
     ):
         assert len(group) == GROUP_OCTETS
-        self._secret = secret
+        super().__init__(octets, secret)
         self._kind = kind
         self._table = Table(kind)
         self._invalidations = invalidations or Invalidations()
         self._prefix = bytes([kind]) + group
-        words = octets.cast("Q")
-        ring_at = len(words) // _INDEX_SHARE // _BUCKET * _BUCKET
-        self._head = words[:1]
-        self._index = words[_BUCKET:ring_at]
-        self._ring = octets[ring_at * 8 :]
-        self._ring_words = len(words) - ring_at - _RECORD_WORDS_MAX
-
-    @property
-    def head(self) -> int:
-        """A number that changes whenever records are added."""
-        return self._head[0]
-
-    @property
-    def turnovers(self) -> float:
-        """How many times the whole ring has been overwritten."""
-        return max(0.0, self.head / self._ring_words - 1)
-
-    def hash(self, octets: bytes) -> bytes:
-        """Return 8 octets that only the workers of this node can derive from *octets*."""
-        digest: bytes = siphash24(octets, key=self._secret).digest()
-        return digest
 
     def get(self, key: bytes) -> bytes | None:
         """Return the value under *key*, or None."""
@@ -98,7 +203,7 @@ class SharedTable:
             if word & _TAG == tag and (record := self._read(word)) and record[0] == key:
                 if not self._is_valid(*record):
                     return None
-                if self._age(word) > self._ring_words // 2:
+                if self._age(word) > self.ring_words // 2:
                     renewed = self._append(self._compose(*record)) | tag
                     if self._index[slot] == word:
                         self._index[slot] = renewed
@@ -115,7 +220,7 @@ class SharedTable:
         slot = next((slot for slot in slots if index[slot] & _TAG == tag), None)
         if slot is None:
             slot = max(slots, key=lambda slot: self._age(index[slot]))
-        elif self._age(word := index[slot]) <= self._ring_words // 2:
+        elif self._age(word := index[slot]) <= self.ring_words // 2:
             at = self._offset(word)
             if self._ring[at + 8 : at + 16] == record[8:16]:  # It fits in the old place.
                 self._ring[at : at + len(record)] = record
@@ -149,7 +254,7 @@ class SharedTable:
         """Yield the slot, key and value of each intact record of this kind."""
         if not self.head:
             return  # Reading the index would allocate its memory.
-        for slot in compress(range(first_slot, len(self._index)), self._index[first_slot:]):
+        for slot in self.used_slots(first_slot, self.slots):
             word = self._index[slot]
             if word & _KIND == self._kind and (record := self._read(word)):
                 yield slot, *record
@@ -159,24 +264,6 @@ class SharedTable:
         first = (number >> _TAG_BITS) % (len(self._index) // _BUCKET) * _BUCKET
         return range(first, first + _BUCKET), number & _TAG & ~_KIND | self._kind
 
-    def _age(self, word: int) -> int:
-        """Return the number of words appended since the record that the index *word* points to."""
-        return (self.head - (word >> _TAG_BITS)) & _POSITION if word else _POSITION
-
-    def _offset(self, word: int) -> int:
-        return (word >> _TAG_BITS) % self._ring_words * 8
-
-    def _read(self, word: int) -> tuple[bytes, bytes] | None:
-        at = self._offset(word)
-        size = 16 + sum(_SIZES.unpack_from(self._ring, at + 8))
-        if self._age(word) > self._ring_words or size > _RECORD_WORDS_MAX * 8:
-            return None
-        record = bytes(self._ring[at : at + size])
-        if self.hash(record[8:]) != record[:8]:
-            return None
-        value_at = 16 + _SIZES.unpack_from(record, 8)[0]
-        return record[16:value_at], record[value_at:]
-
     def _compose(self, key: bytes, value: bytes) -> bytes:
         body = _SIZES.pack(len(key), len(value)) + key + value
         return self.hash(body) + body
@@ -184,8 +271,8 @@ class SharedTable:
     def _append(self, record: bytes) -> int:
         """Write *record* at the head, and return its index word without the tag."""
         words = (len(record) + 7) // 8
-        position = self._head[0]
-        self._head[0] = position + words
+        position = self._header[_HEAD]
+        self._header[_HEAD] = position + words
         word = (position & _POSITION) << _TAG_BITS
         at = self._offset(word)
         self._ring[at : at + len(record)] = record

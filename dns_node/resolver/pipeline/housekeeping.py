@@ -161,6 +161,7 @@ class Housekeeper:
         removed += sum(resolver.sweep(now_s, SLOTS_MAX) for resolver in self._pipelines.resolvers)
         self._counters.add(_REMOVED, removed)
         self._on_sweep(now_s)
+        self._others.sweep(self._pipelines.first.resolver)
 
     def reclaim(self) -> None:
         """Free withdrawn entries in the background, for as long as there are many."""

@@ -7,6 +7,7 @@ from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.resolver.cache.shared_memory import CLAIMS_OCTETS, SharedMemory, SharedState
 from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.pipeline.shared_sweeper import SharedSweeper
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.table_sizes import store_octets
 from dns_node.resolver.upstreams.shared_queries import SharedQueries
@@ -15,7 +16,7 @@ from dns_node.resolver.upstreams.shared_queries import SharedQueries
 class OtherWorkers:
     """A worker's use of the node's *memory_file*, if it has one. *clock* is the reactor.
 
-    Worker 0 does what only one should do: it saves the shared entries, and reports their number.
+    Worker 0 does what only one should do: it saves, sweeps and counts the shared entries.
     """
 
     def __init__(
@@ -34,6 +35,7 @@ class OtherWorkers:
         self._report = report
         self._memory: SharedMemory | None = None
         self._native_queries: Any = None
+        self._sweeper = SharedSweeper(clock, report)
         self._sizes: dict[Kind, tuple[object, tuple[int, int]]] = {}
         """The last result of `size` for each kind, with the state of the store at that time."""
         self.queries: SharedQueries | None = None
@@ -62,6 +64,7 @@ class OtherWorkers:
         size_octets, slots = store_octets(settings.cache), self._block.workers
         try:
             if self._memory is None or self._memory.store_octets != size_octets:
+                self.stop_sweep()
                 self._memory = SharedMemory(self._file, self._block.hash_key, size_octets)
             memory = self._memory
             mapped = native and memory.mapped_by(native)
@@ -93,7 +96,20 @@ class OtherWorkers:
     def clear(self) -> None:
         """Remove all shared entries."""
         if self._memory is not None:
+            self.stop_sweep()
             self._memory.clear()
+
+    def sweep(self, resolver: Resolver) -> None:
+        """Start a sweep of the shared entries if one is due. Any *resolver* will do, because all
+        have the same cache settings."""
+        if self.is_first and self._memory is not None:
+            self._sweeper.start_if_due(
+                self._memory, resolver.settings.cache, resolver.invalidations
+            )
+
+    def stop_sweep(self) -> None:
+        """Abandon the current sweep of the shared entries, if there is one."""
+        self._sweeper.stop()
 
     def size(self, resolvers: Sequence[Resolver], kind: Kind) -> tuple[int, int] | None:
         """Return the number and the size of the shared entries of *kind* that this worker reports,
@@ -102,7 +118,7 @@ class OtherWorkers:
             return None
         if not self.is_first:
             return 0, 0
-        state = self._memory.table(kind).head, resolvers[0].invalidations.stamp
+        state = self._memory.ring.head, resolvers[0].invalidations.stamp, self._sweeper.sweeps
         if kind not in self._sizes or self._sizes[kind][0] != state:
             self._sizes[kind] = state, table.size()
         return self._sizes[kind][1]
@@ -117,4 +133,4 @@ class OtherWorkers:
         """Return the number of RRsets that were removed for lack of room; an estimate if shared."""
         if self._memory is None or (size := self.size(resolvers, Kind.RRSET)) is None:
             return sum(resolver.cache.evictions for resolver in resolvers)
-        return round(size[0] * self._memory.table(Kind.RRSET).turnovers)
+        return round(size[0] * self._memory.ring.turnovers)

@@ -384,6 +384,7 @@ class Resolving:
             pipeline.is_stopping = True
         if self._housekeeper is not None:
             self._housekeeper.stop()
+        self.others.stop_sweep()
 
     def give_up(self) -> None:
         """Send SERVFAIL to all waiting clients because the worker is stopping. If the cache is

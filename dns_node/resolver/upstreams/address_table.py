@@ -35,6 +35,11 @@ def address_text(octets: bytes) -> str:
     return str(ipaddress.ip_address(octets))
 
 
+def shared_expiry_s(packed: bytes) -> float:
+    """Return the expiry time of addresses in the shared table."""
+    return _decode(packed)[1]
+
+
 _Entry = dict[int, Addresses]
 
 

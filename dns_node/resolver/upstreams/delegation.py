@@ -318,6 +318,11 @@ def ds_question(apex: WireName) -> Question:
     return Question(apex, DS, IN)
 
 
+def shared_expiry_s(packed: bytes) -> float:
+    """Return the expiry time of a delegation in the shared table."""
+    return _decode(packed)[0]
+
+
 def _pack(delegation: Delegation) -> bytes:
     ds: list[_PackedDs] = []
     if (claim := delegation.ds) is not None:

@@ -119,6 +119,11 @@ class ZoneStatusCache:
         return before - len(self._held)
 
 
+def shared_expiry_s(packed: bytes) -> float:
+    """Return the expiry time of a status in the shared table; 0 if it was forgotten."""
+    return _decode(packed)[1] if packed else 0.0
+
+
 def _pack(status: ZoneStatus) -> bytes:
     times_s = float(status.expires_s), float(status.made_s)
     keys = [key.rdata for key in status.keys]
