@@ -116,6 +116,19 @@ def test_a_small_browsing_run_gets_the_right_response_codes_from_all_resolvers()
     assert [number(cell) > 0 for cell in rows_of(done.stdout, "99th")[0]] == [True, True]
 
 
+@pytest.mark.soak
+@pytest.mark.needs("root", "netns", "ip", "cc", "dnsperf", "openssl", "unbound")
+@pytest.mark.parametrize(
+    ("options", "row"), [("memory home --peers unbound", "home"), ("year --months 1", "1")]
+)
+def test_a_small_home_passes_its_checks_and_has_its_memory_measured(options, row):
+    options += " --workers 2 --blocked 3000"
+    words = [sys.executable, "-m", "scripts.benchmarks", *options.split()]
+    done = subprocess.run(words, cwd=HOME, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert number(rows_of(done.stdout, row)[0][1]) > 0
+
+
 def reply_with(rrtype, *addresses, rcode=dns.rcode.NOERROR):
     reply = dns.message.make_response(dns.message.make_query("site.", rrtype))
     reply.set_rcode(rcode)

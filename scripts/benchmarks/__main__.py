@@ -16,6 +16,7 @@ BENCHMARKS = {
     "hit-rate": "the hit rate of the resolver's cache, beside Unbound and an ideal cache",
     "idle": "processor time of idle nodes, beside etcd",
     "join": "how a new or lagging node gets a large store under load",
+    "memory": "the memory of small installations, beside Unbound, BIND and dnsmasq",
     "operator": "the Kubernetes operator with thousands of record sets",
     "page": "the web page in a browser",
     "renewal": "renewing the expired signatures of many small zones",
@@ -27,6 +28,7 @@ BENCHMARKS = {
     "statistics": "instructions per answer, with and without top lists",
     "transfers": "transfers of a large zone, beside Knot DNS",
     "updates": "dynamic updates per second, beside BIND and Knot DNS",
+    "year": "memory and disk in a simulated year at home",
     "zones": "loading one large zone file and many small ones",
 }
 

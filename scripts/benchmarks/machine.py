@@ -51,7 +51,8 @@ def family(process: int) -> list[int]:
         pid = waiting.pop()
         found.append(pid)
         with contextlib.suppress(OSError):
-            waiting += map(int, Path(f"/proc/{pid}/task/{pid}/children").read_text().split())
+            for children in Path(f"/proc/{pid}/task").glob("*/children"):
+                waiting += map(int, children.read_text().split())
     return found
 
 
@@ -90,6 +91,19 @@ def memory(processes: list[int]) -> Memory:
                 elif line[0] in "0123456789abcdef":
                     is_store = bool(re.search(r"/store/\d+/data\.mdb$", line.rstrip()))
     return Memory(own / 1024, store / 1024)
+
+
+def allocated_mib(processes: list[int]) -> float:
+    """Return the anonymous, shared and swapped memory of *processes*, each page once. Mapped files
+    are left out, so other programs don't change the result."""
+    total_kib = 0
+    for pid in processes:
+        with contextlib.suppress(OSError):
+            rollup = Path(f"/proc/{pid}/smaps_rollup").read_text()
+            total_kib += sum(
+                map(int, re.findall(r"(?:Pss_Anon|Pss_Shmem|SwapPss): +(\d+)", rollup))
+            )
+    return total_kib / 1024
 
 
 def resident_octets(processes: list[int]) -> int:

@@ -1,13 +1,17 @@
 """A server under test: started, pinned, waited for, watched and stopped."""
 
 import contextlib
+import functools
+import http.server
 import os
 import shutil
 import signal
 import socket
 import struct
 import subprocess
+import threading
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 from scripts.benchmarks import machine
@@ -135,6 +139,23 @@ class Server:
             if time.monotonic() > deadline_s:
                 break
             time.sleep(0.002)
+
+
+class _QuietHandler(http.server.SimpleHTTPRequestHandler):
+    def log_message(self, *_: object) -> None:
+        """Log nothing."""
+
+
+@contextlib.contextmanager
+def published(path: Path) -> Iterator[str]:
+    """Give a URL at which *path* can be downloaded."""
+    handler = functools.partial(_QuietHandler, directory=str(path.parent))
+    with http.server.HTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}/{path.name}"
+        finally:
+            server.shutdown()
 
 
 def make_directory(directory: Path) -> Path:

@@ -26,7 +26,7 @@ _CLONE_NEWNET = 0x40000000
 def enter_namespace() -> None:
     """Move this process into a new network namespace, which has no link to the outside."""
     if ctypes.CDLL(None).unshare(_CLONE_NEWNET):
-        sys.exit("bench browsing: cannot create a network namespace. Run it as root.")
+        sys.exit("bench: cannot create a network namespace. Run it as root.")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     subprocess.run(["ip", "address", "add", str(NETWORK), "dev", "lo"], check=True)
     home.add_neighbours()

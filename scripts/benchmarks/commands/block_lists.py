@@ -8,14 +8,11 @@ with the pages of mapped files that they have touched; for a node, less what it 
 
 import argparse
 import contextlib
-import functools
 import http.client
-import http.server
 import random
 import shutil
 import statistics
 import subprocess
-import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -37,6 +34,7 @@ from scripts.benchmarks.real_cluster import (
     until,
 )
 from scripts.benchmarks.report import table
+from scripts.benchmarks.server import published
 
 FORMS = {"hosts": "0.0.0.0 {}\n", "domains": "{}\n", "adblock": "||{}^\n", "rpz": "{} CNAME .\n"}
 WAYS = ("file", "url", "upload")
@@ -120,23 +118,6 @@ def _upload(port: int, token: str, path: Path) -> None:
     connection.close()
 
 
-class _QuietHandler(http.server.SimpleHTTPRequestHandler):
-    def log_message(self, *_: object) -> None:
-        """Log nothing."""
-
-
-@contextlib.contextmanager
-def _published(path: Path) -> Iterator[str]:
-    """Give a URL at which *path* can be downloaded."""
-    handler = functools.partial(_QuietHandler, directory=str(path.parent))
-    with http.server.HTTPServer(("127.0.0.1", 0), handler) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}/{path.name}"
-        finally:
-            server.shutdown()
-
-
 def measure_node(directory: Path, way: str, path: Path, name: str) -> tuple[float, ...]:
     """Give a new node the list at *path*, which has *name*, in one of the `WAYS`."""
     # Nothing listens there: names that are not blocked yet don't leave this machine.
@@ -152,7 +133,7 @@ def measure_node(directory: Path, way: str, path: Path, name: str) -> tuple[floa
         cluster.start(NODE)
         token, port = cluster.make_token(NODE), cluster.query_ports[NODE]
         until(lambda: dns.query.udp(dns.message.make_query("localhost", "A"), "127.0.0.1", 1, port))
-        url = stack.enter_context(_published(path)) if way == "url" else path.as_uri()
+        url = stack.enter_context(published(path)) if way == "url" else path.as_uri()
 
         def load() -> None:
             if way == "upload":

@@ -1,0 +1,1 @@
+"""Small installations, for `scripts/bench memory` and `scripts/bench year`."""
