@@ -131,7 +131,7 @@ class Worker:
         self._resolving = Resolving(
             self._answering, UnixClock(reactor), self._data_directory, self._number,
             [(item["address"], item["port"]) for item in start["udp"]],
-            lambda: sum(udp.waiting() for udp in self._udp), 
+            lambda: sum(udp.waiting() for udp in self._udp),
             memory_file=start.get("resolver_memory"),
         )  # fmt: skip
         self._streams = StreamPorts(start, self._answering, reactor, self._report)

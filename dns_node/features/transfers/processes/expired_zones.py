@@ -3,20 +3,17 @@ it once a second."""
 
 from collections.abc import Iterable
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from dns_node.store.private_files import new_file
-
-if TYPE_CHECKING:
-    from dns_node.wire.rrset import WireName
+from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.rrset import WireName
 
 FILE: Final = "expired-zones"
 
 
-def write_expired(data_directory: Path, apexes: "Iterable[WireName]") -> None:
+def write_expired(data_directory: Path, apexes: Iterable[WireName]) -> None:
     """Atomically replace the file that lists the expired secondary zones. Raises OSError."""
-    from dns_node.wire.names import name_text
-
     fresh = data_directory / f"{FILE}.new"
     with new_file(fresh) as file:
         file.write("".join(f"{name_text(apex)}\n" for apex in apexes).encode())
@@ -36,7 +33,7 @@ class ExpiredZones:
         self._stamp: tuple[int, int] | None = None
         self._apexes: frozenset[WireName] = frozenset()
 
-    def read(self) -> "frozenset[WireName]":
+    def read(self) -> frozenset[WireName]:
         """Return the apexes of the expired zones; empty if the file is missing or unreadable."""
         try:
             status = self._path.stat()
@@ -48,10 +45,5 @@ class ExpiredZones:
         return self._apexes
 
 
-def _parse(text: str) -> "frozenset[WireName]":
-    if not text:
-        return frozenset()
-    # Imported late, so that loading its dependencies does not delay a worker's first answer.
-    from dns_node.wire.names import parse_name
-
+def _parse(text: str) -> frozenset[WireName]:
     return frozenset(map(parse_name, text.splitlines()))
