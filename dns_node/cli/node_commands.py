@@ -19,11 +19,11 @@ from dns_node.config.launch import (
     JOINER_RAFT_LOC,
     Launch,
     prepare,
-    worker_count,
 )
 from dns_node.config.node_options import node_arguments
 from dns_node.config.option_parser import SUBCOMMANDS, add_node_options, new_parser
 from dns_node.config.schema import Settings
+from dns_node.config.worker_count import slot_count, worker_count
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.printable import counted, say
 from dns_node.system.systemd_service import reporting_failed_start
@@ -91,7 +91,7 @@ def read_launch(words: list[str]) -> Launch:
     parser.set_defaults(join=given and given.member)
     options = parser.parse_args(words)
     if options.workers is not None and not 0 <= options.workers <= 256:
-        parser.error("--workers: expected a whole number from 0 to 256 (0: one per core)")
+        parser.error("--workers: expected a whole number from 0 to 256 (0: one per usable core)")
     arguments = with_name(
         replace(
             node_arguments(options),
@@ -114,9 +114,11 @@ def _supervise(launch: Launch, words: list[str], environment: dict[str, str]) ->
     from dns_node.processes.supervisor.clean_start import become_supervisor
     from dns_node.processes.supervisor.private_files import PrivateFiles
     from dns_node.system.launch import SupervisedNode
+    from dns_node.system.process import allow_descriptors
     from dns_node.system.sockets import without_unavailable_ipv6
 
     node, settings = launch.node, launch.settings
+    allow_descriptors(launch.budget.files)
     become_supervisor(
         SupervisedNode(
             node=node.id,
@@ -129,7 +131,7 @@ def _supervise(launch: Launch, words: list[str], environment: dict[str, str]) ->
                 for listener, found in node.listeners.items()
             },
             workers=worker_count(launch),
-            workers_max=0 if node.is_witness else len(os.sched_getaffinity(0)),
+            workers_max=slot_count(launch),
             user=settings.user,
             log_format=settings.logging.format,
             log_level=settings.logging.level,

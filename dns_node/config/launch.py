@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from dns_node.config.address import Address, parse_address
+from dns_node.config.budget import Budget, read_budget
 from dns_node.config.cached_settings import read_cached_settings
 from dns_node.config.environment import FromEnvironment, read_environment
 from dns_node.config.load import STANDALONE_DATA_DIR, embedded, is_node_id, load, parse_settings
@@ -72,6 +73,7 @@ class Launch:
     node: NodeSettings
     join: JoinOptions | None
     arguments: Arguments
+    budget: Budget = field(default_factory=read_budget)
 
     @property
     def roles(self) -> dict[str, str]:
@@ -120,13 +122,6 @@ def with_shared(launch: Launch, shared: Mapping[str, str]) -> Launch:
     settings = in_force(launch.settings, shared)
     server_id = settings.node(launch.node.id).server_id
     return replace(launch, settings=settings, node=replace(launch.node, server_id=server_id))
-
-
-def worker_count(launch: Launch) -> int:
-    """Return how many workers the node runs on this machine."""
-    if launch.node.is_witness:
-        return 0
-    return launch.settings.workers or len(os.sched_getaffinity(0))
 
 
 def data_dir_of(arguments: Arguments) -> str:

@@ -159,8 +159,8 @@ class General:
 
     workers: int = setting(
         whole(0, 256),
-        "The number of worker processes that answer DNS; 0 means one per processor core. To have "
-        "more workers than cores, you must restart the node.",
+        "The number of worker processes that answer DNS; 0 means one per usable processor core, "
+        "or fewer if memory is short. More workers than that may take a restart.",
         0,
         is_live=True,
     )

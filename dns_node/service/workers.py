@@ -208,7 +208,8 @@ class Workers:
 
     def _broadcast(self, message: dict[str, Any]) -> None:
         for worker in self._workers:
-            worker.channel.send(message)
+            if worker.pid or worker.number < self._running:
+                worker.channel.send(message)
 
     def order(self, request: WorkerRequest) -> None:
         """Send *request* to every worker, without waiting for replies."""

@@ -3,7 +3,8 @@
 from typing import Any, Final
 
 from dns_node.config.child_arguments import private_parts, settings_for_workers
-from dns_node.config.launch import Launch, worker_count
+from dns_node.config.launch import Launch
+from dns_node.config.worker_count import describe_shortfall, worker_count
 from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.members.health_rules import describe_absent
@@ -52,18 +53,19 @@ class WorkerManager:
         """Apply the settings and the worker count of *launch* to the running workers. The
         supervisor gets them too, for the processes that it starts later.
 
-        Return a message if the new worker count needs a restart, otherwise ''.
+        Return a message if the configured number of workers can't run now, otherwise ''.
         """
-        number = worker_count(launch)
+        # Without steering, the supervisor closes the sockets of workers that stop.
+        room = self._workers.room if launch.budget.can_steer else len(self._workers)
+        number = min(worker_count(launch), room)
         self._workers.send_settings(settings_for_workers(launch))
         self._tell_supervisor(launch, number)
-        if min(number, self._workers.room) != len(self._workers):
+        if number != len(self._workers):
             self._workers.use(number)
             if self._since_s is not None:
                 self._since_s = self._reactor.seconds()
-        if number <= self._workers.room:
-            return ""
-        return f"takes a restart: {number} workers; until then, {self._workers.room} run"
+        wanted = launch.settings.workers or worker_count(launch)
+        return describe_shortfall(launch, number) if number < wanted else ""
 
     def _tell_supervisor(self, launch: Launch, workers: int) -> None:
         for child, part in private_parts(launch).items():

@@ -17,6 +17,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import IO, Final
 
+from dns_node.config.budget import read_budget
 from dns_node.dns.dnssec.signing import Signer, keyless_signer
 from dns_node.dns.zone.node_row import FLAG_NSEC3, compose_node, parse_node, parse_owner_key
 from dns_node.dns.zone.nsec_chain import SignedZone, without_signing
@@ -50,6 +51,8 @@ NICENESS: Final = 10
 """Signing runs at a lower priority than answering queries."""
 PART_NAMES: Final = 500
 PROCESSES_MAX: Final = 32
+PROCESS_MIB: Final = 128
+"""Memory to allow for each signing process, with a margin for the workers and their caches."""
 CHAIN_OCTETS_MAX: Final = 32 * 1024
 """Maximum size of a slice of NSEC3 records. They are slower to write than other rows, and other
 changes wait meanwhile."""
@@ -165,7 +168,9 @@ def read_zone(store: str, order: SigningRequest, output: IO[bytes]) -> None:
     assert apex_node is not None, "the node has checked that the zone exists"
     order.apex_row = order.changed.get(order.apex) or compose_node(order.apex, apex_node)
     write_message(output, Begun(view.revision()))
-    number = min(len(os.sched_getaffinity(0)), PROCESSES_MAX, order.names // PART_NAMES + 1)
+    budget = read_budget()
+    affordable = min(budget.processors, budget.processes_in_memory(PROCESS_MIB))
+    number = min(affordable, PROCESSES_MAX, order.names // PART_NAMES + 1)
     reader, hashes = ZoneReader(view, order), list[bytes]()
     order.changed = {}  # The signers receive the changes within their parts.
     processes = [SigningProcess(order) for _ in range(number)]
