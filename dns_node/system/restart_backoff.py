@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 
 DEATH_WINDOW_S = 10.0
+STABLE_S = 600.0
+LATE_DEATHS_FREE = 3
 DELAY_S_FIRST = 0.5
 DELAY_S_MAX = 30.0
 
@@ -11,12 +13,16 @@ DELAY_S_MAX = 30.0
 class RestartBackoff:
     """Computes restart delays from how often a child has died recently.
 
-    A child that ran for 10 s is restarted at once. If it dies again within 10 s of its start, the
-    restart is delayed, and each further early death doubles the delay, up to `DELAY_S_MAX`.
+    After its first death, a child is restarted at once. If it dies again within `DEATH_WINDOW_S` of
+    its start, the restart is delayed, and each further early death doubles the delay, up to
+    `DELAY_S_MAX`. A child that keeps dying later than that is delayed likewise after
+    `LATE_DEATHS_FREE` deaths, up to *late_delay_s_max*, until it has once run for `STABLE_S`.
     """
 
+    late_delay_s_max: float = DELAY_S_MAX
     started_s: float = 0.0
     deaths_in_row: int = 0
+    deaths_since_stable: int = 0
 
     def on_start(self, now_s: float) -> None:
         """Note that the child was started."""
@@ -26,13 +32,21 @@ class RestartBackoff:
         """Return the delay before the next start; 0.0 means at once."""
         if now_s - self.started_s > DEATH_WINDOW_S:
             self.deaths_in_row = 0
+        if now_s - self.started_s > STABLE_S:
+            self.deaths_since_stable = 0
         self.deaths_in_row += 1
-        if self.deaths_in_row == 1:
-            return 0.0
-        # Limit the exponent: 2.0 ** 1100 is an OverflowError, and a series may be long.
-        return min(DELAY_S_MAX, DELAY_S_FIRST * 2.0 ** min(self.deaths_in_row - 2, 16))
+        self.deaths_since_stable += 1
+        return max(
+            _delay_s(self.deaths_in_row - 1, DELAY_S_MAX),
+            _delay_s(self.deaths_since_stable - LATE_DEATHS_FREE, self.late_delay_s_max),
+        )
 
     @property
     def is_failing(self) -> bool:
-        """Whether the child is in a crash loop: it has died at least twice in a row."""
-        return self.deaths_in_row > 1
+        """Whether the child was in a crash loop when it last died, so that its restart waits."""
+        return self.deaths_in_row > 1 or self.deaths_since_stable > LATE_DEATHS_FREE
+
+
+def _delay_s(deaths: int, delay_s_max: float) -> float:
+    # Limit the exponent: 2.0 ** 1100 is an OverflowError, and a series may be long.
+    return min(delay_s_max, DELAY_S_FIRST * 2.0 ** min(deaths - 1, 16)) if deaths > 0 else 0.0
