@@ -4,7 +4,6 @@ The worker gets the node's settings and reads its store, but has its own port an
 """
 
 import os
-import select
 import shutil
 import socket
 import time
@@ -27,6 +26,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.system import pipe, process
 from dns_node.system.forking import Child, start_child
 from dns_node.system.launch import WORKER_COMMAND
+from dns_node.system.readable import is_readable
 from dns_node.system.sockets import bind_worker, resolve_ports
 from dns_node.transports.native_core import BUILT, CHOICE_VARIABLE, NATIVE, PYTHON
 from dns_node.wire.names import name_text
@@ -100,7 +100,7 @@ def _start(launch: Launch, slot: WorkerSlot, folder: Path) -> Child:
 def _next_report(worker: Child, control: socket.socket, folder: Path) -> dict[str, Any]:
     """Return the worker's next message, or {} after a short wait. Raises DnsNodeError if the worker
     has ended or reports a failure."""
-    select.select([control], [], [], _POLL_S)
+    is_readable(control, _POLL_S)
     if (returncode := worker.poll()) is not None:
         reason = process.exit_reason(returncode)
         raise DnsNodeError(f"its worker ended by {reason}. {_last_logged(folder)}")

@@ -92,8 +92,11 @@ class UdpReader:
                 return
 
     def waiting(self) -> int:
-        """Estimate the number of datagrams in the socket's receive queue."""
-        octets = self._socket.getsockopt(socket.SOL_SOCKET, _SO_MEMINFO, 4)
+        """Estimate the number of datagrams in the socket's receive queue; 0 if unknown."""
+        try:
+            octets = self._socket.getsockopt(socket.SOL_SOCKET, _SO_MEMINFO, 4)
+        except OSError:  # Before Linux 4.12
+            return 0
         return -(-int.from_bytes(octets, "little") // _DATAGRAM_COST_OCTETS)
 
     def fileno(self) -> int:

@@ -11,7 +11,6 @@ environment (see `system.process`)::
 
 import logging
 import os
-import select
 import socket
 import sys
 import time
@@ -32,6 +31,7 @@ from dns_node.integrations.backends.target import Target
 from dns_node.integrations.backends.zone_file_server import ZoneFileServer
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
+from dns_node.system.readable import is_readable
 from dns_node.system.typed_messages import send_message
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transports.source_addresses import Sources
@@ -46,7 +46,7 @@ _log = logging.getLogger("dns_node.backends")
 
 def _receive_backend(channel: socket.socket) -> tuple[BackendSection, str]:
     while (message := pipe.receive(channel)) is None:
-        select.select([channel], [], [])
+        is_readable(channel, timeout_s=None)
     feed = msgspec.convert(message, Feed)
     return feed.backend, feed.password
 

@@ -112,7 +112,7 @@ class ScriptReader:
             try:
                 octets = os.read(self._descriptor, READ_OCTETS)
             except BlockingIOError:  # Another process has made the descriptor non-blocking.
-                select.select([self._descriptor], [], [])
+                has_input(self._descriptor, timeout_ms=-1)
                 continue
             self._has_ended = not octets
             self._lines += self._decoder.feed(octets)

@@ -9,13 +9,14 @@ import contextlib
 import ctypes
 import socket
 import struct
+import time
 from collections.abc import Sequence
 from typing import Final
 
+from dns_node.config.budget import SO_ATTACH_REUSEPORT_CBPF
+from dns_node.system.readable import is_readable
 from dns_node.system.sockets import WorkerSockets
 
-# Linux constants that the socket module lacks
-_SO_ATTACH_REUSEPORT_CBPF: Final = 51
 _SO_DETACH_REUSEPORT_BPF: Final = 68
 
 # Instructions of the classic packet filter (linux/filter.h): operation, two jumps, operand
@@ -33,15 +34,24 @@ Instruction = tuple[int, int, int, int]
 def rest(sockets: WorkerSockets) -> None:
     """Deactivate the sockets of a worker that has ended: stop listening on TCP, and drop waiting
     datagrams.  Call `steer` first, or new ones keep arriving."""
-    for bound in sockets.streams:
-        # Shut down only listening sockets. On any other socket, the kernel would remember the
-        # shutdown, and apply it to every connection that a later worker accepts.
-        if bound.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
-            bound.socket.shutdown(socket.SHUT_RDWR)
+    stop_listening(sockets)
     for bound in (*sockets.udp, *sockets.quic):
         with contextlib.suppress(OSError):  # nothing is waiting
             for _ in range(DROPPED_MAX):
                 bound.socket.recv(1)
+
+
+def stop_listening(sockets: WorkerSockets, wait_s: float = 0.0) -> None:
+    """Stop listening on TCP. That resets waiting connections, so first wait up to *wait_s* for a
+    worker to accept them."""
+    end_s = time.monotonic() + wait_s
+    for bound in sockets.streams:
+        # Shut down only listening sockets. On any other socket, the kernel would remember the
+        # shutdown, and apply it to every connection that a later worker accepts.
+        if bound.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
+            while time.monotonic() < end_s and is_readable(bound.socket):
+                time.sleep(0.001)
+            bound.socket.shutdown(socket.SHUT_RDWR)
 
 
 def steer(
@@ -55,19 +65,27 @@ def steer(
     """
     for bound in workers[0].udp if workers else ():
         if not living or len(living) == len(workers):
-            with contextlib.suppress(OSError):  # no filter was attached
-                bound.socket.setsockopt(socket.SOL_SOCKET, _SO_DETACH_REUSEPORT_BPF, 0)
-            continue
-        _attach(bound.socket, choice_among(living))
+            _detach(bound.socket)
+        else:
+            _attach(bound.socket, choice_among(living))
     for bound in workers[0].quic if living else ():
         _attach(bound.socket, choice_by_connection_id(living, leaving))
+
+
+def _detach(udp: socket.socket) -> None:
+    try:
+        udp.setsockopt(socket.SOL_SOCKET, _SO_DETACH_REUSEPORT_BPF, 0)
+    except FileNotFoundError:
+        pass  # No filter was attached.
+    except OSError:  # Before Linux 5.3. An invalid index leaves the choice to the kernel.
+        _attach(udp, [(_RETURN, 0, 0, 0xFFFFFFFF)])
 
 
 def _attach(udp: socket.socket, instructions: Sequence[Instruction]) -> None:
     code = b"".join(struct.pack("HBBI", *one) for one in instructions)
     octets = ctypes.create_string_buffer(code, len(code))
     program = struct.pack("HP", len(instructions), ctypes.addressof(octets))
-    udp.setsockopt(socket.SOL_SOCKET, _SO_ATTACH_REUSEPORT_CBPF, program)
+    udp.setsockopt(socket.SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, program)
 
 
 def choice_among(numbers: Sequence[int]) -> list[Instruction]:

@@ -6,7 +6,6 @@ sockets, its lock and its workers, which keep answering until the new release's 
 
 import json
 import os
-import select
 import signal
 import socket
 import sys
@@ -21,8 +20,10 @@ from dns_node.processes.supervisor.log import SupervisorLog
 from dns_node.processes.supervisor.private_files import Invocation
 from dns_node.processes.supervisor.readdressing import readdress
 from dns_node.processes.supervisor.slots import WorkerSlot
+from dns_node.processes.supervisor.steering import stop_listening
 from dns_node.system import data_directory, pipe
 from dns_node.system.launch import SupervisedNode
+from dns_node.system.readable import is_readable
 from dns_node.system.sockets import (
     BoundSocket,
     WorkerSockets,
@@ -38,6 +39,9 @@ VARIABLE: Final = "DNS_NODE_INHERITED"
 LOAD_S_MAX: Final = 30.0
 """Timeout for the new workers to load. A worker normally needs less than a second, but much longer
 on an overloaded machine."""
+
+ACCEPT_S: Final = 0.5
+"""How long an old worker without a successor may take to accept its waiting connections."""
 
 
 class Predecessors:
@@ -56,9 +60,12 @@ class Predecessors:
         end_s = time.monotonic() + LOAD_S_MAX
         for slot in successors:
             while slot.child is not None and (left_s := end_s - time.monotonic()) > 0:
-                select.select([slot.pair.far], [], [], left_s)
+                is_readable(slot.pair.far, left_s)
                 if (pipe.receive(slot.pair.far) or {}).get("loaded"):
                     break
+        for slot in successors:
+            if slot.is_spare:  # The previous release may have run more workers.
+                stop_listening(slot.sockets, ACCEPT_S)
         self._deadline_s = time.monotonic() + stop_s
         for pid in self._channels:
             os.kill(pid, signal.SIGTERM)
@@ -158,6 +165,7 @@ def hand_over(
                 "guards": [guard.fileno() for guard in slot.sockets.guards],
             }
             for slot in slots
+            if slot.sockets.all
         ],
         "doors": left_listeners,
         "workers": workers,
