@@ -3,6 +3,7 @@ connections."""
 
 from collections import Counter, OrderedDict
 from collections.abc import Iterator
+from math import inf
 from typing import Any, Final, Generic, Protocol, TypeVar
 
 import msgspec
@@ -63,7 +64,8 @@ Held = TypeVar("Held", bound=Connection)
 
 class ConnectionLimits(Generic[Held]):
     """Tracks this worker's connections, and enforces node-wide limits using all workers' counts in
-    the shared block. *limits* and *proxies* may be replaced at any time.
+    the shared block. *limits* and *proxies* may be replaced at any time. This worker holds at most
+    *own_max* connections, whatever the limits say.
 
     At a limit, an idle connection is evicted for the new one: the longest idle of the same client,
     if that client has too many; otherwise the longest idle of the netblock with the most
@@ -77,10 +79,11 @@ class ConnectionLimits(Generic[Held]):
     Two workers that accept a connection at the same moment may exceed a limit by one.
     """
 
-    def __init__(self, block: SharedBlock, counters: Counters):
+    def __init__(self, block: SharedBlock, counters: Counters, own_max: float = inf):
         assert block.worker is not None, "a worker has an area"
         self.limits = ResourceLimits()
         self.proxies = NO_PROXIES
+        self._own_max = own_max
         self._counters = counters
         self._hash_key = block.hash_key
         self._open = block.connections[block.worker]
@@ -141,7 +144,7 @@ class ConnectionLimits(Generic[Held]):
         idlest, may_exceed = None, True
         if not is_proxy and self._sum(place.slot) >= limits.tcp_connections_per_address:
             idlest, may_exceed = self._idlest_of_client(place), False
-        elif self.connections() >= limits.tcp_connections:
+        elif self.connections() >= limits.tcp_connections or len(self) >= self._own_max:
             # A worker without connections takes one anyway, else its clients would get no answers.
             idlest, may_exceed = self._idlest_of_largest(place.netblock), not self._registered
         if idlest is not None:

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from dns_node.config.budget import client_connections_max
 from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.system.sockets import BACKLOG
@@ -38,7 +39,7 @@ class StreamPorts:
     ):
         self._answering, self._reactor, self._report = answering, reactor, report
         self.connections: ConnectionLimits[Any] = ConnectionLimits(
-            answering.block, answering.counters
+            answering.block, answering.counters, client_connections_max()
         )
         self._waiting = {
             kind: [socket.socket(fileno=item["fd"]) for item in start.get(kind, ())]

@@ -165,3 +165,9 @@ def test_a_proxys_connections_count_as_those_of_its_clients():
     assert [one.is_open for one in held] == [False, True, True, True, True, True]
     assert limits.connections_of("192.0.2.1") == 0
     assert limits.connections_of("198.51.100.1") == 2
+
+
+def test_a_worker_with_few_descriptors_closes_its_idlest_connections():
+    limits = ConnectionLimits(SharedBlock(new_buffer(), 0), Counters(), own_max=2)
+    held = [Held(limits, f"192.0.2.{number}") for number in range(4)]
+    assert [each.is_open for each in held] == [False, False, True, True]

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from twisted.internet.protocol import ClientFactory, Protocol
 
+from dns_node.config.budget import client_connections_max
 from dns_node.resolver.question import Fault, Server, UrlServer
 from dns_node.resolver.upstreams.faults import OverloadError, QueryError
 from dns_node.resolver.upstreams.message import is_reply
@@ -615,7 +616,7 @@ class _Pool:
         # Silent connections must not keep new ones out; they end soon.
         in_use = sum(not each.is_silent for each in self.connections)
         in_use_max = SERIAL_CONNECTIONS_MAX if self.is_serial else CONNECTIONS_PER_SERVER_MAX
-        if in_use >= in_use_max or len(self.streams) >= CONNECTIONS_MAX:
+        if in_use >= in_use_max or len(self.streams) >= self.streams.connections_max:
             if not self.connections:
                 raise OverloadError(_TOO_MANY)
             return None
@@ -633,6 +634,8 @@ class Streams:
     def __init__(self, clock: Any, *, ignores_dates: bool = False):
         self.clock, self.ignores_dates = clock, ignores_dates
         self.batch = Batch(clock)
+        # Under a low limit of open files, leave descriptors for queries over UDP.
+        self.connections_max = min(CONNECTIONS_MAX, client_connections_max() // 2)
         self._pools: dict[_Key, _Pool] = {}
 
     def __len__(self) -> int:
