@@ -13,6 +13,7 @@ from twisted.protocols.tls import TLSMemoryBIOFactory
 from twisted.python.failure import Failure
 from zope.interface import implementer
 
+from dns_node.config.budget import client_connections_max
 from dns_node.features.accounts.login_limits import network_of
 from dns_node.interfaces.http.client_request import ClientRequest, Head, Service, read_head
 from dns_node.interfaces.http.shares import KNOWN_WEIGHT, UNAUTHENTICATED_WEIGHT, eviction_order
@@ -366,7 +367,7 @@ class Connections(Factory):
 
     def buildProtocol(self, addr: Any) -> Any:  # noqa: N802
         """Return the protocol of one connection."""
-        if len(self.protocols) >= CONNECTIONS_MAX:
+        if len(self.protocols) >= min(CONNECTIONS_MAX, client_connections_max()):
             shares = {connection: connection.share() for connection in self.protocols}
             for connection in islice(eviction_order(shares), CLOSED_AT_ONCE):
                 del self.protocols[connection]
