@@ -18,7 +18,11 @@ mod whole;
 use std::panic;
 use std::sync::Mutex;
 
+use dns_node_core::allocator::ReportingAllocator;
 use pyo3::prelude::*;
+
+#[global_allocator]
+static ALLOCATOR: ReportingAllocator = ReportingAllocator;
 
 /// What the last panic said, until Python has asked for it.
 static FAULT: Mutex<Option<String>> = Mutex::new(None);

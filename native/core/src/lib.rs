@@ -9,6 +9,7 @@
 pub mod access;
 pub mod additional;
 pub mod ahead;
+pub mod allocator;
 pub mod cached_reply;
 pub mod client;
 pub mod client_subnet;
