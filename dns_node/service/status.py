@@ -66,6 +66,16 @@ class WorkerStatus:
 
 
 @dataclass(frozen=True, slots=True)
+class ResourceStatus:
+    """The memory that a node's processes use and may use. *limited* says where the machine's limits
+    have lowered a default or a setting."""
+
+    memory_octets: int = 0
+    memory_limit_octets: int = 0
+    limited: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class NodeStatus:
     """The complete status of a node.
 
@@ -102,6 +112,7 @@ class NodeStatus:
     server_reminder: str = ""
     refused_clients: str = ""
     page_problem: str = ""
+    resources: ResourceStatus = field(default_factory=ResourceStatus)
 
     @property
     def role(self) -> str:

@@ -230,6 +230,9 @@ class FakeWorkers:
         self.counted: dict[str, int] = {}
         self.ready: Event[[int]] = Event()
 
+    def __len__(self) -> int:
+        return 1
+
     async def ask(
         self, clock: Any, request: WorkerRequest, timeout_s: float, only: int | None
     ) -> dict[int, dict[str, Any]]:

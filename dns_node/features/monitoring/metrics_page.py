@@ -178,6 +178,11 @@ def _store_families(store: StoreStatus) -> Iterator[Metric]:
 
 
 def _process_families(status: NodeStatus) -> Iterator[Metric]:
+    resources = status.resources
+    yield single("memory_bytes", "Memory of all processes of the node", resources.memory_octets)
+    yield single(
+        "memory_limit_bytes", "Memory that the node may use", resources.memory_limit_octets
+    )
     running = {str(worker.number): worker.pid is not None for worker in status.workers}
     yield by_label("worker_up", "Whether a worker runs", "worker", running)
     queries = {

@@ -23,7 +23,8 @@ class Status(Struct):
     """The state of this node and its cluster. *alarms* lists current problems, and is empty if the
     node is healthy. *dns* lists the addresses on which it serves DNS. *data_path* is
     `native`, or `Python` with the reason. *page_problem* is empty unless the web page could not be
-    built."""
+    built. *memory_octets* is the memory of all its processes, out of *memory_limit_octets*.
+    *limited* says where the machine's limits have lowered a default or a setting."""
 
     node: str
     version: str
@@ -39,6 +40,9 @@ class Status(Struct):
     dns: list[str]
     data_path: str
     page_problem: str
+    memory_octets: int
+    memory_limit_octets: int
+    limited: list[str]
 
 
 class FullStatus(Status, kw_only=True):
@@ -74,6 +78,9 @@ class StatusReport(Result):
             dns=self.dns,
             data_path=state.data_path,
             page_problem=state.page_problem,
+            memory_octets=state.resources.memory_octets,
+            memory_limit_octets=state.resources.memory_limit_octets,
+            limited=list(state.resources.limited),
         )
         if not self.is_full:
             return summary

@@ -19,7 +19,7 @@ BRIEF = (
     "node", "version", "role", "leader", "term", "uptime seconds", "store", "revision", "digest",
     "zones", "records", "reminder", "name servers", "members", "advice", "backends",
     "secondary zones", "secondaries",
-    "data path", "web page",
+    "data path", "web page", "memory", "limited",
 )  # fmt: skip
 """The keys that STATUS shows without ``full``; with three members they fit on one screen."""
 
@@ -94,6 +94,12 @@ def _describe(state: NodeStatus, settings: Settings) -> dict[str, Any]:
     if state.kept_out:
         found["kept out"] = state.kept_out
     found |= _limit_rows(state.counters, settings.rate_limit.mode)
+    resources = state.resources
+    found["memory"] = (
+        f"{resources.memory_octets >> 20} MiB of {resources.memory_limit_octets >> 20} MiB"
+    )
+    if resources.limited:
+        found["limited"] = "; ".join(resources.limited)
     found["data path"] = state.data_path or None
     if state.page_problem:
         found["web page"] = state.page_problem

@@ -7,7 +7,6 @@ import os
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import suppress
 from typing import Annotated, Final
 
 import msgspec
@@ -17,6 +16,7 @@ from dns_node.diagnostics.errors import WireError
 from dns_node.diagnostics.metrics import latency_quantile_us
 from dns_node.features.statistics.history import LATENCIES
 from dns_node.service.workers import Workers
+from dns_node.system.memory_use import MemoryUse
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transfers.secondary_state import SERVERS_SHOWN, SecondaryState
 
@@ -53,7 +53,7 @@ class Readings(Struct, frozen=True):
     """The current statistics of a node.
 
     *counters* are totals since the start, and *rates* their increase per second. *latencies* is the
-    histogram of recent replies. *memory_octets* excludes shared memory. A *cpu_percent* of 100 is
+    histogram of recent replies. *memory_octets* covers all processes. A *cpu_percent* of 100 is
     one core. *backends* and *secondaries* give the progress of the backends that the node updates
     and the secondary servers that it notifies.
     """
@@ -131,20 +131,6 @@ def read_cpu_s(pid: int) -> float | None:
         return None
 
 
-def read_memory_octets(pids: Iterable[int]) -> int:
-    """Return the resident memory of the processes *pids*, without mapped files. Their shared
-    memory, which holds the resolver's cache, counts once."""
-    own_kib = shared_kib = 0
-    for pid in pids:
-        with suppress(OSError), open(f"/proc/{pid}/status", "rb") as file:
-            for line in file:
-                if line.startswith(b"RssAnon:"):
-                    own_kib += int(line.split()[1])
-                elif line.startswith(b"RssShmem:"):
-                    shared_kib = max(shared_kib, int(line.split()[1]))
-    return (own_kib + shared_kib) << 10
-
-
 class _Sample(Struct, frozen=True):
     at_s: float
     counters: Mapping[str, int]
@@ -164,6 +150,7 @@ class OwnStatistics:
     ):
         self._workers, self._seconds, self._find_cpu_s = workers, seconds, find_cpu_s
         self._samples: deque[_Sample] = deque(maxlen=RECENT_S + 1)
+        self._memory = MemoryUse()
         self._memory_octets: int | None = None
 
     def sample(self) -> None:
@@ -176,10 +163,10 @@ class OwnStatistics:
         return _Sample(self._seconds(), self._workers.totals(_SAMPLED), cpu_s)
 
     def memory_octets(self) -> int:
-        """Return the memory used by the node process and its workers. The value is cached until the
+        """Return the memory used by all processes of this node. The value is cached until the
         next `sample`."""
         if self._memory_octets is None:
-            self._memory_octets = read_memory_octets((os.getpid(), *self._workers.pids()))
+            self._memory_octets = self._memory.of_node(self._workers.pids())
         return self._memory_octets
 
     def readings(self) -> Readings:

@@ -324,4 +324,6 @@ def _replies(
         raise _NoOutcomeError(f"{why}; HISTORY shows whether the change was made") from None
     except (OSError, ValueError) as error:
         raise _NoOutcomeError(f"the connection to the node failed: {error}") from None
-    raise _NoOutcomeError("the node exited before it answered; try again")
+    raise _NoOutcomeError(
+        "the node exited before it answered; try again, unless STATUS reports a lack of memory"
+    )

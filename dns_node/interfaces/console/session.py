@@ -51,6 +51,7 @@ from dns_node.service.actions.verb import Invocation
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.request import Edits, Undo
 from dns_node.service.slices import Slices
+from dns_node.system.out_of_memory import is_out_of_memory
 from dns_node.wire.names import name_text
 
 LINE_SIZE_OCTETS_MAX = 64 * 1024
@@ -197,11 +198,11 @@ class Session:
             return parse_error(error)
         # A bug: log the traceback and keep the session alive.
         _log.error("a console line failed", exc_info=error)
-        return VerbReply(
-            ("ERROR this line caused an internal error; see the log. Whether anything was"
-             " changed is not known: see HISTORY.",),
-            UNKNOWN,
-        )  # fmt: skip
+        what = "this line caused an internal error; see the log"
+        if is_out_of_memory(error):
+            what = "the node ran out of memory for this line"
+        text = f"ERROR {what}. Whether anything was changed is not known: see HISTORY."
+        return VerbReply((text,), UNKNOWN)
 
     async def _answer(self, line: str, arguments: Sequence[str]) -> VerbReply:
         if self.talk.transaction is not None:

@@ -16,6 +16,7 @@ from dns_node.service.access.message_filter import MessageFilter
 from dns_node.service.actions.messages import MessageItem, ProblemItem
 from dns_node.service.changes.answer import OverrideHint, Refused, Unknown
 from dns_node.service.changes.request import FORCE
+from dns_node.system.out_of_memory import is_out_of_memory
 
 _log = logging.getLogger("dns_node.http")
 _JSON_PATH = re.compile(r" - at `(?:key in )?\$(.*?)`$")
@@ -116,6 +117,8 @@ def from_exception(error: Exception) -> ActionError:
             return ActionError.of(Code.INVALID, "The request is nested too deeply.")
     _log.error("a request failed", exc_info=error)
     what = "See the node's log for details. Whether anything was changed is not known."
+    if is_out_of_memory(error):
+        what = f"The node ran out of memory. {what}"
     return ActionError.of(Code.INTERNAL, what)
 
 

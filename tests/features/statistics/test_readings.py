@@ -1,6 +1,5 @@
 """Statistics of this node, and those that other members send."""
 
-import mmap
 import os
 import subprocess
 import time
@@ -28,7 +27,6 @@ from dns_node.features.statistics.readings import (
     compose_readings,
     parse_readings,
     read_cpu_s,
-    read_memory_octets,
 )
 
 NOTHING = add_readings(())
@@ -88,11 +86,3 @@ def test_members_that_do_not_answer_are_waited_for_once_and_not_long():
         clock.advance(WAIT_S)
         assert found.result == {"here": NOTHING, "gone": "it has left", "silent": NO_ANSWER}
     assert WAIT_S > FRESH_S and asked == ["here", "gone", "silent", "here", "gone"]
-
-
-def test_shared_memory_counts_once():
-    pids = [os.getpid()] * 2
-    before = read_memory_octets(pids)
-    with mmap.mmap(-1, 64 << 20) as shared:
-        shared[::4096] = bytes(len(shared) // 4096)
-        assert 48 << 20 < read_memory_octets(pids) - before < 80 << 20
