@@ -3,6 +3,8 @@
 Nothing of the running node is changed.
 """
 
+import itertools
+import json
 import os
 import sys
 from collections.abc import Sequence
@@ -12,27 +14,32 @@ from typing import Any
 
 from dns_node.cli.node_commands import read_launch
 from dns_node.cluster.members.join_options import JOIN, TOKEN
+from dns_node.config.address import places
 from dns_node.config.environment import drop_unknown
+from dns_node.config.launch import Launch
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.processes.trial_worker import try_worker
 from dns_node.system import data_directory, privileges
 from dns_node.system.running_nodes import LOCK_NAME
 
 _REASON_CHARACTERS_MAX = 800
+_VARIABLE_OCTETS_MAX = 32 * os.sysconf("SC_PAGESIZE")
+"""The limit of Linux for one environment variable."""
 
 
 def run_trial(start: dict[str, Any]) -> None:
     """Exit with the reason, in one line, if this release could not take over. *start* has the
-    supervisor's *words* and the *environment* variables with which it has joined."""
+    supervisor's *words* and the *environment* variables with which it has joined, and says
+    whether it *passes_files* to its successor if a variable is too small."""
     try:
         start = start or _inspect_parent()
         if start["words"] is not None:
-            _try(start["words"], start["environment"])
+            _try(start["words"], start["environment"], start.get("passes_files", False))
     except (DnsNodeError, OSError) as error:
         sys.exit(" ".join(str(error).split())[:_REASON_CHARACTERS_MAX])
 
 
-def _try(words: list[str], environment: dict[str, str]) -> None:
+def _try(words: list[str], environment: dict[str, str], passes_files: bool) -> None:
     # The supervisor keeps these secrets from its children, but passes them to its successor.
     for name in environment.keys() & {JOIN.variable, TOKEN.variable}:
         os.environ[name] = environment[name]
@@ -43,9 +50,33 @@ def _try(words: list[str], environment: dict[str, str]) -> None:
         raise DnsNodeError(f"the new data directory {data_dir} takes a restart.")
     if user := privileges.service_user(data_dir, launch.settings.user):
         raise DnsNodeError(f"the new user {user.name} takes a restart.")
+    if not passes_files and _old_handover_octets(launch) > _VARIABLE_OCTETS_MAX:
+        raise DnsNodeError(
+            "the running release has too many sockets to pass on. Stop the node for this upgrade."
+        )
     data_directory.check_writable(data_dir)
     if data_directory.has_store(data_dir) and not launch.node.is_witness:
         try_worker(launch)
+
+
+def _old_handover_octets(launch: Launch) -> int:
+    """Estimate the size of the variable in which a supervisor up to 1.2.0 describes its sockets.
+    If that is too large, its exec fails and the node ends."""
+    node, numbers = launch.node, itertools.count(10)
+    workers = launch.settings.workers or launch.budget.cores
+    kinds = {"udp": node.query_loc, "tcp": node.query_loc, **node.encrypted}
+    octets = 1000 + workers * len("[4194304, 10000], ")
+    for _ in range(0 if node.is_witness else max(workers, launch.budget.cores)):
+        slot: dict[str, list[object]] = {kind: [] for kind in (*kinds, "guards")}
+        for kind, addresses in kinds.items():
+            for host, port in places(addresses):
+                slot[kind].append(
+                    {"fd": next(numbers), "address": host, "port": port, "wildcard": False}
+                )
+                if kind in ("tcp", "tls", "https"):
+                    slot["guards"].append(next(numbers))
+        octets += len(json.dumps([slot]))
+    return octets
 
 
 def _is_locked_by_parent(data_dir: str) -> bool:

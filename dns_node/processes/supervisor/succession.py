@@ -4,7 +4,6 @@ The supervisor replaces itself with the installed program (exec). The process ke
 sockets, its lock and its workers, which keep answering until the new release's workers are ready.
 """
 
-import json
 import os
 import signal
 import socket
@@ -22,7 +21,7 @@ from dns_node.processes.supervisor.readdressing import readdress
 from dns_node.processes.supervisor.slots import WorkerSlot
 from dns_node.processes.supervisor.steering import stop_listening
 from dns_node.system import data_directory, pipe
-from dns_node.system.launch import SupervisedNode
+from dns_node.system.launch import START_VARIABLE, SupervisedNode, passed_start, read_start
 from dns_node.system.readable import is_readable
 from dns_node.system.sockets import (
     BoundSocket,
@@ -34,7 +33,7 @@ from dns_node.system.sockets import (
 from dns_node.wire.transport import TRANSPORTS
 
 VARIABLE: Final = "DNS_NODE_INHERITED"
-"""The environment variable that tells the new release what it inherits (one JSON object)."""
+"""The environment variable that tells the new release what it inherits (see `passed_start`)."""
 
 LOAD_S_MAX: Final = 30.0
 """Timeout for the new workers to load. A worker normally needs less than a second, but much longer
@@ -119,7 +118,7 @@ def take_over(
     provided that all of them can be bound."""
     if (text := environment.pop(VARIABLE, None)) is None:
         return None
-    left = json.loads(text)
+    left = read_start({START_VARIABLE: text})
     sockets = tuple(_sockets(**each) for each in left["sockets"])
     channels = {pid: socket.socket(fileno=channel) for pid, channel in left["workers"]}
     addresses = tuple((host, port) for host, port in left["addresses"])
@@ -154,9 +153,7 @@ def hand_over(
     for slot in slots:
         descriptors |= {*slot.sockets.descriptors()}
         descriptors |= {guard.fileno() for guard in slot.sockets.guards}
-    for descriptor in descriptors:
-        os.set_inheritable(descriptor, True)
-    left = json.dumps({
+    left, more = passed_start({
         "lock": lock,
         "addresses": addresses,
         "sockets": [
@@ -170,6 +167,8 @@ def hand_over(
         "doors": left_listeners,
         "workers": workers,
     })  # fmt: skip
+    for descriptor in (*descriptors, *more):
+        os.set_inheritable(descriptor, True)
     os.execve(sys.executable, [*invocation.command], {**invocation.environment, VARIABLE: left})
 
 

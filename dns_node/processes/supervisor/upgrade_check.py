@@ -50,4 +50,4 @@ def _prepare(files: PrivateFiles) -> dict[str, Any]:
         if not name.startswith(process.ADMIN_VARIABLES):
             os.environ[name] = text
     own = {name: text for name, text in invocation.environment.items() if "DNS_NODE_JOIN" in name}
-    return {"words": invocation.words, "environment": own}
+    return {"words": invocation.words, "environment": own, "passes_files": True}
