@@ -13,6 +13,9 @@ from dns_node.system.process import exit_reason, start_helper
 from dns_node.system.restart_backoff import RestartBackoff
 from dns_node.transports.control_channel import Channel
 
+RECOVERED_S = 60.0
+"""A restarted process that has run for this long no longer counts as failing."""
+
 _log = logging.getLogger("dns_node.processes")
 
 
@@ -124,4 +127,6 @@ class ChannelProcesses:
 
     def failing(self) -> list[str]:
         """Return the names of the processes that keep exiting."""
-        return [name for name in self._next_s if self._plans[name].is_failing]
+        since_s = self._reactor.seconds() - RECOVERED_S
+        recent = (name for name, start_s in self._next_s.items() if start_s > since_s)
+        return [name for name in recent if self._plans[name].is_failing]
