@@ -14,6 +14,7 @@ from contextlib import suppress
 from typing import Any, NoReturn
 
 from dns_node.system.launch import START_VARIABLE, module_command, passed_start
+from dns_node.system.out_of_memory import is_out_of_memory, report
 from dns_node.system.process import die_with, python_path
 
 
@@ -85,7 +86,9 @@ def start_child(
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
             _pass_on(prepare(), descriptors)
             status = _run(command, shares_code)
-        except BaseException:
+        except BaseException as error:
+            if is_out_of_memory(error):
+                report()
             traceback.print_exc()
         finally:
             _exit(status)

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from dns_node.diagnostics.errors import InputError, Problem, this_user
+from dns_node.system.helper_process import HelperProcess
 from dns_node.system.launch import START_VARIABLE, module_command, passed_start, read_start
 
 PR_SET_PDEATHSIG = 1
@@ -113,8 +114,9 @@ def start_helper(
     }
     value, more = passed_start({**start, "parent": os.getpid()})
     try:
-        return subprocess.Popen(
-            command, env=environment | {START_VARIABLE: value, "PYTHONPATH": python_path()},
+        return HelperProcess(
+            module, command,
+            env=environment | {START_VARIABLE: value, "PYTHONPATH": python_path()},
             pass_fds=(*descriptors, *more), process_group=0,
             stdin=stdin, stdout=stdout, stderr=stderr,
         )  # fmt: skip

@@ -41,6 +41,7 @@ from dns_node.diagnostics import logs, sd_notify
 from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
 from dns_node.diagnostics.printable import counted, fit_to_terminal, printable, say
 from dns_node.dns.answer.shared_block import SharedBlock
+from dns_node.features.monitoring.resources import Resources
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.features.zone_files.verbs import reply_to_load
@@ -75,7 +76,7 @@ from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import BackgroundTasks, Scheduler
 from dns_node.service.status import NodeStatus, ReportedFields, describe_copying, describe_lag
 from dns_node.service.workers import Workers
-from dns_node.system import gc_pauses
+from dns_node.system import gc_pauses, out_of_memory
 from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_DAMAGED, EXIT_REPAIRED, read_start
 from dns_node.system.process import has_crashed, set_title
 from dns_node.transports.control_channel import Channel
@@ -392,6 +393,8 @@ class NodeProcess:
                 self.stop()
             case {"event": "upgrade", "refusal": str() as text}:
                 self._api.alarms.note(UPGRADE_REFUSED, printable(text))
+            case {"event": "incidents", "current": dict() as incidents}:
+                self._features.get(Resources).show_incidents(incidents)
             case {"event": "worker", "state": "ended", "worker": int() as number}:
                 self._workers.ended(number)
                 self._hooks.run(NodeEvent.WORKER_ENDED)
@@ -473,6 +476,8 @@ def main() -> int:
     """Run the node process with the supervisor's start parameters; return the exit status."""
     start = read_start(os.environ)  # type: ignore[arg-type]
     set_title("dns-node")
+    out_of_memory.raise_oom_score(out_of_memory.NODE_OOM_SCORE)
+    out_of_memory.report_failed_allocations()
     try:
         launch = launch_from(start["arguments"])
         logs.set_time_zone(launch.settings.logging.time_zone)

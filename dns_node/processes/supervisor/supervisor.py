@@ -17,6 +17,7 @@ from typing import Any
 
 from dns_node.diagnostics.logs import set_time_zone
 from dns_node.processes.supervisor import succession
+from dns_node.processes.supervisor.incidents import Incidents
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.processes.supervisor.log import SupervisorLog
 from dns_node.processes.supervisor.preload import SharedCode
@@ -25,7 +26,7 @@ from dns_node.processes.supervisor.slots import NodeSlot, WorkerSlot, make_block
 from dns_node.processes.supervisor.terminal import Terminal
 from dns_node.processes.supervisor.upgrade_check import UpgradeCheck
 from dns_node.processes.supervisor.worker_pool import WorkerPool
-from dns_node.system import data_directory, pipe, privileges, process
+from dns_node.system import data_directory, out_of_memory, pipe, privileges, process
 from dns_node.system.forking import start_child
 from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_REPAIRED, SupervisedNode
 from dns_node.system.memory_file import create_memory_file
@@ -33,7 +34,7 @@ from dns_node.system.memory_file import create_memory_file
 __all__ = ["EXIT_CONFIGURATION", "SupervisedNode", "run"]
 
 _STOPPING = (signal.SIGTERM, signal.SIGINT)
-_HANDLED = (*_STOPPING, signal.SIGHUP, signal.SIGUSR2, signal.SIGCHLD)
+_HANDLED = (*_STOPPING, signal.SIGHUP, signal.SIGUSR2, signal.SIGCHLD, out_of_memory.REPORT)
 _TERMINAL_CLOSED = "its terminal was closed. To prevent that, start it with nohup or as a service"
 
 
@@ -85,6 +86,8 @@ class Supervisor:
         self._is_serving = data_directory.has_store(launch.data_dir)
         self._upgrade_check: UpgradeCheck | None = None
         self._upgrade_refusal = ""
+        self._incidents = Incidents(out_of_memory.OomKills())
+        self._sent_incidents: dict[str, str] = {}
         self._is_successor = held.is_inherited
         self._has_successor = False
         self._stop_stage = ""
@@ -150,6 +153,7 @@ class Supervisor:
             self._reap(now_s)
             self._advance_upgrade(now_s)
             self._start_due(now_s)
+            self._report_incidents(now_s)
             self._advance_stop(now_s)
 
     @property
@@ -234,6 +238,7 @@ class Supervisor:
             self._notes.say("error", f"the node process can't be started: {error}")
             return
         node.starts += 1
+        self._sent_incidents = {}
         self._report_refusal()
         for worker in self._workers:
             pipe.send(worker.pair.far, {"event": "node", "state": "started"})
@@ -286,7 +291,7 @@ class Supervisor:
             return
         delay_s = worker.plan.on_death(now_s)
         worker.due_s = now_s + delay_s
-        what = f"worker {worker.number} ended by {process.exit_reason(returncode)}; "
+        what = f"{self._incidents.note_death(worker.name, returncode, now_s)}; "
         if worker.plan.is_failing:
             self._workers.rest(worker)
             what += f"restarting it in {delay_s:g} s"
@@ -312,8 +317,14 @@ class Supervisor:
         delay_s = self._node.plan.on_death(now_s)
         self._node.due_s = now_s + delay_s
         when = f"in {delay_s:g} s" if delay_s else "at once"
-        self._notes.say("error", f"the node process ended by {process.exit_reason(returncode)}; "
-                                 f"restarting it {when}; the workers keep answering")  # fmt: skip
+        what = self._incidents.note_death(self._node.name, returncode, now_s)
+        self._notes.say("error", f"{what}; restarting it {when}; the workers keep answering")
+
+    def _report_incidents(self, now_s: float) -> None:
+        current = self._incidents.current(now_s)
+        message = {"event": "incidents", "current": current}
+        if current != self._sent_incidents and pipe.send(self._node.pair.near, message):
+            self._sent_incidents = current
 
     # ---- messages and signals
 
@@ -369,6 +380,8 @@ class Supervisor:
                 self._node.child.send_signal(number)
             elif number == signal.SIGUSR2 and not self._stop_stage:
                 self._begin_upgrade(time.monotonic())
+            elif number == out_of_memory.REPORT:
+                self._incidents.note_report(time.monotonic())
 
     def _on_terminal_closed(self) -> None:
         if not self._stop_stage:

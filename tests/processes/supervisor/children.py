@@ -2,7 +2,7 @@
 
 import json
 import os
-import select
+import selectors
 import signal
 import socket
 import sys
@@ -42,8 +42,11 @@ def worker(folder: Path) -> None:
     note(folder, kind="worker-ready", worker=number)
     pipe.send(control, {"ready": True})
     pipe.send(control, {"loaded": True})
+    selector = selectors.DefaultSelector()
+    for each in (*udp, control):
+        selector.register(each, selectors.EVENT_READ)
     while signal.SIGTERM not in signal.sigpending():
-        for ready in select.select([*udp, control], [], [], 0.02)[0]:
+        for ready in (key.fileobj for key, _ in selector.select(0.02)):
             if ready is control:
                 message = pipe.receive(control)
                 note(folder, kind="worker-message", worker=number, message=message)

@@ -12,6 +12,8 @@ import msgspec
 import pytest
 
 from dns_node.config.worker_settings import Logging, WorkerSettings
+from dns_node.system.out_of_memory import REPORT
+from dns_node.system.process import allow_descriptors
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import always
@@ -234,13 +236,15 @@ def test_the_installed_release_takes_over_without_a_lost_query(supervised: Super
     assert supervised.end()[0] == 0
 
 
-def take_over_at(supervised: Supervised, *addresses: tuple[str, int]) -> list[list[object]]:
+def take_over_at(
+    supervised: Supervised, *addresses: tuple[str, int], workers: int = 2
+) -> list[list[object]]:
     """Have the installed release take over with *addresses*; return those that it uses."""
     (supervised.folder / "data" / "store").mkdir(parents=True, exist_ok=True)
     (supervised.folder / "data" / "store" / "CURRENT").write_text("1\n")
     before = len(supervised.wait("node"))
     old = {event["pid"] for event in supervised.wait("worker-ready", count=2 * before)}
-    supervised.touch("options.json", json.dumps({"addresses": addresses, "workers": 2}))
+    supervised.touch("options.json", json.dumps({"addresses": addresses, "workers": workers}))
     os.kill(supervised.pid, signal.SIGUSR2)
     eventually(lambda: not any(map(is_alive, old)), "the workers of the new release to follow")
     return list(supervised.wait("node", count=before + 1)[-1]["start"]["addresses"])
@@ -260,6 +264,28 @@ def test_the_installed_release_opens_new_addresses_and_closes_old_ones(
     for kind in (socket.SOCK_DGRAM, socket.SOCK_STREAM):
         with socket.socket(type=kind) as free:
             free.bind(("127.0.0.1", first))
+
+
+def test_the_installed_release_takes_over_many_sockets_with_fewer_workers(
+    supervised: Supervised,
+) -> None:
+    allow_descriptors(4096)
+    (port,) = free_ports(1)
+    addresses = [(f"127.0.0.{number}", port) for number in range(1, 11)]
+    supervised.start(addresses=addresses, workers_max=110).serve()
+    take_over_at(supervised, *addresses, workers=1)
+    assert {ask(port, 5.0) for _ in range(20)} == {b"0"}
+    listening = f"0100007F:{port:04X} 00000000:0000 0A"
+    assert Path("/proc/net/tcp").read_text().count(listening) == 1
+
+
+def test_a_restarted_node_learns_of_an_earlier_lack_of_memory(supervised: Supervised) -> None:
+    first = supervised.start().wait("node")[0]["pid"]
+    os.kill(supervised.pid, REPORT)
+    message = supervised.wait("node-message")[0]["message"]
+    assert "memory" in message["current"]
+    os.kill(first, signal.SIGKILL)
+    supervised.wait("node-message", count=2, message=message)
 
 
 def test_a_new_address_that_is_in_use_leaves_the_old_ones_open(supervised: Supervised) -> None:
