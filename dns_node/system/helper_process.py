@@ -14,9 +14,11 @@ _log = logging.getLogger("dns_node.processes")
 class HelperProcess(subprocess.Popen[bytes]):
     """A child that runs *module*. If the kernel kills it for lack of memory, that is reported."""
 
-    def __init__(self, module: str, command: Sequence[str], **options: Any):
+    def __init__(
+        self, module: str, command: Sequence[str], oom_kills: OomKills | None = None, **options: Any
+    ):
         self._module = module
-        self._oom_kills = OomKills()
+        self._oom_kills = oom_kills or OomKills()
         self._is_end_explained = False
         super().__init__(command, **options)
 

@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 FRESH_S: Final = 30.0
 """A process whose resident size has not changed is measured again only after this time."""
 
-SLICE_S: Final = 0.02
+SLICE_S: Final = 0.04
 """Processor time after which one call uses earlier results for the remaining processes."""
 
 

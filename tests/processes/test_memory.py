@@ -15,6 +15,12 @@ from dns_node.system.out_of_memory import REPORT, OomKills
 from dns_node.system.restart_backoff import STABLE_S, RestartBackoff
 from tests.processes.supervisor.conftest import ROOT, eventually
 
+KILLED_HELPER = """
+import itertools
+from dns_node.system.helper_process import HelperProcess
+HelperProcess("test", ["sh", "-c", "kill -9 $$"], OomKills(itertools.count().__next__)).wait()
+"""
+
 FAMILY = """
 import mmap, os, sys
 inherited, shared = b"x" * (32 << 20), mmap.mmap(-1, 32 << 20)
@@ -54,6 +60,7 @@ def test_a_process_that_hides_its_mappings_counts_with_its_anonymous_memory(tmp_
         "logging.error('%s', OSError(errno.ENOMEM, ''))",
         "try: bytes(1 << 62)\nexcept Exception: logging.error('failed')",
         "signal.raise_signal(REPORT)",
+        pytest.param(KILLED_HELPER, id="killed helper"),
     ],
 )
 def test_the_parent_learns_of_a_failed_allocation(statement):
