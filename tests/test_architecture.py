@@ -29,6 +29,7 @@ WORLDLY = {"lmdb", "OpenSSL", "pysyncobj", "select", "socket", "subprocess", "th
 RANDOM = {"random", "secrets", "uuid"}
 
 SHELLS = {
+    "config": "budget",
     "resolver/cache": "shared_cache_link",
     "resolver/upstreams": "datagrams doq_client faults named_servers outgoing_queries "
     "shared_queries "
