@@ -94,6 +94,7 @@ def test_a_secret_reaches_only_the_processes_that_need_it(one):
             assert PASSWORD.encode() not in file.read(1 << 16)
 
 
+@pytest.mark.needs("dig")
 def test_a_new_worker_has_the_latest_settings_without_the_node_process(one):
     one.done(0, "SETTINGS", "identity.version", "latest")
     one.processes[0].signal(signal.SIGSTOP, "node")
