@@ -1,4 +1,4 @@
-"""Space accounting for the store's file, which never shrinks, although LMDB reuses freed pages."""
+"""Measures the store's file, in which LMDB reuses freed pages but never returns them."""
 
 from collections import Counter
 from itertools import islice
@@ -12,6 +12,12 @@ from dns_node.store.lmdb_snapshot import TABLES, Tables, used_octets
 from dns_node.store.rows import parse_dead, parse_u64
 
 META_PAGES = 2
+FREED_OCTETS_MIN = 4 << 20
+
+
+def is_worth_compacting(used_octets: int, free_octets: int) -> bool:
+    """Return whether a file has so many free pages that a compacted copy should replace it."""
+    return free_octets >= max(FREED_OCTETS_MIN, used_octets // 2)
 
 
 def reusable_octets(tables: Tables) -> int:

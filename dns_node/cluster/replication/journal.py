@@ -29,10 +29,13 @@ from dns_node.cluster.replication.log_gap import LogGap
 from dns_node.cluster.replication.memory import Remembered
 from dns_node.cluster.replication.raft_messages import LogEntry
 from dns_node.diagnostics.errors import StoreError
+from dns_node.store.space import is_worth_compacting
 
 SLICE_OCTETS = 1 << 20
 GROUP_OCTETS_MAX = 8 << 20
 CACHE_OCTETS = 8 << 20
+SHRUNK_OCTETS_MAX = 1 << 20
+"""A longer log is not copied into a smaller file, because writes wait meanwhile."""
 
 log = Logger(namespace="dns_node.cluster")
 
@@ -331,6 +334,23 @@ class Journal:
             self._forget(first - self._recent_first)
         # Write the voters first: replaying a membership change is harmless, losing one is not.
         self._enqueue(PutMeta(b"voters", sorted(self.base_voters)), DropBefore(first))
+
+    def shrink(self) -> bool:
+        """Start to replace the journal's file with a smaller one, if the log is short and much of
+        the file is free. Return whether that is so. Raises OSError."""
+        free_octets = self._disk.file_octets() - self.octets
+        if self.octets > SHRUNK_OCTETS_MAX or not is_worth_compacting(self.octets, free_octets):
+            return False
+        self._executor.submit(self._shrink)
+        return True
+
+    def _shrink(self) -> None:
+        try:
+            if not self._is_failed and (why := self._disk.shrink()):
+                log.warn("the journal keeps its size, because it can't be copied: {why}", why=why)
+        except StoreError as error:
+            self._is_failed = True
+            self._call_from_thread(self.on_failure, error)
 
     def announce(
         self, voters: frozenset[str], on_durable: Callable[[], None], *, is_given_up: bool = False

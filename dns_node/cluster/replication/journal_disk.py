@@ -12,7 +12,9 @@ Table ``checksums`` covers both tables (`store.checksums`). An older release doe
 so it counts only if it names the last LMDB transaction.
 """
 
+import shutil
 import struct
+import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import chain, starmap, takewhile
@@ -50,6 +52,7 @@ AWAY = (
 )
 
 _DAMAGE = (*BAD_PAGE, lmdb.NotFoundError, lmdb.PanicError, msgspec.DecodeError, struct.error)
+_COPY = "compacted"
 _TRANSACTION = b"t"
 """The key in ``checksums`` of the id of the last transaction that has maintained them."""
 _number = struct.Struct(">Q")
@@ -103,6 +106,8 @@ class JournalDisk:
         self.flushes = 0
         """The number of finished steps of `write` that wait for the disk."""
         self._checksums: Checksums | None = None
+        self._replacing = threading.RLock()
+        """Keeps readers out while `shrink` replaces the environment."""
         self._has_lost_records = False
         self._lap = 0
         """The sequence number after which the records in the write-ahead file begin."""
@@ -117,10 +122,7 @@ class JournalDisk:
                 make_directory(path)
                 if _is_emptied(path):
                     raise JournalDamageError("its file is empty")
-                map_octets = first_map_octets(path / FILE_NAME)
-                self._environment = lmdb.open(
-                    str(path), mode=FILE_MODE, map_size=map_octets, max_dbs=3, lib_version=0
-                )
+                self._environment = _open_environment(path)
                 opened.callback(self.close)
                 if is_cut(self._environment, path / FILE_NAME):
                     raise JournalDamageError("its file is truncated")
@@ -133,6 +135,9 @@ class JournalDisk:
                 # journal; the first write syncs what is in it.
                 self._environment.sync(True)
                 sync_directory(path.parent)
+                if (path / _COPY).exists():  # The process died in `shrink`.
+                    sync_directory(path)
+                    shutil.rmtree(path / _COPY, ignore_errors=True)
                 self._read_ahead(is_salvaging)
                 self.is_new = not is_salvaging and self._is_empty()
                 opened.pop_all()
@@ -168,10 +173,11 @@ class JournalDisk:
 
     @contextmanager
     def _reading(self) -> Iterator[Any]:
-        sums = self._checksums  # The writer's thread may set it after this transaction has begun.
         try:
-            with self._map.read() as transaction:
-                yield transaction if sums is None else VerifiedTransaction(transaction, sums)
+            with self._replacing:
+                sums = self._checksums  # The writer's thread may set it during the transaction.
+                with self._map.read() as transaction:
+                    yield transaction if sums is None else VerifiedTransaction(transaction, sums)
         except _DAMAGE as error:
             raise JournalDamageError(error) from error
         except lmdb.Error as error:
@@ -268,10 +274,10 @@ class JournalDisk:
             raise StoreError(f"the journal does not hold entry {first_index}")
         return entries
 
-    def write(self, operations: list[JournalWrite]) -> None:
-        """Apply *operations* in order, atomically and durably."""
+    def write(self, operations: list[JournalWrite], *, is_direct: bool = False) -> None:
+        """Apply *operations* in order, atomically and durably; in LMDB if *is_direct*."""
         with self._writing():
-            if not self._append(operations):
+            if is_direct or not self._append(operations):
                 if not self._is_ahead_ready:
                     self._ahead.create()
                     self.flushes += 1
@@ -290,6 +296,48 @@ class JournalDisk:
         with self._writing():
             if self._is_ahead_ready:
                 self._commit(SETTLED_FORMAT, [])
+
+    def file_octets(self) -> int:
+        """Return the size of LMDB's file. Raises OSError."""
+        return (self._path / FILE_NAME).stat().st_size
+
+    def shrink(self) -> str:
+        """Atomically replace LMDB's file with a copy that has no free pages. If the copy can't be
+        written, keep the file and return the reason."""
+        self.write([], is_direct=True)  # This deletes the entries that were dropped lately.
+        copy = self._path / _COPY
+        with self._writing():
+            try:
+                self._copy_to(copy)
+            except (lmdb.Error, OSError) as error:
+                shutil.rmtree(copy, ignore_errors=True)
+                return str(error)
+            self.flushes += 1
+            # Freeing a large file is slow, so it stays open until the readers can go on.
+            with open(self._path / FILE_NAME, "rb"), self._replacing:
+                self._environment.close()
+                (copy / FILE_NAME).replace(self._path / FILE_NAME)
+                self._environment = _open_environment(self._path)
+                self._map = GrowingMap(self._environment, may_write=True)
+                self._open_tables()
+            sync_directory(self._path)
+        shutil.rmtree(copy, ignore_errors=True)
+        return ""
+
+    def _copy_to(self, directory: Path) -> None:
+        """Verify all rows, and write them durably into a new environment in *directory*."""
+        sums = self._open_checksums().table
+        with self._reading() as source:
+            tables = {
+                b"log": list(source.cursor(self._log)),
+                b"meta": list(source.cursor(self._meta)),
+                checksums.TABLE.encode(): list(source.unverified.cursor(sums)),
+            }
+        directory.mkdir(mode=0o700)  # This fails rather than add rows to an earlier copy.
+        with _open_environment(directory) as copy, copy.begin(write=True) as target:
+            tables[checksums.TABLE.encode()].append((_TRANSACTION, _number.pack(target.id())))
+            for name, rows in tables.items():
+                target.cursor(copy.open_db(name, target)).putmulti(rows)
 
     @contextmanager
     def _writing(self) -> Iterator[None]:
@@ -381,6 +429,11 @@ class JournalDisk:
         stop_key = _number.pack(stop_index)
         for key in [key for key, _ in takewhile(lambda row: row[0] < stop_key, rows)]:
             transaction.delete(key, self._log)
+
+
+def _open_environment(path: Path) -> Any:
+    map_octets = first_map_octets(path / FILE_NAME)
+    return lmdb.open(str(path), mode=FILE_MODE, map_size=map_octets, max_dbs=3, lib_version=0)
 
 
 def _parse_entry(key: bytes, value: bytes) -> LogEntry:

@@ -1,4 +1,5 @@
 import random
+import shutil
 from types import SimpleNamespace
 
 import pytest
@@ -236,4 +237,25 @@ def test_only_a_log_that_was_given_up_may_begin_after_what_the_store_has(tmp_pat
     else:
         with pytest.raises(StoreError):
             reconcile_journal(journal, store)
+    journal.close()
+
+
+@pytest.mark.parametrize("can_copy", [True, False])
+def test_the_file_of_a_log_that_was_long_shrinks_and_loses_nothing(tmp_path, can_copy):
+    path = tmp_path / "journal"
+    journal = open_journal(path)
+    journal.setCurrentTerm(7, "1")
+    fill(journal, 6, size=1 << 20)
+    fill(journal, 9)
+    assert not journal.shrink()
+    journal.trim(8)
+    if not can_copy:
+        (path / "compacted").touch()
+    assert journal.shrink()
+    assert ((path / "data.mdb").stat().st_size < 1 << 20) == can_copy
+    fill(journal, 11)
+    crashed = open_journal(shutil.copytree(path, tmp_path / "crashed"))
+    assert crashed[:] == journal[:] and len(crashed) == 5
+    assert (crashed.getCurrentTerm(), crashed.getVotedForNodeId()) == (7, "1")
+    crashed.close()
     journal.close()
