@@ -353,6 +353,8 @@ class Event(Wording):
 
     ZONE_FILE = "zone file {path} of node {node:word} for {zone:name}: {mode:word}"
     SECRET_CHANGED = "secret {name} changed"
+    SIGNATURES_EXPIRED = "the renewed signatures are not kept any more"
+    DETAILS_EXPIRED = "the details of this large change are not kept any more"
 
 
 class Prefix(Wording):

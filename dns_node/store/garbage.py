@@ -8,6 +8,7 @@ them at its own pace.
 from msgspec import structs
 
 from dns_node.dns.dnssec.nsec3 import LIST_BIT
+from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store import layout, rows
 from dns_node.store.key_history import NEWEST_KEPT, KeyHistory, holds_key_change, space_of
 from dns_node.store.transaction import WriteTransaction
@@ -25,8 +26,18 @@ def delete_garbage(
     done = _dead(transaction, meta.history_horizon, max_rows)
     done += _history(transaction, meta.history_horizon, max_rows - done)
     done += _key_changes(transaction, key_history_max, max_rows - done)
-    done += _operations(transaction, meta.operations_horizon, max_rows - done)
+    done += _operations(transaction, transaction.count_horizon(), max_rows - done)
     return done
+
+
+def discard_zone(
+    transaction: WriteTransaction, zone_id: int, header: ZoneHeader, revision: int
+) -> None:
+    """Turn the withdrawn zone contents under *zone_id*, and their overlays, into garbage."""
+    transaction.put_dead(zone_id, rows.DeadZone(revision))
+    for overlay in header.overlays:
+        transaction.put_dead(overlay.zone_id, rows.DeadZone(revision))
+        transaction.put_dead(overlay.published_id, rows.DeadZone(revision))
 
 
 def _dead(transaction: WriteTransaction, horizon: int, max_rows: int) -> int:

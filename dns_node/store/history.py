@@ -1,6 +1,7 @@
 """History rows: the changes of each revision, who made them, through which interface and why."""
 
 from collections.abc import Callable, Mapping
+from typing import Final
 
 import msgspec
 
@@ -13,6 +14,12 @@ from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import with_serial
+
+SIGNATURES_EXPIRED: Final = Event.SIGNATURES_EXPIRED.line()
+"""Marks a row that has lost the differences for which `RRsetDiff.is_renewal` is true."""
+DETAILS_EXPIRED: Final = Event.DETAILS_EXPIRED.line()
+"""Marks a row that has lost changes of records, keys or settings. It can't be undone, and the
+earlier versions of its zones are gone."""
 
 
 class FileEvent(msgspec.Struct, frozen=True):
@@ -58,6 +65,12 @@ class RRsetDiff(msgspec.Struct, frozen=True, array_like=True):
     def is_signer_generated(self) -> bool:
         """Whether this difference consists only of DNSSEC signing data or a new serial."""
         return self.rrtype in OF_SIGNER or _unsigned(self.before) == _unsigned(self.after)
+
+    @property
+    def is_renewal(self) -> bool:
+        """Whether this difference only replaces signatures, and the serial."""
+        is_signed = all(each and each.signatures for each in (self.before, self.after))
+        return is_signed and _unsigned(self.before) == _unsigned(self.after)
 
 
 def _unsigned(rrset: RRset | None) -> RRset | None:
@@ -138,6 +151,16 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
     node: str = ""
     settings: tuple[KeyDiff, ...] = ()
 
+    @property
+    def is_expired(self) -> bool:
+        """Whether the details of this change are gone."""
+        return DETAILS_EXPIRED in self.others
+
+    @property
+    def expiry_lines(self) -> tuple[str, ...]:
+        """The lines of *others* that say what this row has lost; empty if it is complete."""
+        return tuple(each for each in (SIGNATURES_EXPIRED, DETAILS_EXPIRED) if each in self.others)
+
     def setting_changes(self) -> list[KeyDiff]:
         """Return one change for each changed setting. A list whose entries are rows appears with
         only the entries that changed."""
@@ -193,6 +216,11 @@ def compose_history(row: HistoryRow) -> bytes:
 def parse_history(value: bytes) -> HistoryRow:
     """Decode a value of the table `history`."""
     return _decoder.decode(value)
+
+
+def has_line(value: bytes, line: str) -> bool:
+    """Return whether the encoded history row *value* has *line* in `HistoryRow.others`."""
+    return line.encode() in value and line in parse_history(value).others
 
 
 def zone_filter(apex: WireName) -> Callable[[bytes], bool]:

@@ -488,10 +488,15 @@ class LmdbSnapshot:
         """Return the encoded outcome of *operation_id*, None when unknown or forgotten."""
         row = self.operation_row(operation_id)
         # Check the horizon: nodes delete garbage at different times, but must get the same result.
-        is_kept = row is not None and row.index > self.meta().operations_horizon
+        is_kept = row is not None and row.index > self.count_horizon()
         return row.outcome if row is not None and is_kept else None
 
-    def operation_row(self, operation_id: bytes) -> rows.OperationRow | None:
+    def count_horizon(self) -> int:
+        """Return the last log entry of which all outcomes are forgotten (see `outcomes`)."""
+        value = self._get(b"counted", self._tables.meta)
+        return self.meta().operations_horizon if value is None else rows.parse_u64(value)
+
+    def operation_row(self, operation_id: bytes) -> rows.TaggedOperationRow | None:
         """Return the stored outcome of *operation_id*, or None if there is no row. Unlike
         `operation`, this also returns an outcome that has expired but has not been deleted yet."""
         value = self._get(operation_id, self._tables.operations)

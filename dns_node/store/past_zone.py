@@ -5,22 +5,18 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_history
+from dns_node.store.history import (
+    SIGNATURES_EXPIRED,
+    HistoryRow,
+    RRsetDiff,
+    ZoneDiff,
+    parse_history,
+)
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import DeadZone, compose_u64, parse_dead
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import with_serial
-
-
-def search_changes(
-    snapshot: LmdbSnapshot, apex: WireName, revision: int
-) -> Iterator[ZoneDiff | None]:
-    """Yield the changes to the zone at *apex* after *revision*, oldest first. Also yield None for
-    each revision examined, so that the caller can pause a long search."""
-    for row in search_rows(snapshot, apex, revision):
-        yield None
-        yield from () if row is None else row.zones
 
 
 def search_rows(
@@ -35,20 +31,29 @@ def search_rows(
 
 class PastZone:
     """Reconstructs an earlier state of the zone at *apex* by undoing the changes that are passed to
-    `undo_change`. *zone_id* is 0 and *serial* -1 if the zone did not exist then."""
+    `undo_revision`. *zone_id* is 0 and *serial* -1 if the zone did not exist then."""
 
     def __init__(self, snapshot: LmdbSnapshot, apex: WireName):
         header = snapshot.zone(apex)
         self._snapshot, self._apex = snapshot, apex
         self.zone_id = 0 if header is None else header.zone_id
         self.serial = -1 if header is None else header.serial
-        self._is_past = False
+        self.has_lost_signatures = False
+        """Whether some RRsets have later signatures in place of those that they had."""
+        self._is_past = self._is_expired = False
         self._changes: list[ZoneDiff] = []
         # The history does not list changes of the serial alone: the apex is always looked at.
         self._before: dict[WireName, dict[int, RRset | None]] = {apex: {}}
 
-    def undo_change(self, change: ZoneDiff) -> None:
-        """Undo *change* in this reconstruction. Pass the changes oldest first."""
+    def undo_revision(self, row: HistoryRow) -> None:
+        """Undo a *row* from `search_rows` in this reconstruction. Pass the rows oldest first."""
+        for change in row.zones:
+            self._undo_change(change)
+            self._is_expired |= row.is_expired
+            if SIGNATURES_EXPIRED in row.others and change.zone_id_after == self.zone_id:
+                self.has_lost_signatures = True
+
+    def _undo_change(self, change: ZoneDiff) -> None:
         if change.overlays or change.zone_id_before != change.zone_id_after:
             self._changes.append(replace(change, diff=()))
         if not self._is_past:
@@ -63,6 +68,8 @@ class PastZone:
     def is_kept(self) -> bool:
         """Whether the past zone can be reconstructed: its rows are still stored, or the zone did
         not exist."""
+        if self.zone_id and self._is_expired:
+            return False
         header = self._snapshot.zone(self._apex)
         if not self.zone_id or (header is not None and header.zone_id == self.zone_id):
             return True

@@ -9,7 +9,16 @@ from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.dns.zone.owner import Secondary, compose_owner, is_secondary, owner_of
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
 from dns_node.store.entry_lists import ROWS_SINCE
-from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_history, parse_outline
+from dns_node.store.garbage import discard_zone
+from dns_node.store.history import (
+    DETAILS_EXPIRED,
+    HistoryRow,
+    RRsetDiff,
+    ZoneDiff,
+    has_line,
+    parse_history,
+    parse_outline,
+)
 from dns_node.store.lifted_blocks import SETTINGS_WITH_BLOCKS, drop_lifted_blocks
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import DeadZone, compose_u64, parse_dead
@@ -48,6 +57,14 @@ def check_history_covers(snapshot: LmdbSnapshot, revision: int) -> None:
         what = "is older than the remaining history"
         hint = f"The earliest available revision is {earliest}; use an older backup."
     raise InputError([Problem("", f"revision {revision} {what}.", hint)])
+
+
+def earliest_revision(snapshot: LmdbSnapshot) -> int:
+    """Return the earliest revision to which `rewind` can go."""
+    for value in snapshot.stored_histories():
+        if has_line(value, DETAILS_EXPIRED):
+            return parse_outline(value).revision
+    return max(snapshot.meta().history_horizon, 1) - 1
 
 
 def revision_at(snapshot: LmdbSnapshot, at_ms: int) -> int:
@@ -107,6 +124,10 @@ def rewind(
             continue
         if row is None:
             raise _gap(number)
+        if row.is_expired:
+            what = f"the details of the large change in revision {number} are not kept any more."
+            hint = f"The earliest available revision is {number}; use an older backup."
+            raise InputError([Problem("", what, hint)])
         for zone in reversed(row.zones):
             before_undo(zone.apex)
             _undo_zone_diff(transaction, number, zone)
@@ -151,11 +172,8 @@ def _rewind_dead_zones(transaction: WriteTransaction, revision: int) -> None:
     for zone_id, (apex, header) in undone.items():
         if zone_id in withdrawals:
             transaction.put_dead(zone_id, DeadZone(withdrawals[zone_id], apex, header))
-            continue
-        transaction.put_dead(zone_id, DeadZone(revision))
-        for overlay in header.overlays:
-            transaction.put_dead(overlay.zone_id, DeadZone(revision))
-            transaction.put_dead(overlay.published_id, DeadZone(revision))
+        else:
+            discard_zone(transaction, zone_id, header, revision)
 
 
 def _find_withdrawals(
@@ -229,7 +247,10 @@ def _put_rrsets_back(
             if node is None:
                 node = changed[entry.owner] = dict(transaction.node(zone_id, entry.owner) or {})
             # `reseed` changes the serial and removes the digest without a diff in the history.
-            if entry.rrtype not in (SOA, ZONEMD) and node.get(entry.rrtype) != entry.after:
+            # Renewals expire from the history; a restore signs the rewound zones again.
+            since = RRsetDiff(entry.owner, entry.rrtype, entry.after, node.get(entry.rrtype))
+            is_same = since.before == since.after or since.is_renewal
+            if entry.rrtype not in (SOA, ZONEMD) and not is_same:
                 raise _misfit(revision, zone)
             if entry.before is None:
                 node.pop(entry.rrtype, None)

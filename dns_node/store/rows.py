@@ -125,6 +125,12 @@ class OperationRow(msgspec.Struct, frozen=True, array_like=True):
     outcome: bytes
 
 
+class TaggedOperationRow(OperationRow, frozen=True):
+    """An `OperationRow` as it is read. From schema 13 on, a DNS UPDATE writes the extra field."""
+
+    is_update: bool = False
+
+
 class Recorded(msgspec.Struct, frozen=True, array_like=True):
     """The ids of the operations whose outcomes were recorded by one log entry. *total* is the
     number of outcomes recorded by that entry and all earlier ones."""
@@ -169,7 +175,7 @@ class Meta(msgspec.Struct, frozen=True):
     applied log entry, the 32-octet set *digest*, and the cluster's uuid ('' before it is formed).
 
     *history_horizon* is the first revision that is kept. *operations_horizon* is the last log entry
-    whose outcomes are forgotten.
+    whose outcomes may be forgotten.
     """
 
     schema: int
@@ -278,7 +284,7 @@ def compose_row(row: msgspec.Struct) -> bytes:
     return _encoder.encode(row)
 
 
-def parse_operation(value: bytes) -> OperationRow:
+def parse_operation(value: bytes) -> TaggedOperationRow:
     """Decode the stored outcome of a command."""
     return _operation.decode(value)
 
@@ -375,7 +381,7 @@ def parse_u64(octets: bytes) -> int:
 _U32 = struct.Struct("!I")
 _U64 = struct.Struct("!Q")
 _encoder = msgspec.msgpack.Encoder()
-_operation = msgspec.msgpack.Decoder(OperationRow)
+_operation = msgspec.msgpack.Decoder(TaggedOperationRow)
 _recorded = msgspec.msgpack.Decoder(Recorded)
 _member = msgspec.msgpack.Decoder(Member)
 _token = msgspec.msgpack.Decoder(TokenRow)

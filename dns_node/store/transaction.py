@@ -208,8 +208,12 @@ class WriteTransaction(LmdbSnapshot):
         self._meta, self._is_swept = replace(self._meta, history_horizon=revision), False
 
     def put_operations_horizon(self, index: int) -> None:
-        """Expire the stored command outcomes of all log entries up to *index*."""
+        """Refuse unknown operation ids that were made before the log entry *index*."""
         self._meta, self._is_swept = replace(self._meta, operations_horizon=index), False
+
+    def put_count_horizon(self, index: int) -> None:
+        """Set the result of `count_horizon`."""
+        self._put(b"counted", rows.compose_u64(index), self._tables.meta)
 
     def put_rows(
         self, zone_id: int, tally: Tally, changed: Mapping[WireName, Node | None]
@@ -402,6 +406,12 @@ class WriteTransaction(LmdbSnapshot):
         if is_key_change(row):
             self._key_history = self._key_history.with_row(value)
 
+    def replace_history(self, old: HistoryRow, new: HistoryRow) -> None:
+        """Overwrite the stored history row *old*."""
+        if is_key_change(old):
+            self._key_history = self._key_history.with_row(compose_history(old), -1)
+        self.put_history(new)
+
     def put_key_history(self, numbers: KeyHistory) -> None:
         """Record the size and number of the history rows that change only the key-value store."""
         self._key_history = numbers
@@ -414,6 +424,13 @@ class WriteTransaction(LmdbSnapshot):
         """Store the ids of the commands in log entry *index*, to expire their outcomes later."""
         self._put(rows.compose_u64(index), rows.compose_row(recorded), self._tables.recorded)
         self._recorded = recorded.total
+
+    def reduce_recorded(self, index: int, recorded: rows.Recorded) -> None:
+        """Overwrite the row of the earlier log entry *index*. An empty row is deleted, unless it is
+        the last one, which holds the total."""
+        is_needed = recorded.operation_ids or recorded.total == self.operations_recorded()
+        value = rows.compose_row(recorded) if is_needed else None
+        self._put(rows.compose_u64(index), value, self._tables.recorded)
 
     def put_retired_serial(self, apex: WireName, serial: int) -> None:
         """Record the last serial of a zone that is being removed."""

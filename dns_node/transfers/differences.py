@@ -169,6 +169,8 @@ def _client_version(
         for change in (zone for zone in reversed(row.zones) if zone.apex == apex):
             if not change.zone_id_before or not change.zone_id_after or change.has_other_overlays:
                 return None  # There was no zone for a while, or its views were exchanged.
+            if row.expiry_lines:
+                return None
             past.changes.append(msgspec.structs.replace(change, diff=()))
             rrsets += _record_old_values(before_of[change.zone_id_after], change.diff)
             for overlay in (each for each in change.overlays if each.name == view_name):

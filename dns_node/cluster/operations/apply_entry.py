@@ -9,16 +9,19 @@ from dns_node.cluster.operations.command import (
     Command,
     Outcome,
     compose_outcome,
+    made_at,
     parse_entry,
     parse_outcome,
 )
 from dns_node.cluster.operations.derived_marks import FIELD_SINCE, upgrade_note
 from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.evaluate import evaluate
+from dns_node.cluster.operations.expiry import expire_history
 from dns_node.cluster.operations.note_keys import PREFIX
 from dns_node.cluster.operations.operation import UnknownSchemaError
-from dns_node.store.outcomes import record
-from dns_node.store.rows import OperationRow
+from dns_node.store.layout import EXPIRY_SINCE
+from dns_node.store.outcomes import expire, record
+from dns_node.store.rows import OperationRow, TaggedOperationRow
 from dns_node.store.transaction import WriteTransaction
 
 OperationOutcome = tuple[bytes, Outcome]
@@ -75,7 +78,10 @@ def _apply_once(
     found = apply_command(transaction, command)
     if not command.dry_run:
         for operation_id, outcome in found:
-            transaction.put_operation(operation_id, OperationRow(index, compose_outcome(outcome)))
+            row = OperationRow(index, compose_outcome(outcome))
+            if command.interface == "dns" and transaction.meta().schema >= EXPIRY_SINCE:
+                row = TaggedOperationRow(index, row.outcome, is_update=True)
+            transaction.put_operation(operation_id, row)
             recorded.append(operation_id)
     return found
 
@@ -126,6 +132,9 @@ def _write(transaction: WriteTransaction, effects: Effects) -> None:
         transaction.put_stage(stage, header)
     if effects.history_horizon is not None:
         transaction.put_history_horizon(effects.history_horizon)
+    if effects.expiry is not None:
+        expire_history(transaction, effects.expiry)
+        expire(transaction, effects.expiry.outcomes_index, made_at)
     if effects.history is not None:
         transaction.put_history(effects.history)
     if effects.next_zone_id or effects.revision is not None:

@@ -24,6 +24,7 @@ import msgspec
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.derived import Derived, MarkDerived
+from dns_node.cluster.operations.expiry import Expire
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import (
     DropMember,
@@ -76,7 +77,7 @@ Operation = (
     | FormCluster | PutMember | DropMember | PutToken | DropTokens
     | PutSecret | PutKeyring | PutAccount | NoteExport
     | PutSigned | InView | Hide | PutInOverlay | PutPublished
-    | StageSlice | RunStaged | StageRows | PublishRows | Trim | RaiseSchema
+    | StageSlice | RunStaged | StageRows | PublishRows | Trim | Expire | RaiseSchema
 )  # fmt: skip
 
 

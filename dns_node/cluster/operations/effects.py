@@ -63,6 +63,14 @@ class StageChange(Struct):
     composed: ComposedRows | None = None
 
 
+class Expiry(Struct):
+    """The revisions and outcomes that lose their data; the fields are those of `expiry.Expire`."""
+
+    signatures: Sequence[int]
+    details: Sequence[int]
+    outcomes_index: int
+
+
 class Effects(Struct):
     """Everything that one command writes. *revision* and *history* are set if the command creates a
     new revision of the store."""
@@ -88,6 +96,7 @@ class Effects(Struct):
     schema: int | None = None
     stages: dict[bytes, StageChange] = field(default_factory=dict)
     history_horizon: int | None = None
+    expiry: Expiry | None = None
     also_recorded: bytes | None = None
     """The operation id of the staged command that was run, if it differs from the outer command's
     id."""

@@ -71,6 +71,9 @@ def undo_command_parts(
     row = snapshot.history(revision)
     if row is None:
         raise _refusal(_why_missing(snapshot, revision))
+    if row.is_expired:
+        what = f"revision {revision} was a large change, and its details are not kept any more."
+        raise _refusal(what, "Get the earlier data from a backup.")
     _check_released(snapshot, row)
     return _reverse(snapshot, row)
 
@@ -83,6 +86,8 @@ def _changes_signing_keys(row: HistoryRow) -> bool:
 def can_undo(snapshot: LmdbSnapshot, row: HistoryRow) -> bool:
     """Cheaply predict whether UNDO of *row* would succeed.  Return False if UNDO does not cover
     this kind of change, or if the data has changed again since.  Rights are not checked."""
+    if row.is_expired:
+        return False
     is_signing = _changes_signing_keys(row)
     for zone in row.zones[:CHECKED_MAX]:
         header = snapshot.zone(zone.apex)
@@ -191,7 +196,7 @@ def _key_is(snapshot: StoreSnapshot, key: str, value: str | None) -> KeyIs:
 def is_undone(snapshot: LmdbSnapshot, revision: int) -> bool:
     """Return whether everything that *revision* changed is back in its previous state."""
     row = snapshot.history(revision)
-    if row is None:
+    if row is None or row.is_expired:
         return False
     before: list[Precondition] = [_key_is(snapshot, key.key, key.before) for key in row.keys]
     if not all(is_reverted(snapshot, row, name) for name in row.changed_settings()):
@@ -224,8 +229,7 @@ def rollback_command_parts(
     for row in search_rows(snapshot, apex, revision):
         if row is not None:
             others += row.others
-            for change in row.zones:
-                past.undo_change(change)
+            past.undo_revision(row)
     name, now = name_text(apex), snapshot.zone(apex)
     if not past.zone_id:
         what = f"there was no zone {name} at revision {revision}."

@@ -1,25 +1,31 @@
 """The store as the state machine of the replica."""
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import TypeVar
 
 from dns_node.cluster.operations.apply_entry import apply_entry
+from dns_node.cluster.operations.codec import parse_payload
 from dns_node.cluster.operations.command import Outcome, parse_outcome
 from dns_node.cluster.replication.applier import Outcomes
-from dns_node.diagnostics.errors import DamageError
+from dns_node.cluster.replication.journal import Journal
+from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store.checksums import BAD_PAGE
 from dns_node.store.history import parse_outline
+from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.reader import LmdbReader, describe_copy, open_copy
 from dns_node.store.shared_reader import SharedReader
 from dns_node.store.transaction import WriteTransaction
+from dns_node.store.write_buffer import WriteBuffer
 from dns_node.store.writer import StoreWriter
 
 GARBAGE_ROWS = 2000
 
 GARBAGE_SLICE_ROWS = 1000
 GARBAGE_SLICES = 10
+CATCH_UP_OCTETS = 1 << 20
+"""Limit on the log entries that `catch_up` applies, because changes wait meanwhile."""
 
 _Result = TypeVar("_Result")
 
@@ -184,6 +190,8 @@ class StoreMachine:
                 # last revision.
                 if revision <= other.revision() and theirs in (row, None):
                     break
+                if theirs is not None and theirs.expiry_lines and theirs.at_ms == row.at_ms:
+                    break
                 revision -= 1
         return (revision + 1, last) if revision < last else None
 
@@ -214,6 +222,29 @@ class StoreMachine:
             return self._index, self._term
 
         return swap
+
+    def catch_up(self, copy: Path, journal: Journal) -> bool:
+        """Apply to *copy*, an earlier copy of this store, the entries that it lacks. Return False
+        if there are too many. Raises StoreError unless the copy then equals the store."""
+        with (
+            closing(Tables(copy, may_write=True)) as tables,
+            WriteTransaction(WriteBuffer(tables), lambda: None) as transaction,
+        ):
+            octets = 0
+            while (first := transaction.applied()[0] + 1) <= self._index:
+                entries = journal.read(first, self._index, CATCH_UP_OCTETS)
+                octets += sum(len(command) for command, _, _ in entries)
+                if octets >= CATCH_UP_OCTETS:
+                    return False
+                for command, index, term in entries:
+                    if (payload := parse_payload(command)) is not None:
+                        apply_entry(transaction, index, term, payload)
+                    transaction.put_applied(index, term)
+            meta = transaction.meta()
+        with self.writer.reader() as own:
+            if meta != own.meta():
+                raise StoreError("the copy differs from the store, and was discarded.")
+        return True
 
     def close(self) -> None:
         """Close the store."""

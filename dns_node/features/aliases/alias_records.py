@@ -3,6 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
+from msgspec.structs import replace
+
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.aliases.addresses import ADDRESS_TYPES, REFRESH_INTERFACE, ZoneName
@@ -106,7 +108,9 @@ class AliasIndex:
                 # The task's own changes must make nothing due, or a target that alternates between
                 # IPv4 and IPv6 would be refreshed without a pause.
                 if (row := parse_history(value)).interface != REFRESH_INTERFACE:
-                    yield from row.zones
+                    # If the details are gone, the zone is searched like a new one.
+                    for zone in row.zones:
+                        yield replace(zone, zone_id_before=0) if row.is_expired else zone
 
     def _search_zone(self, snapshot: LmdbReader, apex: WireName, header: ZoneHeader) -> None:
         for rows in snapshot.stored_rows(header.zone_id, _ROWS_AT_ONCE):

@@ -80,6 +80,8 @@ def _before_alias(snapshot: LmdbSnapshot, name: ZoneName) -> Node:
     for revision in range(snapshot.revision(), 0, -1):
         if (row := snapshot.history(revision)) is None:
             break
+        if row.is_expired and row.about(name.apex):
+            break
         diffs = (each for zone in row.zones if zone.apex == name.apex for each in zone.diff)
         for each in diffs:
             if each.owner == name.owner:

@@ -39,7 +39,7 @@ from dns_node.store.lifted_blocks import drop_lifted_blocks
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
 from dns_node.store.reader import LmdbReader
 from dns_node.store.reseed import known_serials
-from dns_node.store.rewind import rewind
+from dns_node.store.rewind import earliest_revision, rewind
 from dns_node.store.schema import check_schema
 from dns_node.store.transaction import WriteTransaction
 from dns_node.store.write_buffer import WriteBuffer
@@ -110,8 +110,8 @@ def give_up_rights(size_octets: int) -> None:
 
 def _summary(snapshot: LmdbSnapshot) -> Iterator[RowMessage]:
     meta = snapshot.meta()
-    earliest = max(meta.history_horizon, 1) - 1
     findings = tuple(audit(snapshot))
+    earliest = meta.revision if findings else earliest_revision(snapshot)
     digest = meta.digest.hex()
     yield Summary(meta.cluster_uuid, meta.revision, meta.applied_index, digest, earliest, findings)
     yield End(meta.revision)

@@ -186,7 +186,9 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
     for zone in row.zones:
         lines = islice(_lines(replace(nothing, zones=(zone,))), 1, None)
         first = next(lines, None)
-        if first is None or zone.zone_id_before != zone.zone_id_after:
+        if row.is_expired and zone.zone_id_before == zone.zone_id_after:
+            yield f"Changed the zone {name_text(zone.apex)}"
+        elif first is None or zone.zone_id_before != zone.zone_id_after:
             yield _zone_in_words(zone)
         if first is not None:
             yield first

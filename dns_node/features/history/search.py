@@ -13,11 +13,13 @@ from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.features.history.entries import EntryHistory
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.store.history import (
+    DETAILS_EXPIRED,
     HistoryOutline,
     HistoryRow,
     KeyDiff,
     RRsetDiff,
     ZoneDiff,
+    has_line,
     parse_history,
     parse_outline,
     rrset_diffs,
@@ -151,6 +153,8 @@ class _NameHistory:
         self._nodes: dict[int, Node] = {0: {}}
         """The records at the name by zone id, as they were before the revision `_rewound`."""
         self._rewound: int | None = None
+        self._expired: set[WireName] = set()
+        """The zones whose contents before `_rewound` can't be reconstructed."""
 
     def may_concern(self, outline: HistoryOutline, value: bytes) -> bool:
         """Return whether the encoded history row *value* may affect the name. False positives are
@@ -158,6 +162,7 @@ class _NameHistory:
         return (
             self._name in value
             or self._in_keys in value
+            or has_line(value, DETAILS_EXPIRED)
             or any(
                 zone.zone_id_before != zone.zone_id_after and is_subdomain(self._name, zone.apex)
                 for zone in outline.zones
@@ -173,6 +178,8 @@ class _NameHistory:
         for value in self._snapshot.stored_histories(self._rewound):
             if parse_outline(value).revision <= row.revision:
                 break
+            if has_line(value, DETAILS_EXPIRED):
+                self._expired.update(zone.apex for zone in parse_outline(value).zones)
             for zone in parse_history(value).zones if self._name in value else ():
                 node = dict(self._node(zone.zone_id_after))
                 for entry in (each for each in zone.diff if each.owner == self._name):
@@ -184,7 +191,15 @@ class _NameHistory:
 
     def part_of(self, row: HistoryRow) -> HistoryRow | None:
         """Return the part of *row* that changed the name, or None. Call `rewind` for *row*
-        first."""
+        first. A change whose records are unknown counts if its zone encloses the name."""
+        unknown = tuple(
+            replace(zone, diff=(), overlays=())
+            for zone in row.zones
+            if (row.is_expired and is_subdomain(self._name, zone.apex))
+            or (zone.apex in self._expired and self._is_replaced(zone))
+        )
+        if unknown:
+            return replace(row, zones=unknown, keys=(), settings=(), others=(DETAILS_EXPIRED,))
         zones = tuple(filter(None, map(self._part_of_zone, row.zones)))
         notes = tuple(filter(self._is_note_on_name, row.keys))
         if not zones and not notes:

@@ -14,8 +14,10 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.node_row import owner_key
+from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.record_line import rrset_lines
+from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.zone_text import portable_text
 from dns_node.features.backups.as_of import parse_moment, unix_ms
 from dns_node.features.history.wording import overlay_lines
@@ -34,7 +36,7 @@ from dns_node.service.changes.request import BringBack, Edits
 from dns_node.service.reading import rrsets_of
 from dns_node.service.slices import Slices, find_smallest
 from dns_node.store.past_view import PastView, compare_contents
-from dns_node.store.past_zone import PastZone, search_changes, search_deleted_zones
+from dns_node.store.past_zone import PastZone, search_deleted_zones, search_rows
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rewind import check_history_covers, search_revision_at
 from dns_node.store.rows import DeadZone
@@ -152,6 +154,8 @@ async def export_zone(call: Call[FileQuery]) -> Text | Stream:
         is_plain = call.query.view is None and call.query.at is None
         header = snapshot.zone(apex) if is_plain else None
         present = header and ZoneRecords(snapshot, apex, header)
+        if zone.has_lost_signatures and is_signed(zone.node(apex)):
+            file.write(b"; The DNSSEC records of this version are not kept any more.\n")
         for owner, node in _find_nodes(call, snapshot, apex, zone, revision):
             await slices.rest()
             for rrset in rrsets_of(node):
@@ -182,6 +186,8 @@ def _find_nodes(
     """Return (owner name, RRsets) for each name of *zone*. If the request names a view, return the
     zone as that view sees it."""
     if call.query.view is None:
+        if zone.has_lost_signatures and is_signed(zone.node(apex)):
+            return ((owner, without_signing(node)) for owner, node in zone.nodes())
         return zone.nodes()
     if revision < snapshot.revision():
         return _in_view(call, snapshot, zone)[0].nodes()
@@ -302,10 +308,10 @@ async def _find_past(snapshot: LmdbReader, apex: WireName, revision: int) -> Pas
     """Return the zone as it was at *revision*. Raises ActionError if its contents are no longer
     kept."""
     zone, slices = PastZone(snapshot, apex), Slices()
-    for change in search_changes(snapshot, apex, revision):
+    for row in search_rows(snapshot, apex, revision):
         await slices.rest()
-        if change is not None:
-            zone.undo_change(change)
+        if row is not None:
+            zone.undo_revision(row)
     if not zone.is_kept:
         what = f"The contents of {name_text(apex)} at revision {revision} are not kept any more."
         raise ActionError.of(Code.COMPACTED, what)

@@ -264,7 +264,9 @@ class PoolIndex:
         for _, value in snapshot.rows_of("history", compose_u64(self._revision + 1)):
             if not any(self._may_matter(snapshot, zone) for zone in parse_outline(value).zones):
                 continue
-            for zone in parse_history(value).zones:
+            if (row := parse_history(value)).is_expired:
+                return None
+            for zone in row.zones:
                 for apex, owners in self._find_affected(zone):
                     so_far = found.setdefault(apex, set())
                     if owners is None:

@@ -173,7 +173,8 @@ def _choose_import(
             f"Run LOAD {key.path} to bring it back.", page="Import the file to bring it back."
         )
         return ImportPlan(None, warning=Problem(key.path, what, hint))
-    if known is not None:
+    # The stored copy is empty if the file's zone was deleted, and has left the history.
+    if known is not None and (known.digest == digest or any(snapshot.walk(known.zone_id))):
         if is_undone and not is_asked:
             what = f"the zone {name} differs from this file since a change of it was undone."
             hint = Hint(

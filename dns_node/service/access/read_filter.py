@@ -119,7 +119,9 @@ class ReadFilter:
             row.actor == self._rights.name or self.may_read_revision(whole or row)
         )
         reason = row.reason if has_note else ""
-        return replace(row, zones=zones, keys=keys, settings=(), others=(), reason=reason)
+        return replace(
+            row, zones=zones, keys=keys, settings=(), others=row.expiry_lines, reason=reason
+        )
 
     def may_read_revision(self, row: HistoryRow) -> bool:
         """Return whether everything that the author of *row* changed may be shown. The PTR records

@@ -1,0 +1,125 @@
+"""Removes the bulk from old history rows, while the rows around them stay.
+
+The leader decides what is old and large (`features.history.expiry`). A row that has lost something
+says so in `HistoryRow.others`.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from dns_node.cluster.operations.comments import zone_of
+from dns_node.cluster.operations.draft import Draft
+from dns_node.cluster.operations.effects import Expiry, SourceChange
+from dns_node.cluster.operations.operation import LogOperation
+from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.store.entry_lists import is_row, parse_row_name, setting_of
+from dns_node.store.garbage import discard_zone
+from dns_node.store.history import (
+    DETAILS_EXPIRED,
+    SIGNATURES_EXPIRED,
+    HistoryRow,
+    KeyDiff,
+    RRsetDiff,
+)
+from dns_node.store.layout import EXPIRY_SINCE
+from dns_node.store.rows import parse_dead
+from dns_node.store.transaction import WriteTransaction
+
+ITEMS_MAX: Final = 500
+"""Maximum length of each list in `Expire`."""
+
+
+class Expire(LogOperation, frozen=True, tag="expire"):
+    """Delete the renewed signatures of the revisions in *signatures*, the details and the withdrawn
+    zones of those in *details*, and the outcomes of the log entries up to *outcomes_index*.
+
+    Also empty the stored copies of the zone *files* whose zones are deleted. Their headers stay, so
+    that a reload does not bring the zones back.
+    """
+
+    signatures: tuple[int, ...] = ()
+    details: tuple[int, ...] = ()
+    outcomes_index: int = 0
+    files: tuple[SourceKey, ...] = ()
+
+    since = EXPIRY_SINCE
+    is_alone = True
+    is_essential = True
+
+    def validation_error(self) -> str:
+        if max(len(self.signatures), len(self.details), len(self.files)) > ITEMS_MAX:
+            return "a list is too long"
+        numbers = (*self.signatures, *self.details, self.outcomes_index)
+        return "" if all(0 <= each < 1 << 63 for each in numbers) else "a number is out of range"
+
+    def execute(self, draft: Draft) -> None:
+        index = min(self.outcomes_index, draft.meta.applied_index)
+        draft.effects.expiry = Expiry(self.signatures, self.details, index)
+        for key in self.files:
+            known = draft.snapshot.source(key)
+            if known is not None and draft.snapshot.zone(key.origin) is None:
+                draft.release_rows(known.zone_id)
+                emptied = replace(known, zone_id=draft.new_zone_id())
+                draft.effects.sources.append(SourceChange(key, emptied, {}))
+
+
+def expire_history(transaction: WriteTransaction, expiry: Expiry) -> None:
+    """Delete the parts of the history that *expiry* names."""
+    for row in filter(None, map(transaction.history, expiry.signatures)):
+        transaction.replace_history(row, _without_renewals(row))
+    withdrawn = {}
+    for row in filter(None, map(transaction.history, sorted(expiry.details))):
+        transaction.replace_history(row, _without_details(row))
+        for zone in row.zones:
+            if zone.zone_id_before not in (0, zone.zone_id_after):
+                withdrawn[zone.apex] = row.revision
+    # Earlier versions go too, or one of them would be restored as the zone's last contents.
+    for key, value in list(transaction.rows_of("dead")) if withdrawn else ():
+        dead = parse_dead(value)
+        if dead.header is not None and dead.revision <= withdrawn.get(dead.apex, -1):
+            discard_zone(transaction, int.from_bytes(key), dead.header, dead.revision)
+
+
+def _without_renewals(row: HistoryRow) -> HistoryRow:
+    def kept(diff: Sequence[RRsetDiff]) -> tuple[RRsetDiff, ...]:
+        return tuple(each for each in diff if not each.is_renewal)
+
+    zones = []
+    for zone in row.zones:
+        overlays = (replace(each, published=kept(each.published)) for each in zone.overlays)
+        zones.append(replace(zone, diff=kept(zone.diff), overlays=tuple(overlays)))
+    return replace(row, zones=tuple(zones), others=_with_line(row, SIGNATURES_EXPIRED))
+
+
+def _without_details(row: HistoryRow) -> HistoryRow:
+    zones = []
+    for zone in row.zones:
+        overlays = (replace(each, edited=(), published=()) for each in zone.overlays)
+        zones.append(replace(zone, diff=(), overlays=tuple(overlays)))
+    # Other zones can still be rolled back past this revision, and then need their comments.
+    dropped = {None, *(zone.apex for zone in zones)}
+    return replace(
+        row,
+        zones=tuple(zones),
+        keys=tuple(each for each in row.keys if zone_of(each) not in dropped),
+        settings=tuple(_without_names(row.settings)),
+        others=_with_line(row, DETAILS_EXPIRED),
+    )
+
+
+def _without_names(settings: Iterable[KeyDiff]) -> Iterator[KeyDiff]:
+    """Leave out blocked, allowed and local names, except for one that shows which setting changed.
+    The rest stays, because UNDO of an earlier revision follows renamed views and devices."""
+    seen = set()
+    for diff in settings:
+        setting = setting_of(diff.key)
+        is_name = is_row(diff.key) and (parse_row_name(diff.key)[1] or setting).endswith("_names")
+        if not is_name or setting not in seen:
+            yield diff
+        seen.add(setting)
+
+
+def _with_line(row: HistoryRow, line: str) -> tuple[str, ...]:
+    return row.others if line in row.others else (*row.others, line)

@@ -1,0 +1,162 @@
+"""The leader's background task that expires old signatures, large changes and outcomes. Unlike
+`trimming`, it also reaches the newest revisions, so it takes their ages from `ages`."""
+
+from collections.abc import Callable
+from itertools import islice
+from pathlib import Path
+from typing import Final
+
+from dns_node.cluster.operations.expiry import ITEMS_MAX, Expire
+from dns_node.cluster.replication.replica import Replica
+from dns_node.diagnostics.errors import StoreError
+from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.features.history.ages import Ages
+from dns_node.service.alarms import refusal_text
+from dns_node.service.changes.answer import Done, Refused
+from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.lifecycle import NodeEvent, on
+from dns_node.service.node import NodeApi
+from dns_node.service.scheduler import task
+from dns_node.service.slices import Slices
+from dns_node.store.entry_lists import is_row
+from dns_node.store.history import (
+    DETAILS_EXPIRED,
+    SIGNATURES_EXPIRED,
+    has_line,
+    parse_history,
+    parse_outline,
+)
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.past_zone import search_deleted_zones
+from dns_node.store.reader import LmdbReader
+from dns_node.store.rows import compose_u64, parse_recorded, parse_u64
+
+SIGNATURES_S: Final = 14 * 86_400
+"""Renewed signatures are kept this long, for incremental transfers."""
+OUTCOMES_S_MIN: Final = 7 * 86_400
+"""Outcomes are kept as long as the history, but at least this long."""
+FILES_EVERY_S: Final = 86_400
+"""Interval between searches for the files of zones that `trimming` has removed."""
+LARGE_OCTETS: Final = 32 << 10
+RECORD_OCTETS: Final = 128
+"""Estimated space for one record of a deleted or replaced zone."""
+STEP_OCTETS: Final = 1 << 20
+"""One step examines history rows of about this size in all."""
+OUTCOMES_MIN, OUTCOMES_PER_STEP = 100, 2000
+"""Limits on the outcomes that expire together. Each expiry has an outcome of its own."""
+
+
+def _has_signatures(snapshot: LmdbSnapshot, value: bytes) -> bool:
+    """Return whether the encoded history row *value* still has signatures from the signer."""
+    row = parse_outline(value)
+    is_edit = any(zone.zone_id_before == zone.zone_id_after for zone in row.zones)
+    return row.interface == "signer" and is_edit and not has_line(value, SIGNATURES_EXPIRED)
+
+
+def _is_large(snapshot: LmdbSnapshot, value: bytes) -> bool:
+    """Return whether the encoded history row *value* and the zones that it withdrew are large."""
+    if has_line(value, DETAILS_EXPIRED):
+        return False
+    row, octets = parse_outline(value), len(value)
+    if not row.zones and octets > LARGE_OCTETS:
+        # A small change of a setting can store the whole value twice.
+        whole = (each for each in parse_history(value).settings if not is_row(each.key))
+        octets -= sum(len(f"{each.before}{each.after}".encode()) for each in whole)
+    for zone in row.zones:
+        dead = snapshot.dead_zone(zone.zone_id_before)
+        if dead is not None and dead.header is not None and dead.revision == row.revision:
+            in_overlays = sum(each.edited.records for each in dead.header.overlays)
+            octets += (dead.header.records + in_overlays) * RECORD_OCTETS
+    return octets > LARGE_OCTETS
+
+
+def _search(
+    snapshot: LmdbSnapshot, after: int, last: int, is_due: Callable[[LmdbSnapshot, bytes], bool]
+) -> tuple[tuple[int, ...], int]:
+    """Examine some of the revisions after *after*, up to *last*. Return those that are due, and the
+    last one examined."""
+    if after >= last:
+        return (), after
+    start = compose_u64(max(after + 1, snapshot.meta().history_horizon))
+    found, octets = [], 0
+    for key, value in islice(snapshot.rows_of("history", start), ITEMS_MAX):
+        if parse_u64(key) > last or octets > STEP_OCTETS:
+            break
+        after, octets = parse_u64(key), octets + len(value)
+        if is_due(snapshot, value):
+            found.append(after)
+    return tuple(found), after
+
+
+def _outcomes_index(snapshot: LmdbSnapshot, last_index: int) -> int:
+    """Return the log entry up to which outcomes expire next, at most *last_index*; 0 for none."""
+    index = count = 0
+    start = compose_u64(snapshot.meta().operations_horizon + 1)
+    for key, value in snapshot.rows_of("recorded", start):
+        if parse_u64(key) > last_index or count >= OUTCOMES_PER_STEP:
+            break
+        index, count = parse_u64(key), count + len(parse_recorded(value).operation_ids)
+    return index if count >= OUTCOMES_MIN else 0
+
+
+async def _find_unused_files(snapshot: LmdbReader) -> tuple[SourceKey, ...]:
+    """Return some zone files that have a stored copy, although their zones are gone for good."""
+    slices, restorable, found = Slices(), set(), list[SourceKey]()
+    for deleted in search_deleted_zones(snapshot):
+        await slices.rest()
+        if deleted is not None:
+            restorable.add(deleted[1].apex)
+    for key, header in snapshot.sources():
+        await slices.rest()
+        is_gone = key.origin not in restorable and not snapshot.has_zone(key.origin)
+        if is_gone and len(found) < ITEMS_MAX and any(snapshot.walk(header.zone_id)):
+            found.append(key)
+    return tuple(found)
+
+
+class HistoryExpirer:
+    """Measures ages on every node, and proposes `Expire` on the leader."""
+
+    def __init__(self, seconds: Callable[[], float], api: NodeApi, replica: Replica, data_dir: str):
+        self._api, self._read_ms = api, replica.progress.clocks.read_ms
+        self._seconds, self._files_due_s = seconds, seconds()
+        self._ages = Ages(Path(data_dir), seconds, self._read_ms())
+        self._examined = 0, 0
+        """The last revisions that were examined for signatures and for their size."""
+        replica.applied.add_listener(self._ages.note)
+
+    @on(NodeEvent.STOP)
+    @task("recording the age of the history", interval_s=3600.0)
+    def save(self) -> None:
+        """Save the ages for the next start."""
+        self._ages.save(self._read_ms())
+
+    def _forget(self) -> None:
+        self._examined = 0, 0
+
+    @task("expiring old changes", interval_s=10.0, is_leader_only=True, on_step_down=_forget)
+    async def expire(self) -> bool:
+        """Expire one batch, and return whether there may be more."""
+        age_s, older_than = self._api.settings.history.age_max_h * 3600, self._ages.older_than
+        with self._api.store.snapshot() as snapshot:
+            if snapshot.meta().schema < Expire.since:
+                return False
+            last = older_than(min(age_s, SIGNATURES_S)).revision
+            signatures, signed = _search(snapshot, self._examined[0], last, _has_signatures)
+            # A renewal is measured only once it has lost its signatures.
+            last = min(older_than(age_s).revision, self._examined[0])
+            details, measured = _search(snapshot, self._examined[1], last, _is_large)
+            index = _outcomes_index(snapshot, older_than(max(age_s, OUTCOMES_S_MIN)).index)
+            seeks_files = not details and self._seconds() >= self._files_due_s
+            files = await _find_unused_files(snapshot) if seeks_files else ()
+        if signatures or details or index or files:
+            edits = Edits((Expire(signatures, details, index, files),))
+            answer = await self._api.store.change(Actor.of_node("upkeep", self._api.node_id), edits)
+            if isinstance(answer, Refused):
+                raise StoreError(refusal_text(answer))
+            if not isinstance(answer, Done):
+                return False  # The cluster has a problem, which raises its own alarms.
+        if details or seeks_files:
+            self._files_due_s = self._seconds() + (0 if details or files else FILES_EVERY_S)
+        before, self._examined = self._examined, (signed, measured)
+        return bool(index or files) or self._examined != before
