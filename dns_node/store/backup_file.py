@@ -120,6 +120,8 @@ def write_backup(
         if damage := _find_damage(store):  # Reading it could crash this process.
             hint = "No backup was made. Back up another node, or see STATUS"
             raise DamageReport(store).report(f"{damage}. {hint}")
+        # The node may have replaced the store with an audited copy meanwhile.
+        store = generation_path(data_directory, current_generation(data_directory) or generation)
         tables = Tables(store, may_write=False)
     try:
         check_schema(tables)

@@ -1,5 +1,6 @@
 """The single writer of a node's store."""
 
+import os
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -180,11 +181,17 @@ class StoreWriter:
         """Return the total size of the free pages in the store's file. Raises StoreError."""
         return reusable_octets(self._tables)
 
+    @property
+    def has_garbage(self) -> bool:
+        """Whether `collect_garbage` may find rows to delete."""
+        known = self._buffer.summary
+        return not (known and known.is_swept and known.key_history.is_within(self.key_history_max))
+
     def collect_garbage(self, max_rows: int) -> int:
         """Delete up to about *max_rows* garbage rows in a separate transaction; return how many, 0
         when nothing is left. Raises StoreError."""
         limits, buffer = self.key_history_max, self._buffer
-        if (known := buffer.summary) and known.is_swept and known.key_history.is_within(limits):
+        if not self.has_garbage:
             return 0
         transaction = self.begin()
         try:
@@ -229,10 +236,11 @@ class StoreWriter:
         self._old.append(old)
 
     def remove_old_generations(self) -> None:
-        """Close and delete all generations but the current one.  Call it when no process reads them
-        any more."""
+        """Delete all generations but the current one.  Call it when no process is about to open
+        them. One that this process still reads is closed when its last reader is dropped."""
         for tables in self._old:
-            tables.close()
+            if all(pid != os.getpid() for pid, _ in active_readers(tables.environment)):
+                tables.close()
         self._old.clear()
         generation.remove_others(self._data_directory)
 

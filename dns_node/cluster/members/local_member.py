@@ -12,6 +12,7 @@ from typing import Any
 from twisted.internet.defer import Deferred, ensureDeferred, succeed
 from twisted.internet.threads import deferToThread
 from twisted.logger import Logger
+from twisted.python.failure import Failure
 
 from dns_node.cluster.members.found_or_join import FoundOrJoin
 from dns_node.cluster.members.founding_secret import (
@@ -51,6 +52,7 @@ from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store.generation import repair_pointer
+from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
 from dns_node.store.writer import StoreWriter
@@ -408,7 +410,7 @@ class LocalMember:
             self._copy,
             self._voters_at,
             self._is_member,
-            self._pin,
+            self.pin_log,
             rate_octets_s,
         )
         receiver = SnapshotReceiver(
@@ -548,7 +550,8 @@ class LocalMember:
             raise ChannelClosedError("replication has stopped here")
         return self.replica.voters_at(index)
 
-    def _pin(self) -> Callable[[], None]:
+    def pin_log(self) -> Callable[[], None]:
+        """Keep the log from the applied entry on, until the returned function is called."""
         name = f"snapshot {uuid.uuid4()}"
         self.replica.pin(name, self.replica.status().applied_index)
         return lambda: self.replica.pin(name, None)
@@ -568,13 +571,49 @@ class LocalMember:
 
         def swap_and_show() -> tuple[int, int]:
             found = swap()
-            # Don't acknowledge any change until the workers have opened the store that contains it.
-            has_followed = threading.Event()
-            self._reactor.callFromThread(self._on_generation, has_followed.set)
-            has_followed.wait(FOLLOW_S)
+            self._show_generation()
             return found
 
         await self.replica.install(swap_and_show, frozenset(manifest.voters))
+        self._forget_later()
+
+    async def install_compacted(self, copy: Path, original: Tables) -> bool:
+        """Replace the store with *copy*, an audited copy of *original* that was made after
+        `pin_log`. Return False if the store has changed too much since. Raises StoreError."""
+        if not self.replica.is_formed or self.replica.failure:
+            return False
+        machine, journal = self._store(), self.replica.journal
+        ended: Deferred[bool] = Deferred()
+
+        def swap() -> None:
+            result: bool | Failure = False
+            try:
+                result = machine.writer.tables is original and machine.catch_up(copy, journal)
+            except StoreError:
+                result = Failure()  # Only the copy is affected, so replication goes on.
+            else:
+                if result:
+                    try:
+                        machine.writer.install(copy)
+                    finally:
+                        self._show_generation()  # Even a failure may have switched CURRENT.
+            finally:
+                self._reactor.callFromThread(ended.callback, result)
+
+        self.replica.applier.run(swap)
+        if not await ended:
+            return False
+        self._forget_later()
+        return machine.writer.tables is not original
+
+    def _show_generation(self) -> None:
+        """Block the store's thread until the workers have opened the new store, so that no change
+        is acknowledged before they can see it."""
+        has_followed = threading.Event()
+        self._reactor.callFromThread(self._on_generation, has_followed.set)
+        has_followed.wait(FOLLOW_S)
+
+    def _forget_later(self) -> None:
         if self._forgetting is not None and self._forgetting.active():
             self._forgetting.cancel()
         self._forgetting = self._reactor.callLater(OLD_GENERATION_S, self._forget_old)

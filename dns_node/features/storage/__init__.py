@@ -1,1 +1,1 @@
-"""Audits of the store, and the alarms about unfit storage."""
+"""Audits and compaction of the store, and the alarms about unfit storage."""
