@@ -130,7 +130,8 @@ class Kv:
 @dataclass(frozen=True, slots=True)
 class History:
     """`history`: how far back UNDO and HISTORY reach. The newest 1,000 revisions are kept
-    regardless of age, unless they exceed `size_max_mib`."""
+    regardless of age, unless they exceed `size_max_mib`. But large changes among them, such as
+    uploads and deleted zones, can't be undone after `age_max_h`."""
 
     age_max_h: int = setting(whole(1, 876_000, "hours"), "How long the history is kept.", 2160)
     rows_max: int = setting(
