@@ -35,6 +35,7 @@ AUTOMATIC_INTERFACES: Final = frozenset(
 """The interfaces recorded for the node's own routine changes: pool members going down or up,
 signatures and key rollovers, ALIAS addresses, view serials, cookie secrets, and trust anchors."""
 _SKIPPED_PER_PAUSE: Final = 16
+_EXPIRED_MARK: Final = DETAILS_EXPIRED.encode()
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,7 +163,7 @@ class _NameHistory:
         return (
             self._name in value
             or self._in_keys in value
-            or has_line(value, DETAILS_EXPIRED)
+            or _EXPIRED_MARK in value
             or any(
                 zone.zone_id_before != zone.zone_id_after and is_subdomain(self._name, zone.apex)
                 for zone in outline.zones
@@ -178,7 +179,7 @@ class _NameHistory:
         for value in self._snapshot.stored_histories(self._rewound):
             if parse_outline(value).revision <= row.revision:
                 break
-            if has_line(value, DETAILS_EXPIRED):
+            if _EXPIRED_MARK in value and has_line(value, DETAILS_EXPIRED):
                 self._expired.update(zone.apex for zone in parse_outline(value).zones)
             for zone in parse_history(value).zones if self._name in value else ():
                 node = dict(self._node(zone.zone_id_after))

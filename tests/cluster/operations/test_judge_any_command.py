@@ -16,6 +16,7 @@ from dns_node.cluster.operations.command import (
     compose_entry,
     parse_entry,
 )
+from dns_node.cluster.operations.expiry import Expire
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import DropMember, FormCluster, PutMember, PutToken, Trim
 from dns_node.cluster.operations.records import Add, Remove, Replace
@@ -80,6 +81,7 @@ OPERATION = st.one_of(
     st.builds(PutAccount, TEXT, st.none() | ACCOUNT),
     st.builds(PutKeyring, st.one_of(st.none(), RING), RING, SECRETS),
     st.builds(NoteExport, TEXT),
+    st.builds(Expire, *[st.tuples(st.integers(-1, 9))] * 2, st.integers(-1, 9)),
     st.builds(StageSlice, STAGE, NUMBER, OCTETS),
     st.builds(RunStaged, STAGE, NUMBER, OCTETS),
     st.builds(StageRows.of, STAGE, st.lists(ROW, max_size=3).map(tuple)),
