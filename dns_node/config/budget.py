@@ -10,8 +10,8 @@ from typing import Final
 
 from dns_node.config.cgroups import Cgroups
 
-BASE_MIB: Final = 100
-"""Memory that a node needs without its workers, caches and temporary processes."""
+BASE_MIB: Final = 170
+"""Memory that a node needs without its workers and caches, while a helper reads a block list."""
 
 FILES_WANTED: Final = 65_536
 """The supervisor raises its soft limit of open files to this, if the hard limit allows it."""
