@@ -119,6 +119,17 @@ class NotifyScheduler:
             states[server] = NotifyState(serial, is_told=True)
             self._schedule(apex, server, states[server], due_s)
 
+    def restore(self, server: Secondary, apex: WireName, state: NotifyState) -> None:
+        """Continue with the *state* that another scheduler had for *server* and *apex*."""
+        self.zones.setdefault(apex, {})[server] = state
+        if state.due_s >= 0:
+            self._schedule(apex, server, state, state.due_s)
+
+    @property
+    def next_due_s(self) -> float | None:
+        """The earliest time at which a task may be due, or None if none is scheduled."""
+        return self._queue[0][0] if self._queue else None
+
     def keep_only(self, apex: WireName, servers: Iterable[Secondary]) -> None:
         """Stop tracking the zone at *apex* on all secondaries except *servers*."""
         states = self.zones.get(apex, {})

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from dns_node.system.pipe import make_pair
+from dns_node.system.pipe import make_pair, receive
 from dns_node.system.process import exit_reason, start_helper
 from dns_node.system.restart_backoff import RestartBackoff
 from dns_node.transports.control_channel import Channel
@@ -22,10 +22,12 @@ _log = logging.getLogger("dns_node.processes")
 @dataclass(frozen=True, slots=True)
 class ProcessStart:
     """The start parameters of a process: its *description*, which other processes may be able to
-    read and so holds no secrets, and the first *message* on its channel."""
+    read and so holds no secrets, the first *message* on its channel, and the *descriptors* that it
+    inherits."""
 
     description: dict[str, Any]
     message: dict[str, Any]
+    descriptors: tuple[int, ...] = ()
 
 
 class _ChannelProcess:
@@ -40,7 +42,7 @@ class _ChannelProcess:
         self.channel = Channel(os.dup(self._pair.near.fileno()), on_message)
         descriptor = self._pair.far.fileno()
         description = {**start.description, "channel": descriptor}
-        self._process = start_helper(module, description, [descriptor])
+        self._process = start_helper(module, description, [descriptor, *start.descriptors])
         self.channel.send(start.message)
         reactor.addReader(self.channel)
 
@@ -52,6 +54,10 @@ class _ChannelProcess:
     def poll(self) -> int | None:
         """Return the exit status, or None while the process runs."""
         return self._process.poll()
+
+    def take_unread(self) -> list[dict[str, Any]]:
+        """Take back the messages that the process has not read."""
+        return list(iter(partial(receive, self._pair.far), None))
 
     def end(self) -> None:
         """Kill the process. The process that replaces it repeats any unfinished work."""
@@ -108,6 +114,14 @@ class ChannelProcesses:
             _log.error("the process that %s %s can't be started: %s", self._purpose, name, error)
             self._next_s[name] = self._reactor.seconds() + plan.on_death(self._reactor.seconds())
 
+    def retire(self, name: str) -> list[dict[str, Any]]:
+        """End the process *name*, which has stopped working; return the messages it left unread."""
+        unread = self._running[name].take_unread()
+        self._end(name)
+        self._next_s.pop(name, None)
+        del self._plans[name]
+        return unread
+
     def _end(self, name: str) -> None:
         self._running.pop(name).end()
 
@@ -115,10 +129,9 @@ class ChannelProcesses:
         if name in self._running:
             self._on_message(name, message)
 
-    def tell(self, name: str, message: dict[str, Any]) -> None:
-        """Send *message* to the process *name*, if it runs."""
-        if name in self._running:
-            self._running[name].channel.send(message)
+    def tell(self, name: str, message: dict[str, Any]) -> bool:
+        """Send *message* to the process *name*, if it runs; return whether it was sent."""
+        return name in self._running and self._running[name].channel.send(message)
 
     @property
     def pids(self) -> dict[str, int]:

@@ -1,10 +1,10 @@
 """Manages the exchange process, which talks to other DNS servers, and applies the updates it
 forwards."""
 
-import socket
 from collections import OrderedDict
-from collections.abc import Iterable
+from contextlib import suppress
 from itertools import takewhile
+from math import inf
 from pathlib import Path
 from typing import Any, Final
 
@@ -17,6 +17,7 @@ from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.kerberos.service import KerberosService
 from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.exchange_socket import ExchangeSocket
 from dns_node.features.transfers.notify import NotifiedServers, allows_transfers
 from dns_node.features.transfers.processes.copy_list import plain_keys
 from dns_node.features.transfers.processes.current_views import FixedViews
@@ -28,17 +29,21 @@ from dns_node.features.transfers.processes.exchange_control import (
     ConfigureNotify,
     ExchangeCommand,
     ExchangeReport,
+    ExchangeRequest,
     FindAddresses,
     KerberosReport,
     Notified,
+    NotifyOrders,
     RequestCounts,
+    Resume,
     SecondaryReport,
     SendNotify,
     SerialsFound,
+    Suspended,
     UpdatePart,
     UpdateResult,
 )
-from dns_node.features.transfers.processes.messages import SOCKET, ExchangeOutcome
+from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.rules import known_rules
@@ -50,8 +55,8 @@ from dns_node.service.own_lookups import find_addresses
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.service.workers import Workers
+from dns_node.system.idle_timeout import IdleTimeout
 from dns_node.system.typed_messages import parse_message
-from dns_node.system.unix_socket import bind_privately
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.transports.worker_control import FollowExchange
 from dns_node.wire.codes import NOERROR, SERVFAIL
@@ -65,7 +70,8 @@ UPDATING: Final = failure_of("answering an update").about()
 EXITING: Final = AlarmKind(
     SUBJECT, place=Place("setting", "transfers"), urgency=Urgency.OUTAGE
 ).about()
-KEYS_PER_PART: Final = 25
+STEADY_S: Final = 600.0
+"""The process keeps running if it is needed more often than this."""
 UNFINISHED_MAX: Final = 100
 """Maximum number of partially received requests that are kept."""
 
@@ -75,8 +81,9 @@ _MODULE: Final = "dns_node.features.transfers.processes.process"
 class TransferServer:
     """Manages the exchange process, which answers zone transfers, NOTIFY and DNS UPDATE.
 
-    The process's socket exists in the data directory whenever the process is needed. While it
-    exists, *workers* wait for the process; otherwise they refuse these requests.
+    The process's socket exists in the data directory whenever a key or a setting allows such
+    requests. While it exists, *workers* wait for the process; otherwise they refuse them. The
+    process runs only while it has work.
     """
 
     def __init__(
@@ -101,9 +108,18 @@ class TransferServer:
         self._key_rules_transfer = self._has_access_lists = False
         self._parts: OrderedDict[int, bytearray] = OrderedDict()
         self._counts: dict[str, int] = {}
+        self._reactor = reactor
+        self._socket = ExchangeSocket(reactor, Path(api.launch.node.data_dir), self._wake)
+        self._idle_timeout = IdleTimeout(STEADY_S)
+        self._is_awake = False
+        self._requests: list[ExchangeRequest] = []
+        """The requests that wait for a process."""
+        self._suspended: Suspended | None = None
+        self._retry_s = inf
+        self._seen_views = api.settings.views
         self._serials = serials
         serials.is_in_use = True  # Until `look` finds otherwise.
-        serials.asking.add_listener(self._ask_serials)
+        serials.asking.add_listener(self._request)
 
     @reports(NodeStatus, "exchanged")
     def counts(self) -> dict[str, int]:
@@ -120,52 +136,122 @@ class TransferServer:
     def look(self) -> None:
         """Start or stop the helper process for transfers and updates, and send it any changed
         configuration. Raises StoreError while the store is closed."""
-        node, settings = self._api.launch.node, self._api.settings
+        settings = self._api.settings
         self._views.keep(settings)
         self._load_keys()
         if None in self._keys.values() and self._api.awaits_keys():
             return  # Just after startup, the key to decrypt the secrets is about to arrive.
         keys = [key for key in self._keys.values() if key is not None]
-        wanted = {}
         section, keytab = settings.transfers, self._kerberos.keytab
         has_clients = keys or keytab or section.rules or section.notify or section.secondaries
-        if (has_clients or self._has_access_lists) and not self._member.members.is_removed:
-            wanted[SUBJECT] = ProcessStart({
-                "data_dir": node.data_dir,
-                "node": node.id,
-                "log_level": settings.logging.level,
-                "log_format": settings.logging.format,
-                "log_time_zone": settings.logging.time_zone,
-            }, {})  # fmt: skip
-        else:
-            self._api.alarms.note_failure(UPDATING, None)
-        self._serials.is_in_use = bool(wanted)
-        self._announce(is_wanted=bool(wanted))
-        self._processes.look(wanted)
-        pid = self._processes.pids.get(SUBJECT)
-        if pid is None:
-            self._notices.forget()
-        if pid is not None and (state := (pid, keys, section.rules, keytab)) != self._sent_state:
-            self._sent_state = state
-            self._send_keys(keys, section.rules, keytab)
+        is_offered = bool(has_clients or self._has_access_lists)
+        self._serials.is_in_use = is_offered and not self._member.members.is_removed
+        if not self._serials.is_in_use:
+            self._withdraw()
+            return
+        if not self._socket.is_open():
+            self._processes.look({})
+            self._socket.open()
+            self._workers.tell(FollowExchange())
         by_rule, has_lists = self._may_transfer_by_rule(), self._has_access_lists
-        orders = pid, self._notices.orders(may_transfer=by_rule, has_access_lists=has_lists)
-        if pid is not None and orders != self._notice_orders:
-            self._notice_orders = orders
-            self._send(ConfigureNotify(orders[1]))
-
-    def _send(self, command: ExchangeCommand) -> None:
-        self._processes.tell(SUBJECT, msgspec.to_builtins(command))
-
-    def _ask_serials(self, asked: AskSerials) -> None:
-        if SUBJECT in self._processes.pids and self._sent_state is not None:
-            self._send(asked)
+        orders = self._notices.orders(may_transfer=by_rule, has_access_lists=has_lists)
+        if self._suspended and self._suspended.orders != orders:
+            self._forget_secondaries()
+        self._is_awake = self._is_awake or bool(keytab) or self._has_to_notify(orders)
+        if self._is_awake:
+            self._run(keys, orders)
         else:
-            self._serials.take(SerialsFound(asked.number, None))
+            self._socket.watch()
+
+    def _has_to_notify(self, orders: NotifyOrders) -> bool:
+        return orders.is_active and (
+            self._suspended is None
+            or self._suspended.revision != self._revision[0]
+            or self._seen_views != self._api.settings.views
+            or self._reactor.seconds() >= self._retry_s
+        )
+
+    def _run(self, keys: list[TsigKey], orders: NotifyOrders) -> None:
+        """Keep the process running, and send it what it does not have yet."""
+        node, settings = self._api.launch.node, self._api.settings
+        description = {
+            "data_dir": node.data_dir,
+            "node": node.id,
+            "socket": self._socket.fileno(),
+            "log_level": settings.logging.level,
+            "log_format": settings.logging.format,
+            "log_time_zone": settings.logging.time_zone,
+        }
+        before = self._processes.pids
+        self._processes.look({SUBJECT: ProcessStart(description, {}, (self._socket.fileno(),))})
+        if not self._processes.pids:
+            self._forget_secondaries()
+            self._drop_requests()
+            return
+        if self._processes.pids != before:
+            saved = self._suspended.notifier if self._suspended else b""
+            idle_s = self._idle_timeout.on_start(self._reactor.seconds())
+            self._send(Resume(idle_s, self._counts, saved))
+            self._suspended = self._sent_state = self._notice_orders = None
+            self._seen_views = settings.views
+            self._parts.clear()
+        rules, keytab = tuple(settings.transfers.rules), self._kerberos.keytab
+        if (state := (keys, rules, keytab)) != self._sent_state:
+            self._sent_state = state
+            # In one part, because many would overflow the channel of a starting process.
+            self._send(
+                AccessPart(plain_keys(keys), rules, is_first=True, is_last=True, keytab=keytab)
+            )
+        if orders != self._notice_orders:
+            self._notice_orders = orders
+            self._send(ConfigureNotify(orders))
+        while self._requests and self._send(self._requests[0]):
+            del self._requests[0]
+
+    def _withdraw(self) -> None:
+        """End the process, and have the workers refuse its requests."""
+        self._is_awake = False
+        self._processes.look({})
+        self._api.alarms.note_failure(UPDATING, None)
+        self._forget_secondaries()
+        self._drop_requests()
+        if self._socket.remove():
+            self._workers.tell(FollowExchange())
+
+    def _forget_secondaries(self) -> None:
+        self._suspended = None
+        self._notices.forget()
+
+    def _drop_requests(self) -> None:
+        requests, self._requests = self._requests, []
+        for request in requests:
+            if isinstance(request, AskSerials):
+                self._serials.take(SerialsFound(request.number, None))
+
+    def _wake(self) -> None:
+        self._is_awake = True
+        if self._socket.is_open():
+            with suppress(DnsNodeError, OSError):  # The background task retries and reports.
+                self.look()
+
+    def _on_suspended(self, state: Suspended) -> None:
+        self._suspended, self._is_awake = state, bool(self._requests)
+        self._retry_s = inf if state.wait_s is None else self._reactor.seconds() + state.wait_s
+        self._socket.watch()
+        for message in self._processes.retire(SUBJECT):
+            if isinstance(command := parse_message(message, ExchangeCommand), ExchangeRequest):
+                self._request(command)
+
+    def _request(self, request: ExchangeRequest) -> None:
+        self._requests.append(request)
+        self._wake()
+
+    def _send(self, command: ExchangeCommand) -> bool:
+        return self._processes.tell(SUBJECT, msgspec.to_builtins(command))
 
     def notify(self, apex: WireName) -> None:
         """Notify the secondary servers of the zone at *apex*, if this node is the leader."""
-        self._send(SendNotify(name_text(apex)))
+        self._request(SendNotify(name_text(apex)))
 
     def may_transfer(self) -> bool:
         """Return whether a rule or an access list may allow somebody to transfer zones."""
@@ -173,18 +259,6 @@ class TransferServer:
 
     def _may_transfer_by_rule(self) -> bool:
         return self._key_rules_transfer or allows_transfers(self._api.settings.transfers.rules)
-
-    def _announce(self, *, is_wanted: bool) -> None:
-        """Create the exchange process's socket file if the process *is_wanted*, otherwise remove
-        it. The file makes workers wait for the process even before it starts."""
-        path = Path(self._api.launch.node.data_dir, SOCKET)
-        if path.exists() == is_wanted or (is_wanted and self._processes.pids):
-            return
-        if is_wanted:
-            bind_privately(str(path.parent), SOCKET, socket.SOCK_STREAM).close()
-        else:
-            path.unlink()
-        self._workers.tell(FollowExchange())
 
     def _load_keys(self) -> None:
         with self._api.store.snapshot() as snapshot:
@@ -204,13 +278,6 @@ class TransferServer:
             self._key_rules_transfer = any(
                 allows_transfers(account.rules) for account in accounts if account is not None
             )
-
-    def _send_keys(self, keys: list[TsigKey], rules: Iterable[str], keytab: str) -> None:
-        parts = [keys[at : at + KEYS_PER_PART] for at in range(0, len(keys), KEYS_PER_PART)] or [[]]
-        for number, part in enumerate(parts):
-            is_first, is_last = number == 0, number == len(parts) - 1
-            own_rules = tuple(rules) if is_first else ()
-            self._send(AccessPart(plain_keys(part), own_rules, is_first, is_last, keytab))
 
     # ---- requests from other servers
 
@@ -233,10 +300,12 @@ class TransferServer:
                 self._notices.take(report)
             case SerialsFound() as found:
                 self._serials.take(found)
+            case Suspended() as suspended:
+                self._on_suspended(suspended)
 
     async def _find_addresses(self, server: str) -> None:
-        addresses = await find_addresses(self._api, parse_name(server))
-        self._send(AddressesFound(server, tuple(addresses)))
+        if addresses := await find_addresses(self._api, parse_name(server)):
+            self._request(AddressesFound(server, tuple(addresses)))
 
     async def _catch_up(self, number: int) -> None:
         try:
@@ -305,3 +374,4 @@ class TransferServer:
     def stop(self) -> None:
         """Stop the helper process for transfers and updates."""
         self._processes.look({})
+        self._socket.close()

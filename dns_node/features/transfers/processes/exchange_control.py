@@ -35,6 +35,11 @@ class NotifyOrders(msgspec.Struct, frozen=True):
     has_access_lists: bool = False
     has_ns_by_list: bool = False
 
+    @property
+    def is_active(self) -> bool:
+        """Whether this node may have to notify any server."""
+        return self.is_leading and bool(self.servers or self.has_access_lists or self.has_ns)
+
 
 class ConfigureNotify(msgspec.Struct, frozen=True):
     """Replaces the configuration of outgoing NOTIFY."""
@@ -73,9 +78,29 @@ class AskSerials(msgspec.Struct, frozen=True):
     apexes: tuple[bytes, ...]
 
 
-ExchangeCommand = (
-    AskSerials | AddressesFound | UpdateResult | AccessPart | ConfigureNotify | SendNotify
-)
+class Resume(msgspec.Struct, frozen=True):
+    """Gives a new process the *counts* and the *notifier* state of its predecessor (see
+    `Suspended`). It suspends itself after *idle_s* without work."""
+
+    idle_s: float
+    counts: dict[str, int]
+    notifier: bytes
+
+
+ExchangeRequest = AskSerials | AddressesFound | SendNotify
+"""The commands for which a process is started."""
+
+ExchangeCommand = ExchangeRequest | UpdateResult | AccessPart | ConfigureNotify | Resume
+
+
+class Suspended(msgspec.Struct, frozen=True):
+    """The last message of an idle process, with the encoded state of its *notifier*. That has
+    followed *orders* up to *revision*, and has its next retry in *wait_s*, if any."""
+
+    notifier: bytes
+    orders: NotifyOrders
+    revision: int
+    wait_s: float | None
 
 
 class UpdatePart(msgspec.Struct, frozen=True):
@@ -160,4 +185,5 @@ ExchangeReport = (
     | Notified
     | RequestCounts
     | SecondaryReport
+    | Suspended
 )

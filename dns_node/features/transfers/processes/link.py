@@ -24,6 +24,9 @@ REPLY_S_MAX: Final = 30.0
 """Timeout for more data from the exchange process, and for its startup, which can take ten seconds
 on a busy machine."""
 START_LOOK_S: Final = 0.05
+IDLE_S: Final = 1.0
+"""Interval at which the shared connection is closed if it was not used. The exchange process ends
+only when it has no connections."""
 
 
 class _Reply(Protocol):
@@ -117,6 +120,14 @@ class _SharedStream(Protocol):
         """Send the requests that were queued while connecting."""
         self.transport.writeSequence(self._unsent)
         self._unsent.clear()
+        self._reactor.callLater(IDLE_S, self._close_if_idle, self._number)
+
+    def _close_if_idle(self, last_number: int) -> None:
+        if self._asked or self._number != last_number:
+            self._reactor.callLater(IDLE_S, self._close_if_idle, self._number)
+        else:
+            self.is_lost = True
+            self.transport.loseConnection()
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
         """Dispatch each complete reply to its request."""
@@ -169,7 +180,7 @@ class ExchangeLink:
         self._shared: _SharedStream | None = None
 
     def is_there(self) -> bool:
-        """Return whether the exchange process is running or starting, judging by its socket."""
+        """Return whether the exchange process runs or can be started, judging by its socket."""
         return (self._directory / SOCKET).exists()
 
     def begin(

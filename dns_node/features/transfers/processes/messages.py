@@ -18,6 +18,7 @@ import msgspec
 from dns_node.wire.codes import NOTIFY, UPDATE
 from dns_node.wire.edns_codes import OTHER_ERROR
 
+BACKLOG: Final = 200
 SOCKET: Final = "exchange.sock"
 """The name of the process's socket in the node's data directory."""
 

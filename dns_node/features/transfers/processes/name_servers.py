@@ -25,7 +25,8 @@ class NameServerAddresses:
 
     def __init__(self, on_found: Callable[[WireName], None]):
         self._on_found = on_found
-        self._known: dict[WireName, tuple[float, tuple[str, ...]]] = {}
+        self.known: dict[WireName, tuple[float, tuple[str, ...]]] = {}
+        """The results of lookups: their expiry on the monotonic clock, and the addresses."""
         self._sought: dict[WireName, asyncio.Task[None]] = {}
         self.unresolved: Event[[str]] = Event()
         """Emitted with a name that the system resolver can't or must not resolve. The node then
@@ -44,13 +45,18 @@ class NameServerAddresses:
                 if rrtype in node
                 for rdata in node[rrtype].rdatas
             )
-        until_s, addresses = self._known.get(name, (0.0, ()))
+        until_s, addresses = self.known.get(name, (0.0, ()))
         if until_s < time.monotonic() and name not in self._sought:
             if visibility.is_private_name(snapshot, name):
                 self._leave_to_node(name)
             else:
                 self._sought[name] = asyncio.ensure_future(self._seek(name))
         return addresses
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether a lookup is under way."""
+        return bool(self._sought)
 
     async def wait(self, timeout_s: float) -> None:
         """Wait for the lookups that are under way, but no longer than *timeout_s*."""
@@ -78,8 +84,8 @@ class NameServerAddresses:
 
     def take(self, name: WireName, found: tuple[str, ...]) -> None:
         """Remember the addresses *found* for *name*."""
-        if len(self._known) >= NAMES_MAX:
-            self._known.clear()
-        self._known[name] = time.monotonic() + (FOUND_S if found else UNKNOWN_S), found
+        if len(self.known) >= NAMES_MAX:
+            self.known.clear()
+        self.known[name] = time.monotonic() + (FOUND_S if found else UNKNOWN_S), found
         if found:
             self._on_found(name)

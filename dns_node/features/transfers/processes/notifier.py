@@ -12,12 +12,18 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Final
 
+import msgspec
+
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.views import NO_VIEWS
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.features.transfers.processes.current_views import CurrentViews
-from dns_node.features.transfers.processes.exchange_control import NotifyOrders, ServerSerial
+from dns_node.features.transfers.processes.exchange_control import (
+    NotifyOrders,
+    ServerSerial,
+    Suspended,
+)
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
 from dns_node.features.transfers.processes.notify_client import REPLY_S, NotifyClient
 from dns_node.service.access.zone_access import existing_keys, read_access
@@ -27,7 +33,7 @@ from dns_node.store.rows import compose_u64
 from dns_node.store.setting_entries import ACCESS_PREFIX, access_apex
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.local_addresses import is_local_address
-from dns_node.transfers.notify_schedule import NotifyScheduler, Secondary, Task
+from dns_node.transfers.notify_schedule import NotifyScheduler, NotifyState, Secondary, Task
 from dns_node.transfers.secondary_state import SecondaryState, describe_states, show_server
 from dns_node.transports.source_addresses import Sources
 from dns_node.wire.names import end_of_name, name_text, parse_name
@@ -45,8 +51,23 @@ CHECKS_PER_S: Final = 200.0
 """Number of zones per second for which a new leader queries the secondaries' serials."""
 ZONES_AT_ONCE: Final = 500
 PORT: Final = 53
+SOON_S: Final = 30.0
+"""The notifier is not suspended if a retry is due within this time."""
+SUSPENDED_ZONES_MAX: Final = 5000
+"""With more zones, handing over their state would delay the node and the next NOTIFY."""
 
 _log = logging.getLogger("dns_node.exchange")
+
+
+class _SavedState(msgspec.Struct, frozen=True):
+    """The state of a suspended `Notifier`. All processes have the same monotonic clock."""
+
+    orders: NotifyOrders
+    views: str
+    revision: int
+    states: list[tuple[Secondary, WireName, NotifyState]]
+    addresses: dict[WireName, tuple[float, tuple[str, ...]]]
+    waiting: dict[WireName, set[WireName]]
 
 
 class Notifier:
@@ -73,6 +94,44 @@ class Notifier:
         self._requested: set[WireName] = set()
         self._asker = NotifyClient()
         self._tasks: set[asyncio.Task[None]] = set()
+        self.worked_s = 0.0
+        """When the notifier last followed a change or sent a message."""
+
+    def suspend(self) -> Suspended | None:
+        """Return the state for a later process, or None if there is work now or soon."""
+        due_s, zones = self._notices.next_due_s, self._notices.zones
+        wait_s = None if due_s is None else due_s - time.monotonic()
+        has_zones_to_check = self._orders.is_active and (self._requested or self._again)
+        if self._tasks or self.name_servers.is_busy or has_zones_to_check:
+            return None
+        if len(zones) > SUSPENDED_ZONES_MAX or (wait_s is not None and wait_s < SOON_S):
+            return None
+        self._report_states()
+        saved = _SavedState(
+            self._orders,
+            repr(self._views.sections),
+            self._revision,
+            [(server, apex, state) for apex in zones for server, state in zones[apex].items()],
+            self.name_servers.known,
+            self._waiting,
+        )
+        return Suspended(msgspec.msgpack.encode(saved), self._orders, self._revision, wait_s)
+
+    def resume(self, octets: bytes) -> None:
+        """Continue from the state in *octets*, if it is valid for the current views."""
+        try:
+            saved = msgspec.msgpack.decode(octets, type=_SavedState)
+            with self._store.snapshot() as snapshot:
+                self._follow_views(snapshot)
+        except (msgspec.DecodeError, StoreError):
+            return  # Start over, like a new leader.
+        if saved.views == repr(self._views.sections):
+            self.obey(saved.orders)
+            self._revision = saved.revision
+            self.name_servers.known.update(saved.addresses)
+            self._waiting.update(saved.waiting)
+            for server, apex, state in saved.states:
+                self._notices.restore(server, apex, state)
 
     def obey(self, orders: NotifyOrders) -> None:
         """Apply the configuration *orders*; if it has changed, start over."""
@@ -90,14 +149,12 @@ class Notifier:
         reported_s = 0.0
         while True:
             try:
-                has_servers = self._orders.servers or self._orders.has_access_lists
-                if self._orders.is_leading and (has_servers or self._orders.has_ns):
+                if self._orders.is_active:
                     await self._follow()
                     self._schedule_requested()
                     self._send()
                 if time.monotonic() - reported_s > REPORT_S:
-                    unix_offset_s = time.time() - time.monotonic()
-                    self._report(describe_states(self._notices, self._node, unix_offset_s))
+                    self._report_states()
                     reported_s = time.monotonic()
             except StoreError as error:
                 _log.debug("NOTIFY is postponed: %s", error)
@@ -105,6 +162,10 @@ class Notifier:
                 _log.exception("internal error")
                 await asyncio.sleep(FAULT_S)
             await asyncio.sleep(TICK_S)
+
+    def _report_states(self) -> None:
+        unix_offset_s = time.time() - time.monotonic()
+        self._report(describe_states(self._notices, self._node, unix_offset_s))
 
     # ---- what has changed
 
@@ -115,6 +176,7 @@ class Notifier:
             notices = self._notices
             if revision == self._revision and not self._again:
                 return
+            self.worked_s = time.monotonic()
             changed = _find_changed(snapshot, self._revision, revision)
             if changed is not None:
                 for apex in changed | self._again:
@@ -149,6 +211,7 @@ class Notifier:
         batch of zones is read from a new snapshot, so that none is held for long."""
         number, after, orders = 0, None, self._orders
         while orders is self._orders:
+            self.worked_s = time.monotonic()
             with self._store.snapshot() as snapshot:
                 if self._current_views.read(snapshot) is not self._views:
                     return  # The next loop iteration starts over.
@@ -224,6 +287,7 @@ class Notifier:
 
     def start(self, work: Awaitable[None]) -> None:
         """Run *work*, which sends messages, in the background."""
+        self.worked_s = time.monotonic()
         sending = asyncio.ensure_future(work)
         self._tasks.add(sending)
         sending.add_done_callback(self._tasks.discard)

@@ -1,11 +1,12 @@
 """The exchange process, which handles transfers, updates and NOTIFY for a node's workers.
 
 It is a separate process so that a flood of updates or a large transfer blocks neither queries nor
-the node.
+the node. When it is idle, it hands its state to the node, which ends it and starts another on
+demand.
 
 Its startup parameters are passed in the environment (see `system.process`)::
 
-    {"parent": PID, "channel": 7, "data_dir": "/…", "node": "0",
+    {"parent": PID, "channel": 7, "socket": 8, "data_dir": "/…", "node": "0",
      "log_level": "info", "log_format": "text"}
 
 The node talks to it over the control channel (`exchange_control`).  Workers connect to a socket in
@@ -16,12 +17,14 @@ import asyncio
 import contextlib
 import logging
 import os
+import signal
 import socket
 import sys
 import time
 from collections import Counter
 from collections.abc import AsyncGenerator, Callable, Iterable
 from itertools import count
+from math import inf
 from pathlib import Path
 from typing import Final
 
@@ -43,6 +46,7 @@ from dns_node.features.transfers.processes.exchange_control import (
     KerberosReport,
     Notified,
     RequestCounts,
+    Resume,
     SecondaryReport,
     SendNotify,
     SerialsFound,
@@ -52,6 +56,7 @@ from dns_node.features.transfers.processes.exchange_control import (
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.incoming_notify import NotifyReceiver
 from dns_node.features.transfers.processes.messages import (
+    BACKLOG,
     END,
     REQUEST_OCTETS_MAX,
     SOCKET,
@@ -85,7 +90,7 @@ PART_OCTETS: Final = 30_000
 REQUEST_S: Final = 5.0
 OUTCOME_S: Final = 30.0
 COUNTS_S: Final = 2.0
-BACKLOG: Final = 200
+IDLE_CHECK_S: Final = 1.0
 
 _log = logging.getLogger("dns_node.exchange")
 
@@ -114,20 +119,55 @@ class Exchange:
         )
         self._notifier.name_servers.unresolved.add_listener(self._ask_for_addresses)
         self._reported: list[SecondaryState] | None = None
+        self._is_configured = asyncio.Event()
+        self._connections: set[asyncio.Task[None]] = set()
+        self._has_keytab = False
+        self._idle_s, self._worked_s = inf, time.monotonic()
 
     async def run(self, listening: socket.socket) -> None:
         """Accept connections from workers on *listening*, and send NOTIFY messages, forever."""
-        asyncio.get_running_loop().add_reader(self._channel, self._on_node_message)
-        notifying = asyncio.ensure_future(self._notifier.run())
-        server = await asyncio.start_unix_server(self._serve, sock=listening, backlog=BACKLOG)
-        await asyncio.gather(server.serve_forever(), notifying, self._report_counts())
+        loop = asyncio.get_running_loop()
+        loop.add_reader(self._channel, self._on_node_message)
+        await self._is_configured.wait()  # Requests are waiting already, and need the keys.
+        listening.setblocking(False)
+        loop.add_reader(listening, self._accept, listening)
+        await asyncio.gather(self._notifier.run(), self._report_counts(), self._suspend_when_idle())
+
+    def _accept(self, listening: socket.socket) -> None:
+        # The server of asyncio reports a connection only later, so suspending could lose it.
+        loop = asyncio.get_running_loop()
+        try:
+            connection, _ = listening.accept()
+        except OSError as error:
+            _log.warning("a request has to wait: %s", error)
+            loop.remove_reader(listening)
+            loop.call_later(IDLE_CHECK_S, loop.add_reader, listening, self._accept, listening)
+            return
+        serving = loop.create_task(self._serve(connection))
+        self._connections.add(serving)
+        serving.add_done_callback(self._connections.discard)
+
+    async def _suspend_when_idle(self) -> None:
+        while True:
+            await asyncio.sleep(IDLE_CHECK_S)
+            idle_s = time.monotonic() - max(self._worked_s, self._notifier.worked_s)
+            # The security contexts of Kerberos exist only in this process.
+            if self._connections or self._has_keytab or idle_s < self._idle_s:
+                continue
+            if state := self._notifier.suspend():
+                send_message(self._channel, RequestCounts(self._counts()))
+                if send_message(self._channel, state):
+                    signal.pause()  # New connections and commands are left for the next process.
+
+    def _counts(self) -> Counter[str]:
+        return self._responder.counts + self._transfers.counts
 
     async def _report_counts(self) -> None:
         """Send the request counters and the state of Kerberos to the node whenever they change."""
         told: Counter[str] = Counter()
         told_state = None
         while True:
-            counts = self._responder.counts + self._transfers.counts
+            counts = self._counts()
             if counts != told and send_message(self._channel, RequestCounts(counts)):
                 told = counts
             state = self._negotiator.state(int(time.time()))
@@ -135,7 +175,8 @@ class Exchange:
                 told_state = state
             await asyncio.sleep(COUNTS_S)
 
-    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _serve(self, connection: socket.socket) -> None:
+        reader, writer = await asyncio.open_unix_connection(sock=connection)
         try:
             async with asyncio.timeout(REQUEST_S):
                 request = await _read_request(reader)
@@ -154,6 +195,9 @@ class Exchange:
             _log.exception("internal error")
         finally:
             writer.close()
+            with contextlib.suppress(OSError):
+                await writer.wait_closed()  # The end of a transfer may still be in the buffer.
+            self._worked_s = time.monotonic()
 
     async def _serve_many(
         self, request: RelayedRequest, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
@@ -194,6 +238,11 @@ class Exchange:
                     self._notifier.name_servers.take(parse_name(server), addresses)
                 case ConfigureNotify(orders):
                     self._notifier.obey(orders)
+                    self._is_configured.set()
+                case Resume(idle_s, counts, notifier):
+                    self._idle_s = idle_s
+                    self._responder.counts.update(counts)
+                    self._notifier.resume(notifier)
                 case AskSerials() as asked:
                     self._notifier.start(self._report_serials(asked))
                 case SendNotify(zone):
@@ -213,6 +262,7 @@ class Exchange:
         if part.is_last:
             self._responder.access = self._coming
             self._negotiator.use_keytab(part.keytab)
+            self._has_keytab = bool(part.keytab)
 
     def _ask_for_addresses(self, server: str) -> None:
         send_message(self._channel, FindAddresses(server))
@@ -283,7 +333,11 @@ def main() -> int:
 
     async def serve() -> None:
         channel = socket.socket(fileno=start["channel"])
-        listening = bind_privately(start["data_dir"], SOCKET, socket.SOCK_STREAM)
+        if "socket" in start:
+            listening = socket.socket(fileno=start["socket"])
+        else:  # The parent still runs release 1.2.
+            listening = bind_privately(start["data_dir"], SOCKET, socket.SOCK_STREAM)
+            listening.listen(BACKLOG)
         await Exchange(start["data_dir"], start["node"], channel).run(listening)
 
     try:
