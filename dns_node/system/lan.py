@@ -1,17 +1,15 @@
 """Reads the kernel's connected networks and its neighbour table (ARP and NDP) over rtnetlink(7).
 
-None of this needs a privilege. pyroute2 is imported on first use, because it takes 13 MiB.
+None of this needs a privilege. `rtnetlink` is imported on first use, to save its memory.
 """
 
 import errno
 import select
 import socket
-from collections.abc import Callable, Iterable
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
 from ipaddress import ip_network
-from itertools import islice
+from itertools import chain, islice
 from typing import Any, Final, NamedTuple
 
 from dns_node.config.devices_section import parse_address, parse_mac
@@ -22,6 +20,8 @@ _NUD_FAILED, _NUD_NOARP = 0x20, 0x40
 _NLM_F_REPLACE: Final = 0x100
 _RTN_UNICAST: Final = 1
 _RTPROT_KERNEL, _RTPROT_RA = 2, 9
+_RTMGRP_LINK, _RTMGRP_NEIGH, _RTMGRP_IPV4_IFADDR = 0x1, 0x4, 0x10
+_RTMGRP_IPV6_IFADDR, _RTMGRP_IPV6_ROUTE = 0x100, 0x400
 _FAMILIES: Final = (socket.AF_INET, socket.AF_INET6)
 _DISCARD_PORT: Final = 9
 _EVENTS_MAX: Final = 1024
@@ -56,22 +56,6 @@ class Neighbour(NamedTuple):
     has_failed: bool = False
 
 
-def _dump(request: Callable[[Any], Iterable[Any]], *, strict_check: bool = False) -> list[Any]:
-    """Return the messages that *request* gets from an `IPRoute`. Raises OSError."""
-    from pyroute2 import IPRoute, NetlinkError
-
-    def run() -> list[Any]:
-        try:
-            with IPRoute(groups=0, strict_check=strict_check) as kernel:
-                return list(request(kernel))
-        except NetlinkError as error:
-            raise OSError(*error.args) from error
-
-    # pyroute2 runs an asyncio loop, which fails in a thread that has one already.
-    with ThreadPoolExecutor(1) as thread:
-        return thread.submit(run).result()
-
-
 def read_connected_networks() -> list[ConnectedNetwork]:
     """Return the networks of the interfaces that are up, except loopback. A network appears once
     for each address that the machine has in it. Raises OSError."""
@@ -100,10 +84,14 @@ class _NetworkTables:
         """The interfaces that are up, except loopback."""
         self._addresses: dict[object, tuple[str, str, int]] = {}
         self._routes: set[tuple[_Prefix, int]] = set()
-        messages = _dump(lambda kernel: [*kernel.get_links(), *kernel.get_addr()])
-        # Strict checking lets the kernel apply the filter, which matters on a router with BGP.
-        for message in messages + _dump(_request_routes, strict_check=True):
+        from dns_node.system.rtnetlink import dump
+
+        for message in chain(dump("LINK"), dump("ADDR")):
             self.apply(message)
+        for protocol in (_RTPROT_KERNEL, _RTPROT_RA):  # A router with BGP has many other routes.
+            for message in dump("ROUTE", family=socket.AF_INET6, proto=protocol):
+                if message["family"] == socket.AF_INET6:  # A kernel without IPv6 sends all others.
+                    self.apply(message)
 
     def connected(self) -> list[ConnectedNetwork]:
         """Return the networks, as `read_connected_networks` describes them."""
@@ -185,11 +173,6 @@ def _parse_address(message: Any) -> tuple[str, str, int]:
     return str(network), parse_address(message.get_attr("IFA_LOCAL") or address), message["index"]
 
 
-def _request_routes(kernel: Any) -> Iterable[Any]:
-    for protocol in (_RTPROT_KERNEL, _RTPROT_RA):
-        yield from kernel.route("dump", family=socket.AF_INET6, proto=protocol)
-
-
 def _is_on_link(route: Any) -> bool:
     is_automatic = route["proto"] in (_RTPROT_KERNEL, _RTPROT_RA)
     is_direct = route["type"] == _RTN_UNICAST and not route.get_attr("RTA_GATEWAY")
@@ -198,8 +181,9 @@ def _is_on_link(route: Any) -> bool:
 
 def read_neighbours() -> list[Neighbour]:
     """Return the neighbours whose MAC addresses the kernel knows. Raises OSError."""
-    table = _dump(lambda kernel: kernel.get_neighbours())
-    messages = [each for each in table if each["family"] in _FAMILIES]
+    from dns_node.system.rtnetlink import dump
+
+    messages = (each for each in dump("NEIGH") if each["family"] in _FAMILIES)
     return [each for each in map(_parse_neighbour, messages) if each.mac]
 
 
@@ -220,26 +204,35 @@ def solicit(address: str, index: int) -> None:
         udp.sendto(b"", (address, _DISCARD_PORT, 0, index) if is_ipv6 else (address, _DISCARD_PORT))
 
 
+def subscribe(*, has_neighbours: bool) -> socket.socket:
+    """Return a non-blocking socket on which the kernel announces changes of the networks and, if
+    *has_neighbours*, of the neighbours. Raises OSError."""
+    groups = _RTMGRP_LINK | _RTMGRP_IPV4_IFADDR | _RTMGRP_IPV6_IFADDR | _RTMGRP_IPV6_ROUTE
+    kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK)
+    try:
+        kernel.bind((0, groups | (_RTMGRP_NEIGH if has_neighbours else 0)))
+    except OSError:
+        kernel.close()
+        raise
+    return kernel
+
+
 class LanEvents:
     """Keeps `networks` and, if *has_neighbours*, `neighbours` current. Raises OSError.
 
     Reading all tables takes tens of milliseconds, so it applies the kernel's notifications to a
-    copy. It has a socket of its own, because pyroute2's sockets block or need asyncio.
+    copy.
     """
 
     def __init__(self, *, has_neighbours: bool):
-        from pyroute2.netlink import rtnl
-        from pyroute2.netlink.rtnl.marshal import MarshalRtnl
+        from dns_node.system.rtnetlink import parse
 
-        groups = rtnl.RTMGRP_LINK | rtnl.RTMGRP_IPV4_IFADDR | rtnl.RTMGRP_IPV6_IFADDR
-        groups |= rtnl.RTMGRP_IPV6_ROUTE | (rtnl.RTMGRP_NEIGH if has_neighbours else 0)
-        self._marshal = MarshalRtnl()
-        self.socket = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK)
-        self._has_neighbours = has_neighbours
+        self._parse = parse
+        self.socket = subscribe(has_neighbours=has_neighbours)  # First, so that no change is lost.
+        self.has_neighbours = has_neighbours
         self._poll = select.poll()
         self._poll.register(self.socket, select.POLLIN)
         try:
-            self.socket.bind((0, groups))  # Subscribe first, so that no change is lost.
             self._load()
         except OSError:
             self.socket.close()
@@ -248,7 +241,7 @@ class LanEvents:
     def _load(self) -> None:
         self._tables = _NetworkTables()
         self.networks = self._tables.connected()
-        found = read_neighbours() if self._has_neighbours else []
+        found = read_neighbours() if self.has_neighbours else []
         self.neighbours = {(each.address, each.interface_index): each for each in found}
 
     def is_readable(self) -> bool:
@@ -286,7 +279,7 @@ class LanEvents:
     def _apply_waiting(self) -> tuple[list[Neighbour], bool]:
         neighbours, has_changed = [], False
         for octets in islice(iter(self._receive, b""), _EVENTS_MAX):
-            for message in self._marshal.parse(octets):
+            for message in self._parse(octets):
                 if message.get("event") not in ("RTM_NEWNEIGH", "RTM_DELNEIGH", "RTM_GETNEIGH"):
                     has_changed |= self._tables.apply(message)
                 elif message["family"] in _FAMILIES:
