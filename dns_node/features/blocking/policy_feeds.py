@@ -21,6 +21,7 @@ from dns_node.service.changes.sealed_settings import find_list_password
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+from dns_node.wire.rrset import WireName
 
 POLICY: Final = AlarmKind("policy", place=Place("block_lists"))
 
@@ -32,12 +33,20 @@ def update_row(url: str) -> str:
 
 class PolicyFeeds:
     """Manages the helper process that loads block lists and policy zones on this node. It runs only
-    while the settings name any policy zones."""
+    while one of them is due."""
 
     def __init__(self, reactor: Any, api: NodeApi):
         self._api = api
-        self._process = PolicyProcess(reactor, api.launch.node.data_dir, api.node_id, api.sources)
+        self._process = PolicyProcess(
+            reactor, api.launch.node.data_dir, api.node_id, self._zone_version, api.sources
+        )
         self._lacks_password = False
+
+    def _zone_version(self, apex: WireName) -> object:
+        with suppress(StoreError), self._api.store.snapshot() as snapshot:
+            header = snapshot.zone(apex)
+            return () if header is None else (header.zone_id, header.serial, header.digest)
+        return None
 
     @on(NodeEvent.SETTINGS_CHANGED)
     def feed(self) -> None:

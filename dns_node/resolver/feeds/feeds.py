@@ -1,4 +1,4 @@
-"""What all sources of policy zones share: the refresh loop, writing tables, reporting problems.
+"""What all sources of policy zones share: refreshing, writing tables, reporting problems.
 
 When a zone can't be read or refreshed, its last table remains: an old policy is better than none.
 """
@@ -15,16 +15,18 @@ from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import BinaryIO, Final, cast
 
-import msgspec
-
+from dns_node.cluster.event import Event
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.resolver.feeds.feed_messages import Refresh, Refreshed
 from dns_node.resolver.feeds.list_sources import temporary_file
 from dns_node.resolver.feeds.policy_tables import (
     FeedProblem,
+    file_checksum,
     open_table,
     problem_path,
     table_path,
     verify_table,
+    write_problem,
 )
 from dns_node.resolver.policy.ad_filters import without_wide
 from dns_node.resolver.policy.list_text import BlockListError, read_pieces
@@ -37,15 +39,11 @@ from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.soa import soa_serial
 
 FILE_CHECK_S: Final = 1.0
-"""How often to check a file for changes."""
+"""The shortest time after which a file is read again."""
 
 FAULT_RETRY_S: Final = 60.0
 
-VERIFY_S: Final = 600.0
-"""How often to verify a table. The workers use it without checks."""
-
-READING: Final = threading.Lock()
-"""Held while a list is read, so that the memory for several lists does not add up."""
+_COMPILING: Final = threading.RLock()
 
 _log = logging.getLogger("dns_node.policy")
 
@@ -106,10 +104,15 @@ def new_file(path: Path) -> Iterator[BinaryIO]:
 class Feed(ABC):
     """The source of one policy zone."""
 
+    is_local = True
+    """Whether the source is on this machine, where the node watches it for changes."""
+
     def __init__(self, directory: Path, name: str):
         self.directory, self.name = directory, name
         self.apex = parse_name(name)
-        self._reported = ""
+        self.compiling: Event[[]] = Event()
+        self._needs_retry = False
+        """Whether the last `turn` failed in a way that may end without a change of the source."""
 
     @abstractmethod
     def turn(self) -> float:
@@ -119,23 +122,39 @@ class Feed(ABC):
         """Return the seconds until the first call of `turn`."""
         return 0.0
 
-    def run(self) -> None:
-        """Keep the policy zone up to date for ever."""
-        verify_at_s = time.monotonic()
-        load_at_s = verify_at_s + self.first_wait_s()
-        while True:
-            try:
-                if time.monotonic() >= verify_at_s:
-                    verify_at_s = time.monotonic() + VERIFY_S
-                    if self.discard_if_damaged():
-                        load_at_s = 0.0
-                if time.monotonic() >= load_at_s:
-                    load_at_s = self.turn() + time.monotonic()
-            except Exception as error:
-                _log.exception("internal error while updating the policy zone %s", self.name)
-                self._report_problem(f"internal error ({error!r}); see the log")
-                load_at_s = time.monotonic() + FAULT_RETRY_S
-            time.sleep(max(0.0, min(load_at_s, verify_at_s) - time.monotonic()))
+    def resume(self, age_s: float) -> None:  # noqa: B027
+        """Continue after another process, whose last successful refresh was *age_s* ago."""
+
+    def refresh(self, request: Refresh) -> Refreshed:
+        """Carry out *request*. Raises MemoryError."""
+        self._needs_retry = False
+        try:
+            is_due = self.discard_if_damaged() or request.is_due
+            if is_due or not (wait_s := self.first_wait_s()):
+                wait_s = self.turn()
+        except MemoryError:
+            raise
+        except Exception as error:
+            _log.exception("internal error while updating the policy zone %s", self.name)
+            self._report_problem(f"internal error ({error!r}); see the log")
+            wait_s, self._needs_retry = FAULT_RETRY_S, True
+        return Refreshed(
+            self.name,
+            wait_s if self._needs_retry or not self.is_local else None,
+            self._needs_retry or os.path.exists(problem_path(self.directory, self.apex)),
+            file_checksum(self._written_path()),
+        )
+
+    @contextmanager
+    def _compile_alone(self) -> Iterator[None]:
+        """Keep other feeds from building their tables, so that the memory does not add up."""
+        with _COMPILING:
+            self.compiling.emit()
+            yield
+
+    def _note_error(self, error: Exception) -> None:
+        """Ask for a retry if *error* is a failed system call, other than for a missing file."""
+        self._needs_retry = isinstance(error, OSError) and error.errno not in (None, errno.ENOENT)
 
     def discard_if_damaged(self) -> bool:
         """Delete the feed's file if it is damaged, so that the next `turn` writes it again. Return
@@ -164,7 +183,8 @@ class Feed(ABC):
 
     def _publish(self, soa: RRset, read: ReadRules, *, may_be_wide: bool = True) -> None:
         started_s = time.monotonic()
-        count = publish(self.directory, self.apex, soa, read, may_be_wide=may_be_wide)
+        with self._compile_alone():
+            count = publish(self.directory, self.apex, soa, read, may_be_wide=may_be_wide)
         serial = soa_serial(soa.rdatas[0])
         _log.info(
             "the policy zone %s has %d rules, serial %d (%.1f s)",
@@ -194,19 +214,11 @@ class Feed(ABC):
         """Report why the zone is not being updated, by writing *cause* to a file. The node raises
         an alarm for as long as that file exists."""
         problem = FeedProblem(self.name, AlarmText.of(cause).as_hint(), url)
-        if str(problem) != self._reported:
-            try:
-                self.directory.mkdir(mode=0o700, exist_ok=True)
-                problem_path(self.directory, self.apex).write_bytes(msgspec.json.encode(problem))
-                self._reported = str(problem)
-            except OSError as error:  # Retried on the next refresh.
-                _log.warning("%s (%s)", problem.alarm, error)
+        write_problem(problem_path(self.directory, self.apex), problem)
 
     def _clear_problem(self) -> None:
         """End the alarm about this zone, if there is one, by removing the file that reports it."""
-        if self._reported:
-            self._reported = ""
-            problem_path(self.directory, self.apex).unlink(missing_ok=True)
+        problem_path(self.directory, self.apex).unlink(missing_ok=True)
 
 
 def last_table(path: Path) -> Table | None:

@@ -14,7 +14,7 @@ from dns_node.config.list_passwords import has_password
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.diagnostics.messages import Hint
-from dns_node.resolver.feeds.feeds import FILE_CHECK_S, READING, Feed, last_table, new_table
+from dns_node.resolver.feeds.feeds import FILE_CHECK_S, Feed, last_table, new_table
 from dns_node.resolver.feeds.list_sources import (
     Validators,
     download,
@@ -71,7 +71,7 @@ class ListFeed(Feed):
     ):  # fmt: skip
         super().__init__(directory, name)
         self.url, self.refresh_s, self._loss_percent = url, refresh_s, loss_percent
-        self._is_allow_list, self._is_local = is_allow_list, url.startswith("file:")
+        self._is_allow_list, self.is_local = is_allow_list, url.startswith("file:")
         self._password, self._update_request = password, update_request
         self._mirror = mirror
         self._rejected: Validators | None = None
@@ -81,18 +81,19 @@ class ListFeed(Feed):
         """Return the rest of the refresh time, or 0 if the list is due."""
         last = self._last_check()
         age_s = time.time() - last.at_s
-        if self._is_local or last.update_request != self._update_request or age_s < 0:
+        if self.is_local or last.update_request != self._update_request or age_s < 0:
             return 0.0
         return max(0.0, self.refresh_s - age_s)
 
     def turn(self) -> float:
         """Load the list unless it is unchanged; return the seconds until the next call."""
         try:
-            (self._check_file if self._is_local else self._check_server)(self._last_check())
+            (self._check_file if self.is_local else self._check_server)(self._last_check())
         except (OSError, ValueError) as error:
+            self._note_error(error)
             self._report_problem(describe_file_error(error), self.url)
-            return FILE_CHECK_S if self._is_local else min(self.refresh_s, LIST_RETRY_S)
-        return FILE_CHECK_S if self._is_local else self.refresh_s
+            return FILE_CHECK_S if self.is_local else min(self.refresh_s, LIST_RETRY_S)
+        return FILE_CHECK_S if self.is_local else self.refresh_s
 
     def _forget_version(self) -> None:
         self._rejected = None
@@ -162,11 +163,11 @@ class ListFeed(Feed):
     def _install(self, packed: BinaryIO, last_digest: str) -> str:
         """Write the table for the list in *packed*, unless its contents have the *last_digest*.
         Return their digest."""
-        with READING, unpacked(packed, self.directory) as file:
+        with self._compile_alone(), unpacked(packed, self.directory) as file:
             digest = hashlib.file_digest(cast(Any, file), "sha256").hexdigest()
             if digest != last_digest:
                 file.seek(0)
-                left_out = _Unquoted() if self._is_local else SkippedRules()
+                left_out = _Unquoted() if self.is_local else SkippedRules()
                 with new_table(self.directory, self.apex) as target:
                     count = self._write_list(
                         file, target, f"the list {self.url}", left_out,

@@ -1,12 +1,13 @@
 """The process that writes the tables of lists (`list_feed`) and policy zones (`zone_feeds`).
 
 Each table is written atomically to the directory ``policy`` of the data directory, where workers
-pick it up (`policy_tables`).
+pick it up (`policy_tables`). The node says which feeds to refresh (`feed_messages`), and ends the
+process when it is idle.
 
 The process gets its start description as JSON in the environment (see `system.process`)::
 
     {"parent": PID, "directory": "/…/policy", "node": "0", "log_level": "info",
-     "log_format": "text", "store": "/…", "passwords": DESCRIPTOR,
+     "log_format": "text", "store": "/…", "passwords": DESCRIPTOR, "channel": DESCRIPTOR,
      "zones": [{"name": "rpz.example.", "file": "/…" or null,
      "primaries": [["192.0.2.1", 53], …], "tsig_key": "/…" or null, "refresh_max_s": 3600,
      "wide_rules": false},
@@ -15,17 +16,23 @@ The process gets its start description as JSON in the environment (see `system.p
 """
 
 import json
+import os
+import socket
 import sys
 import threading
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from dns_node.diagnostics import logs
+from dns_node.resolver.feeds.feed_messages import EXIT_NO_MEMORY, Compiling, Refresh
 from dns_node.resolver.feeds.feeds import Feed
 from dns_node.resolver.feeds.list_feed import ListFeed
-from dns_node.resolver.feeds.policy_tables import remove_unused_tables, table_path
 from dns_node.resolver.feeds.service_feed import DefinitionsFeed, ServiceFeed
+from dns_node.system import pipe
 from dns_node.system.process import init_helper
+from dns_node.system.typed_messages import parse_message, send_message
 
 
 def make_list_feed(directory: Path, entry: dict[str, Any], passwords: dict[str, str]) -> Feed:
@@ -45,15 +52,10 @@ def make_list_feed(directory: Path, entry: dict[str, Any], passwords: dict[str, 
     )
 
 
-def main() -> int:
-    """Keep the tables of the configured policy zones up to date until the parent process ends."""
-    start = init_helper("dns-policy")
-    logs.begin_helper_logging(start, "policy")
+def _make_feeds(start: dict[str, Any]) -> dict[str, Feed]:
     directory = Path(start["directory"])
-    passwords = {}
-    if "passwords" in start:
-        with open(start["passwords"], "rb") as file:
-            passwords = json.load(file)
+    with open(start["passwords"], "rb") as file:
+        passwords = json.load(file)
     lists = [each for each in start["zones"] if "url" in each or "service" in each]
     feeds = [make_list_feed(directory, each, passwords) for each in lists]
     if zones := [each for each in start["zones"] if each not in lists]:
@@ -61,12 +63,36 @@ def main() -> int:
         from dns_node.resolver.feeds.zone_feeds import make_zone_feeds
 
         feeds += make_zone_feeds(start, zones)
-    remove_unused_tables(directory, {table_path(directory, feed.apex) for feed in feeds})
-    threads = [threading.Thread(target=feed.run, name=feed.name) for feed in feeds]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
+    return {feed.name: feed for feed in feeds}
+
+
+def _refresh(feed: Feed, request: Refresh, channel: socket.socket) -> None:
+    try:
+        send_message(channel, feed.refresh(request))
+    except MemoryError:
+        os._exit(EXIT_NO_MEMORY)
+    except BaseException:
+        os._exit(1)  # Otherwise the node would wait for the reply forever.
+
+
+def main() -> int:
+    """Refresh feeds on request, each in a thread, so that a slow server delays no other feed."""
+    start = init_helper("dns-policy")
+    logs.begin_helper_logging(start, "policy")
+    with suppress(OSError):  # If memory runs out, the kernel should kill this process first.
+        Path("/proc/self/oom_score_adj").write_text("1000")
+    channel = socket.socket(fileno=start["channel"])
+    channel.setblocking(True)
+    feeds = _make_feeds(start)
+    used: set[str] = set()
+    while isinstance(request := parse_message(pipe.receive(channel) or {}, Refresh), Refresh):
+        feed = feeds[request.name]
+        if feed.name not in used:
+            used.add(feed.name)
+            feed.compiling.add_listener(partial(send_message, channel, Compiling(feed.name)))
+            if request.age_s is not None:
+                feed.resume(request.age_s)
+        threading.Thread(target=_refresh, args=(feed, request, channel), daemon=True).start()
     return 0
 
 

@@ -1,53 +1,89 @@
-"""Starts the process that loads policy zones (`policy_feed`), and restarts it when it ends."""
+"""Runs the process that loads policy zones (`policy_feed`) while one of them is due."""
 
 import json
 import logging
-import subprocess
+import signal
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.resolver.feeds.feed_messages import EXIT_NO_MEMORY, Compiling, Refresh, Refreshed
+from dns_node.resolver.feeds.feed_schedule import FeedSchedule, ZoneVersion
 from dns_node.resolver.feeds.policy_tables import (
     FeedProblem,
     policy_directory,
+    problem_path,
     read_problem,
     remove_unused_tables,
+    table_path,
+    write_problem,
 )
+from dns_node.system import pipe
+from dns_node.system.idle_timeout import IdleTimeout
 from dns_node.system.memory_file import create_memory_file
 from dns_node.system.process import exit_reason, start_helper
+from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.transports.source_addresses import Sources
 
 LOOK_S: Final = 1.0
-"""How often to check whether the process still runs: the reactor gets no signal when it ends."""
+WATCH_S: Final = 0.5
+BUSY_LOOK_S: Final = 0.1
+"""The intervals of polling: in general, with local sources, and while a feed is being refreshed."""
 
-RESTART_S: Final = 5.0
-
-STEADY_S: Final = 10.0
-"""Uptime after which a restarted process is considered healthy."""
+STEADY_S: Final = 30.0
+"""The process keeps running if it is needed more often than this."""
 
 _MODULE: Final = "dns_node.resolver.feeds.policy_feed"
 _log = logging.getLogger("dns_node.policy")
 
 
-class PolicyProcess:
-    """Keeps the `policy_feed` process running as long as policy zones are configured."""
+class _Helper:
+    """A feed process and its channel. Raises OSError."""
 
-    def __init__(self, clock: Any, data_directory: str, node: str, sources: Sources | None = None):
+    def __init__(self, start: dict[str, Any], passwords: dict[str, str]):
+        pair = pipe.make_pair()
+        # The environment of a process is no place for passwords.
+        with pair.far, open(create_memory_file("passwords"), "w+") as file:
+            json.dump(passwords, file)
+            file.seek(0)
+            descriptors = {"passwords": file.fileno(), "channel": pair.far.fileno()}
+            self.process = start_helper(_MODULE, start | descriptors, descriptors.values())
+        self.channel = pair.near
+        self.compiling = ""
+        """The name of the feed that is building its table, if any."""
+
+
+class PolicyProcess:
+    """Has the `policy_feed` process refresh the policy zones, by the monotonic *clock*."""
+
+    def __init__(
+        self,
+        clock: Any,
+        data_directory: str,
+        node: str,
+        zone_version: ZoneVersion,
+        sources: Sources | None = None,
+    ):
+        self._zone_version = zone_version
         self._clock, self._sources = clock, sources or Sources()
         self._data_directory = Path(data_directory)
+        self._directory = policy_directory(self._data_directory)
         self._node = node
         self._start: dict[str, Any] = {}
         self._passwords: dict[str, str] = {}
-        self._process: subprocess.Popen[bytes] | None = None
+        self._feeds: dict[str, FeedSchedule] = {}
+        self._crashes: dict[str, FeedProblem] = {}
+        """By the name of the feed. They are kept here too, because the disk may be full."""
+        self._helper: _Helper | None = None
         self._timer: Any = None
-        self._started_s = 0.0
-        self._failure = ""
-        """Why the process exited or failed to start; cleared once it has run for `STEADY_S`."""
+        self._idle_timeout = IdleTimeout(STEADY_S)
+        self._idle_s = self._worked_s = 0.0
 
     @property
     def pid(self) -> int | None:
         """The id of the running process, None when there is none."""
-        return None if self._process is None else self._process.pid
+        return None if self._helper is None else self._helper.process.pid
 
     @property
     def has_zones(self) -> bool:
@@ -59,13 +95,18 @@ class PolicyProcess:
         subject. The dict is empty if there is no problem."""
         if not self.has_zones:
             return {}
-        found = {"policy": self._failure} if self._failure else {}
-        directory = policy_directory(self._data_directory)
-        for path in directory.glob("*.problem"):
-            if problem := read_problem(path):
-                summary = f"{self._headline(problem)}: {problem.cause.page}"
-                found[f"policy {path.stem}"] = AlarmText(problem.alarm, summary)
-        return found
+        found = {path: read_problem(path) for path in self._directory.glob("*.problem")}
+        found |= {self._problem_path(name): problem for name, problem in self._crashes.items()}
+        return {
+            f"policy {path.stem}": AlarmText(
+                each.alarm, f"{self._headline(each)}: {each.cause.page}"
+            )
+            for path, each in found.items()
+            if each
+        }
+
+    def _problem_path(self, name: str) -> Path:
+        return problem_path(self._directory, self._feeds[name].apex)
 
     def _headline(self, problem: FeedProblem) -> str:
         """Return what fails, for the page, which knows a downloaded list by its URL."""
@@ -88,7 +129,7 @@ class PolicyProcess:
         """Make the process load *zones* (from `policy_settings.feed_zones`), restarting it if its
         settings have changed. *passwords* are those of the lists, by URL."""
         start = {
-            "directory": str(policy_directory(self._data_directory)),
+            "directory": str(self._directory),
             "store": str(self._data_directory),
             "node": self._node,
             "log_level": log_level,
@@ -100,52 +141,104 @@ class PolicyProcess:
         if (start, passwords or {}) != (self._start, self._passwords):
             self.stop()
             self._start, self._passwords = start, passwords or {}
+            self._schedule(zones)
             if zones:
-                self._spawn()
-            else:  # No process will run, so remove the old tables here.
-                remove_unused_tables(policy_directory(self._data_directory))
+                self._look()
+
+    def _schedule(self, zones: list[dict[str, Any]]) -> None:
+        """Make all *zones* due, except unchanged ones that back off after a crash."""
+        kept = {name: feed for name in self._crashes if (feed := self._feeds[name]).entry in zones}
+        self._feeds = {
+            zone["name"]: FeedSchedule(zone, self._directory, self._zone_version) for zone in zones
+        } | kept
+        self._crashes = {name: self._crashes[name] for name in kept}
+        self._idle_timeout = IdleTimeout(STEADY_S)
+        tables = {table_path(self._directory, feed.apex) for feed in self._feeds.values()}
+        with suppress(OSError):  # The feeds report a directory that can't be written.
+            remove_unused_tables(self._directory, tables)
+        for name, problem in self._crashes.items():
+            write_problem(self._problem_path(name), problem)
 
     def stop(self) -> None:
-        """End the process."""
-        self._start, self._failure = {}, ""
+        """End the process, and start no other."""
+        self._start = {}
         if self._timer is not None and self._timer.active():
             self._timer.cancel()
-        if self._process is not None:
-            self._process.kill()
-            self._process.wait()
-            self._process = None
+        self._end_helper()
 
-    def _spawn(self) -> None:
-        try:
-            # The environment of a process is no place for passwords.
-            with open(create_memory_file("passwords"), "w+") as file:
-                json.dump(self._passwords, file)
-                file.seek(0)
-                start = self._start | {"passwords": file.fileno()}
-                self._process = start_helper(_MODULE, start, (file.fileno(),))
-        except OSError as error:
-            self._fail(f"can't be started: {error}")
-            return
-        self._started_s = self._clock.seconds()
-        self._timer = self._clock.callLater(LOOK_S, self._poll)
+    def _end_helper(self) -> None:
+        if self._helper is not None:
+            self._helper.process.kill()
+            self._helper.process.wait()
+            self._helper.channel.close()
+            self._helper = None
+            with suppress(OSError):
+                for unfinished in self._directory.glob("*.new"):
+                    unfinished.unlink()
+        for feed in self._feeds.values():
+            feed.is_running = False
 
-    def _poll(self) -> None:
-        assert self._process is not None
-        returncode = self._process.poll()
-        if returncode is None:
-            if self._clock.seconds() - self._started_s >= STEADY_S:
-                self._failure = ""
-            self._timer = self._clock.callLater(LOOK_S, self._poll)
-            return
-        self._process = None
-        self._fail(f"ended: {exit_reason(returncode)}")
+    def _running(self) -> list[str]:
+        return [name for name, feed in self._feeds.items() if feed.is_running]
 
-    def _fail(self, what: str) -> None:
-        """Log that the process has failed as described by *what*, and schedule a restart. Meanwhile
-        the policy zones keep their last rules."""
-        _log.error("the process that feeds policy zones %s", what)
-        self._failure = (
-            f"policy zones are not updated: the process that feeds them {what}. They keep their "
-            "last rules. The process will be restarted; see the log if that fails."
-        )
-        self._timer = self._clock.callLater(RESTART_S, self._spawn)
+    def _look(self) -> None:
+        has_local = any(feed.is_local for feed in self._feeds.values())
+        self._timer = self._clock.callLater(WATCH_S if has_local else LOOK_S, self._look)
+        now_s = self._clock.seconds()
+        if self._helper is not None:
+            self._poll(self._helper, now_s)
+        for name, feed in self._feeds.items():
+            # After a crash, feeds are retried one at a time, so that only its cause fails again.
+            must_wait = name in self._crashes and self._crashes.keys() & self._running()
+            if not must_wait and (request := feed.poll(now_s)):
+                feed.is_running = self._send(request, now_s)
+        if self._running():
+            self._worked_s = now_s
+            self._timer.reset(BUSY_LOOK_S)
+        elif now_s - self._worked_s >= self._idle_s:
+            self._end_helper()
+
+    def _send(self, request: Refresh, now_s: float) -> bool:
+        if self._helper is None:
+            try:
+                self._helper = _Helper(self._start, self._passwords)
+            except OSError as error:
+                self._fail(request.name, f"can't be started: {error}", now_s)
+                return False
+            self._idle_s = self._idle_timeout.on_start(now_s)
+        return send_message(self._helper.channel, request)
+
+    def _poll(self, helper: _Helper, now_s: float) -> None:
+        returncode = helper.process.poll()
+        while (message := pipe.receive(helper.channel)) is not None:
+            match parse_message(message, Compiling | Refreshed):
+                case Compiling(name):
+                    helper.compiling = name
+                case Refreshed(name) as result:
+                    self._on_refreshed(result, now_s)
+                    if helper.compiling == name:
+                        helper.compiling = ""
+        if returncode is not None:
+            suspects = [helper.compiling] if helper.compiling else self._running()
+            self._end_helper()
+            what = f"ended by {exit_reason(returncode)}"
+            if returncode in (-signal.SIGKILL, EXIT_NO_MEMORY):
+                what += ", probably for lack of memory. Use a smaller list, or add memory"
+            for name in suspects:
+                self._fail(name, what, now_s)
+
+    def _on_refreshed(self, result: Refreshed, now_s: float) -> None:
+        self._feeds[result.name].on_refreshed(result, now_s)
+        path = self._problem_path(result.name)
+        if (crash := self._crashes.pop(result.name, None)) and read_problem(path) == crash:
+            path.unlink()  # The feed had nothing to load, so it has left the file alone.
+
+    def _fail(self, name: str, what: str, now_s: float) -> None:
+        """Raise the alarm that the process has failed the feed *name*, as described by *what*."""
+        feed = self._feeds[name]
+        feed.on_crash(now_s)
+        cause = AlarmText(f"the process that loads it {what}. Any earlier rules stay in force")
+        problem = FeedProblem(name, cause.as_hint(), feed.entry.get("url", ""))
+        _log.error("%s; trying again in %.0f s", problem.alarm, feed.backoff_s)
+        self._crashes[name] = problem
+        write_problem(self._problem_path(name), problem)

@@ -55,6 +55,16 @@ def read_problem(path: Path) -> FeedProblem | None:
         return None
 
 
+def write_problem(path: Path, problem: FeedProblem) -> None:
+    """Store *problem* in the file *path*, or else log it."""
+    try:
+        if read_problem(path) != problem:
+            path.parent.mkdir(mode=0o700, exist_ok=True)
+            path.write_bytes(msgspec.json.encode(problem))
+    except OSError as error:  # Retried on the next refresh.
+        _log.warning("%s (%s)", problem.alarm, error)
+
+
 def policy_directory(data_directory: Path) -> Path:
     """Return the directory with the tables of policy zones."""
     return data_directory / "policy"
@@ -74,6 +84,11 @@ def check_path(directory: Path, apex: WireName) -> Path:
 def definitions_path(directory: Path, apex: WireName) -> Path:
     """Return the path of the definitions of services that were downloaded from source *apex*."""
     return table_path(directory, apex).with_suffix(".services")
+
+
+def records_path(directory: Path, apex: WireName) -> Path:
+    """Return the path of the records of the transferred zone *apex*, which IXFR builds on."""
+    return table_path(directory, apex).with_suffix(".records")
 
 
 def table_path(directory: Path, apex: WireName) -> Path:
@@ -98,7 +113,7 @@ def remove_unused_tables(directory: Path, kept: Collection[Path] = ()) -> None:
     """Remove all rule tables in *directory* except those in *kept*, as well as half-written tables
     and problem files from an earlier run."""
     for path in list(directory.glob("*")):
-        is_of_feed = path.suffix in (".rules", ".checked", ".services")
+        is_of_feed = path.suffix in (".rules", ".checked", ".services", ".records")
         if is_of_feed and path.with_suffix(".rules") not in kept:
             path.unlink(missing_ok=True)
     for path in (*directory.glob("*.new"), *directory.glob("*.problem")):
@@ -162,12 +177,23 @@ def open_table(path: Path) -> Table:
 
 def verify_table(path: Path) -> None:
     """Read the whole table at *path*. Raises ValueError if it is damaged, and OSError."""
+    if _crc(path) != _CRC_RESIDUE and open_table(path).header.has_checksum:
+        raise ValueError("its checksum is wrong")
+
+
+def file_checksum(path: Path) -> int | None:
+    """Return a checksum of the file at *path*, or None if it can't be read."""
+    with contextlib.suppress(OSError):
+        return _crc(path)
+    return None
+
+
+def _crc(path: Path) -> int:
     checksum = 0
     with open(path, "rb") as file:
         while part := file.read(1 << 16):
             checksum = zlib.crc32(part, checksum)
-    if checksum != _CRC_RESIDUE and open_table(path).header.has_checksum:
-        raise ValueError("its checksum is wrong")
+    return checksum
 
 
 def _map(path: Path) -> Table:

@@ -9,7 +9,6 @@ from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.resolver.feeds.feeds import (
     FAULT_RETRY_S,
     FILE_CHECK_S,
-    READING,
     Feed,
     new_file,
     new_table,
@@ -70,6 +69,7 @@ class ServiceFeed(Feed):
             except ValueError as error:
                 self._report_problem(str(error))
             except OSError as error:
+                self._needs_retry = True
                 self._report_problem(str(error))
                 return FAULT_RETRY_S
             self._version = version
@@ -79,7 +79,7 @@ class ServiceFeed(Feed):
         self._version = None
 
     def _write_table(self) -> None:
-        with READING:
+        with self._compile_alone():
             services = stored_services(self.directory, self._source)
             if self._id not in services:
                 hint = did_you_mean(self._id, services) or "SERVICE catalog lists the ids."

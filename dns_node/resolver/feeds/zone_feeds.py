@@ -4,8 +4,9 @@ import logging
 import os
 import re
 import time
+import zlib
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, ExitStack
+from contextlib import AbstractContextManager, ExitStack, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO, Final
@@ -20,9 +21,9 @@ from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.node_row import parse_node
 from dns_node.dns.zone.nodes import PlainNodes, StoredRow
 from dns_node.dns.zone.owner import is_secondary
-from dns_node.resolver.feeds.feeds import FILE_CHECK_S, READING, Feed, last_table, new_table
+from dns_node.resolver.feeds.feeds import FILE_CHECK_S, Feed, last_table, new_file, new_table
 from dns_node.resolver.feeds.list_sources import is_packed, temporary_file, unpacked
-from dns_node.resolver.feeds.policy_tables import table_path
+from dns_node.resolver.feeds.policy_tables import records_path, table_path
 from dns_node.resolver.policy.list_text import read_pieces
 from dns_node.resolver.policy.rpz_rules import SkippedRules, read_rules
 from dns_node.resolver.policy.stored_rules import read_stored_rules
@@ -38,14 +39,14 @@ from dns_node.transfers.zone_copy import Nodes, build_zone
 from dns_node.transports.source_addresses import Sources
 from dns_node.wire.codes import IN
 from dns_node.wire.messages import Record
-from dns_node.wire.rrset import RRset
+from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
-from dns_node.wire.soa import SoaTimers, is_later, soa_serial, soa_timers
+from dns_node.wire.soa import is_later, soa_serial, soa_timers
 from dns_node.wire.tsig import TsigKey
 
 _POLICY: Final = "recursion.policy"
 STORE_CHECK_S: Final = 0.5
-"""How often to check our own zones for changes."""
+"""The shortest time after which one of our own zones is read again."""
 
 ROWS_AT_ONCE: Final = 1000
 
@@ -79,10 +80,11 @@ class FileFeed(Feed):
             with open(self.path, "rb") as file:
                 is_zone = not is_packed(file) and _has_soa(file)
             if is_zone:
-                self._load_zone(read_text(self.path))
+                with self._compile_alone():
+                    self._load_zone(read_text(self.path))
             else:
                 with (
-                    READING,
+                    self._compile_alone(),
                     open(self.path, "rb") as packed,
                     unpacked(packed, self.directory) as file,
                     new_table(self.directory, self.apex) as target,
@@ -90,6 +92,7 @@ class FileFeed(Feed):
                     self._write_list(file, target, f"the list {self.path}", SkippedRules())
             self._clear_problem()
         except OSError as error:
+            self._note_error(error)
             self._seen = None
             self._report_problem(f"{self.path}: {describe_file_error(error)}")
         except DnsNodeError as error:
@@ -143,6 +146,11 @@ class StoreFeed(Feed):
         self._seen: tuple[int, int, bytes] | None = None
         self._soa: RRset | None = None
 
+    def resume(self, age_s: float) -> None:
+        """Take over the last table, so that it is emptied if the zone has been deleted since."""
+        if (last := last_table(self._written_path())) is not None:
+            self._soa = last.header.soa
+
     def turn(self) -> float:
         """Load the zone from the store if it has changed; return the seconds until the next
         call."""
@@ -150,6 +158,7 @@ class StoreFeed(Feed):
             with gc_pauses.without_collection():
                 exists = self._read()
         except (DnsNodeError, OSError) as error:
+            self._needs_retry = True
             self._report_problem(error)
             return STORE_CHECK_S
         if exists:
@@ -169,8 +178,8 @@ class StoreFeed(Feed):
             with self._open_snapshot() as snapshot:
                 header = snapshot.zone(self.apex)
                 seen = None if header is None else (header.zone_id, header.serial, header.digest)
-                if seen == self._seen:
-                    return header is not None
+                if header is not None and seen == self._seen:
+                    return True
                 # Copy the rows first: the snapshot must not stay open while the table is built.
                 copy = stack.enter_context(temporary_file(self.directory))
                 found = () if header is None else snapshot.stored_rows(header.zone_id, ROWS_AT_ONCE)
@@ -181,7 +190,7 @@ class StoreFeed(Feed):
                 is_ours = header is None or not is_secondary(header)
                 read = partial(read_stored_rules, self.apex, _read_rows(copy, sizes))
                 self._publish(soa, read, may_be_wide=is_ours or self._has_wide)
-        self._seen, self._soa = seen, soa
+        self._seen, self._soa = seen, None if header is None else soa
         return header is not None
 
 
@@ -196,6 +205,8 @@ class TransferFeed(Feed):
     """A policy zone transferred from its primaries, refreshed by its SOA timers (RFC 1034 section
     4.3.5). Rules that cover a whole public suffix are skipped unless *has_wide* is set."""
 
+    is_local = False
+
     def __init__(
         self,
         directory: Path,
@@ -209,11 +220,14 @@ class TransferFeed(Feed):
         super().__init__(directory, name)
         self._has_wide = has_wide
         self.primaries, self.key_path, self.refresh_max_s = primaries, key_path, refresh_max_s
-        self._nodes: Nodes = {}
         self._refreshed_s = time.monotonic()
-        self._timers: SoaTimers | None = None
         last = last_table(table_path(directory, self.apex))
         self._serial = None if last is None else last.header.serial
+        self._timers = None if last is None else soa_timers(last.header.soa.rdatas[0])
+
+    def resume(self, age_s: float) -> None:
+        """Count the zone's expiry from the last successful refresh."""
+        self._refreshed_s = time.monotonic() - age_s
 
     def turn(self) -> float:
         """Ask the primaries for the SOA serial, in order until one answers, and transfer the zone
@@ -239,15 +253,23 @@ class TransferFeed(Feed):
 
     def _forget_version(self) -> None:
         self._serial = None
-        self._nodes = {}
+
+    def _stored_nodes(self) -> Nodes:
+        """Return the records of the current table, or {} if they are missing or damaged."""
+        with suppress(OSError, zlib.error, msgspec.DecodeError):
+            octets = zlib.decompress(records_path(self.directory, self.apex).read_bytes())
+            nodes = msgspec.msgpack.decode(octets, type=dict[WireName, dict[int, RRset]])
+            if soa_serial(nodes[self.apex][SOA].rdatas[0]) == self._serial:
+                return nodes
+        return {}
 
     def _transfer(self, primary: Primary, key: TsigKey | None) -> Nodes:
-        if self._nodes:
+        if stored := self._stored_nodes():
             try:
-                soa = self._nodes[self.apex][SOA]
+                soa = stored[self.apex][SOA]
                 known = Record(self.apex, SOA, IN, soa.ttl_s, soa.rdatas[0])
                 parts = transfer(self.apex, primary, key, known)
-                nodes = build_zone(self._nodes, parts)
+                nodes = build_zone(stored, parts)
                 verify_zone(self.apex, PlainNodes(nodes))
                 return nodes
             except (BadTransfer, TransferError, InputError) as error:
@@ -263,8 +285,11 @@ class TransferFeed(Feed):
         soa = nodes[self.apex][SOA]
         read = partial(read_rules, self.apex, nodes.items())
         self._publish(soa, read, may_be_wide=self._has_wide)
-        self._nodes, self._timers = nodes, soa_timers(soa.rdatas[0])
+        self._timers = soa_timers(soa.rdatas[0])
         self._serial = soa_serial(soa.rdatas[0])
+        # Without this file, the next transfer is a full one.
+        with suppress(OSError), new_file(records_path(self.directory, self.apex)) as file:
+            file.write(zlib.compress(msgspec.msgpack.encode(nodes), level=1))
 
 
 def make_zone_feeds(start: dict[str, Any], entries: list[dict[str, Any]]) -> list[Feed]:

@@ -2,7 +2,6 @@
 
 import json
 import os
-import signal
 import subprocess
 import sys
 import threading
@@ -33,7 +32,6 @@ from dns_node.transfers.client import Primary
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from tests.dns.answer.dict_view import zone_from_text
-from tests.end_to_end.waiting import eventually
 from tests.resolver.pipeline.policy_primary import PolicyPrimary
 from tests.transports.worker_process import fill
 
@@ -240,6 +238,10 @@ def test_a_zone_comes_by_axfr_and_then_by_ixfr_with_tsig(tmp_path):
         started = primary.log().count("XFR started")
         again.turn()
         assert primary.log().count("XFR started") == started, "the table of last time is good"
+        full = primary.log().count("AXFR started")
+        primary.serve("worse.example CNAME rpz-drop.")
+        assert again.turn() == 1.0 and len(table_in(feed.directory)) == 1
+        assert primary.log().count("AXFR started") == full, "a new process continues with IXFR"
 
 
 @pytest.mark.needs("named")
@@ -269,38 +271,15 @@ def test_a_zone_that_is_not_there_is_no_new_version(tmp_path):
         assert "is not updated: 127.0.0.1 port" in problem_of(feed)
 
 
-def test_the_process_feeds_until_its_parent_is_gone(tmp_path):
-    path, directory = tmp_path / "rpz.zone", tmp_path / "policy"
-    directory.mkdir()
-    (directory / "00.rules").write_bytes(b"of a zone that is configured no more")
-    write(path, 1, "bad.example CNAME .")
-    plain = {"name": "rpz.example.", "file": str(path), "primaries": [], "refresh_max_s": 60}
-    start = {
-        "parent": os.getpid(), "directory": str(directory), "node": "0", "zones": [plain],
-        "log_level": "info", "log_format": "text", "store": str(tmp_path),
-    }  # fmt: skip
-    process = subprocess.Popen(
-        [sys.executable, "-P", "-m", "dns_node.resolver.feeds.policy_feed"],
-        env=os.environ | {START_VARIABLE: json.dumps(start), "PYTHONPATH": os.getcwd()},
-        stderr=subprocess.PIPE,
-    )
-    try:
-        eventually(lambda: table_path(directory, APEX).exists(), 10)
-        write(path, 2, "bad.example CNAME *.")
-        eventually(lambda: qname_kind(table_in(directory), "bad.example.") is ActionKind.NODATA, 10)
-        assert not (directory / "00.rules").exists()
-    finally:
-        process.send_signal(signal.SIGKILL)
-        _, words = process.communicate()
-    assert b"the policy zone rpz.example. has 1 rules, serial 1" in words
-    start["parent"] = 1
+def test_the_process_ends_at_once_if_its_parent_is_gone():
     ended = subprocess.run(
-        process.args,
-        env=os.environ | {START_VARIABLE: json.dumps(start), "PYTHONPATH": os.getcwd()},
+        [sys.executable, "-P", "-m", "dns_node.resolver.feeds.policy_feed"],
+        env=os.environ | {START_VARIABLE: json.dumps({"parent": 1}), "PYTHONPATH": os.getcwd()},
+        capture_output=True,
         timeout=20,
         check=False,
     )
-    assert ended.returncode == 1, "its parent is another: it ends at once"
+    assert (ended.returncode, ended.stderr) == (1, b"")
 
 
 @pytest.fixture
