@@ -7,6 +7,7 @@ import dns.update
 import pytest
 
 from dns_node.features.transfers.processes.messages import SOCKET
+from scripts.benchmarks import machine
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.test_updates import ZONE, ask, send
 from tests.end_to_end.waiting import eventually
@@ -31,6 +32,16 @@ def test_the_first_key_of_a_cluster_works_once_it_is_told(cluster: Cluster) -> N
     clause = cluster.done_with_keys(0, *words).lines[0]
     (cluster.folder / "ddns.key").write_text(clause)
     assert send(cluster, 0, "www", "A") == "NOERROR"
+
+
+@pytest.mark.slow
+def test_the_idle_process_ends_and_the_next_update_starts_another(cluster: Cluster) -> None:
+    def is_running() -> bool:
+        return "dns-exchange" in map(machine.title, machine.family(cluster.processes[0].pid))
+
+    eventually(lambda: not is_running(), 30, "the process for updates to end")
+    assert send(cluster, 0, "b", "A") == "NOERROR"
+    assert is_running() and cluster.values(0, "b.u.example") == []
 
 
 def test_an_update_that_comes_while_a_node_starts_is_made(cluster: Cluster) -> None:

@@ -82,3 +82,52 @@ def test_the_leader_asks_the_secondaries_of_each_zone_for_its_serial(tmp_path, m
         server = f"127.0.0.1:{secondary.getsockname()[1]}"
         found = asyncio.run(asyncio.wait_for(ask(node.store, secondary, server), 30))
     assert found == [[], [ServerSerial(server, 77)]]
+
+
+def test_a_resumed_notifier_knows_the_serials_and_announces_what_it_missed(tmp_path, monkeypatch):
+    def make_notifier(states):
+        return Notifier(node.store, "0", CurrentViews(tmp_path), dict, states.put_nowait)
+
+    async def suspend():
+        loop, states = asyncio.get_running_loop(), asyncio.Queue()
+        first = make_notifier(states)
+        first.obey(orders)
+        running = asyncio.ensure_future(first.run())
+        octets, sender = await loop.sock_recvfrom(secondary, 512)
+        assert first.suspend() is None, "a query is under way"
+        with node.store.snapshot() as snapshot:
+            serial = snapshot.zone(APEX).serial
+        reply = dns.message.make_response(dns.message.from_wire(octets))
+        reply.flags |= dns.flags.AA
+        reply.answer.append(
+            dns.rrset.from_text(f"{ZONE}.", 60, "IN", "SOA", f". . {serial} 1 1 1 1")
+        )
+        secondary.sendto(reply.to_wire(), sender)
+        while (suspended := first.suspend()) is None:
+            await states.get()
+        running.cancel()
+        return suspended, serial
+
+    async def resume(suspended, serial):
+        loop, states = asyncio.get_running_loop(), asyncio.Queue()
+        second = make_notifier(states)
+        second.resume(suspended.notifier)
+        second.obey(orders)
+        running = asyncio.ensure_future(second.run())
+        octets, _ = await loop.sock_recvfrom(secondary, 512)
+        (state,) = await states.get()
+        running.cancel()
+        assert dns.message.from_wire(octets).opcode() == dns.opcode.NOTIFY
+        assert (state.behind, state.serials[0].serial) == (1, serial)
+
+    with (
+        closing(OverlayNode(tmp_path, monkeypatch)) as node,
+        socket.socket(type=socket.SOCK_DGRAM) as secondary,
+    ):
+        node.make(add(f"www.{ZONE} A 192.0.2.1"))
+        secondary.bind(("127.0.0.1", 0))
+        secondary.setblocking(False)
+        orders = NotifyOrders(True, (f"127.0.0.1:{secondary.getsockname()[1]}",))
+        saved = asyncio.run(asyncio.wait_for(suspend(), 30))
+        node.make(add(f"new.{ZONE} A 192.0.2.2"))
+        asyncio.run(asyncio.wait_for(resume(*saved), 30))
