@@ -20,7 +20,6 @@ import os
 import socket
 import sys
 import threading
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -30,7 +29,7 @@ from dns_node.resolver.feeds.feed_messages import EXIT_NO_MEMORY, Compiling, Ref
 from dns_node.resolver.feeds.feeds import Feed
 from dns_node.resolver.feeds.list_feed import ListFeed
 from dns_node.resolver.feeds.service_feed import DefinitionsFeed, ServiceFeed
-from dns_node.system import pipe
+from dns_node.system import out_of_memory, pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
 
@@ -70,6 +69,7 @@ def _refresh(feed: Feed, request: Refresh, channel: socket.socket) -> None:
     try:
         send_message(channel, feed.refresh(request))
     except MemoryError:
+        out_of_memory.report()
         os._exit(EXIT_NO_MEMORY)
     except BaseException:
         os._exit(1)  # Otherwise the node would wait for the reply forever.
@@ -79,8 +79,6 @@ def main() -> int:
     """Refresh feeds on request, each in a thread, so that a slow server delays no other feed."""
     start = init_helper("dns-policy")
     logs.begin_helper_logging(start, "policy")
-    with suppress(OSError):  # If memory runs out, the kernel should kill this process first.
-        Path("/proc/self/oom_score_adj").write_text("1000")
     channel = socket.socket(fileno=start["channel"])
     channel.setblocking(True)
     feeds = _make_feeds(start)

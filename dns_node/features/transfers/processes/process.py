@@ -157,7 +157,8 @@ class Exchange:
             if state := self._notifier.suspend():
                 send_message(self._channel, RequestCounts(self._counts()))
                 if send_message(self._channel, state):
-                    signal.pause()  # New connections and commands are left for the next process.
+                    while True:  # New connections and commands are left for the next process.
+                        signal.pause()
 
     def _counts(self) -> Counter[str]:
         return self._responder.counts + self._transfers.counts
