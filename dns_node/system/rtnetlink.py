@@ -2,7 +2,7 @@
 
 The package's ``__init__`` imports all of its protocols, which takes 10 MiB instead of 2. So this
 module registers the package without running that file; names such as ``pyroute2.IPRoute`` are then
-missing. Import this module on first use, and pyroute2 nowhere else.
+missing. Import pyroute2 nowhere else.
 """
 
 import socket

@@ -16,6 +16,7 @@ from dns_node.native_module import find_module
 _MODULES: Final = (
     "twisted.internet.epollreactor",
     "dns_node.processes.worker.worker",
+    "dns_node.system.rtnetlink",
 )
 
 
