@@ -5,6 +5,7 @@
 
 import importlib
 import os
+import sys
 from functools import cache
 from typing import Any, Final
 
@@ -33,7 +34,8 @@ def load_module(choice: str) -> Any:
     """
     if choice.lower() == PYTHON.lower():
         raise NoNativeError(f"{CHOICE_VARIABLE} says so")
-    importlib.invalidate_caches()  # it may have been built since this process began
+    if "dns_node._native" not in sys.modules:
+        importlib.invalidate_caches()  # it may have been built since this process began
     try:
         module: Any = importlib.import_module("dns_node._native")
     except ModuleNotFoundError as error:
