@@ -97,6 +97,10 @@ class QuicConnection(ABC):
         self._pending = self._queries = 0
         self._timer: Any = None
 
+    def __del__(self) -> None:
+        # Not in `_close`, whose callers may still use the state.
+        self._state.release()
+
     @abstractmethod
     def _read(self, event: events.QuicEvent) -> None:
         """Handle a stream *event*, and pass complete queries to `_ask`. Raises ClientError."""

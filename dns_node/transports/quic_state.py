@@ -9,6 +9,7 @@ belong to aioquic's `QuicConnection`:
 - changed: ``_host_cids`` (``cid`` and ``stateless_reset_token`` of its items),
   ``_local_initial_source_connection_id``, ``_local_max_streams_bidi`` (``value``; ``used`` is only
   read);
+- deleted at the end: all attributes;
 - overridden: ``_handle_crypto_frame``, ``_replenish_connection_ids``, ``_write_connection_limits``.
 """
 
@@ -106,6 +107,14 @@ class QuicState(QuicConnection):
         self._hello = bytearray()
         self._rename(self._host_cids[0])
         self.host_cid = self._local_initial_source_connection_id = self._host_cids[0].cid
+
+    def release(self) -> None:
+        """Free the connection's memory; the object is unusable afterwards.
+
+        aioquic's parts refer back to their connection, so its 100 KiB would otherwise stay until
+        the next full garbage collection.
+        """
+        vars(self).clear()
 
     def take_server_name(self) -> str:
         """Return the server name that the client has asked for, or ''. Call this once, after the

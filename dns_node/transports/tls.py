@@ -112,7 +112,9 @@ class TlsConnection(Protocol):
         """Stop processing data, and tell *inner* that the connection has closed."""
         self._is_over = True
         self._leave_set()
-        self._inner.connectionLost(reason)
+        # A reference cycle would keep OpenSSL's buffers until the next full garbage collection.
+        inner, self._inner = self._inner, Protocol()
+        inner.connectionLost(reason)
 
     def _pass_header(self, data: bytes) -> bytes:
         """Have *inner* read a PROXY header, if there is one; return what follows."""
