@@ -14,8 +14,6 @@ that they refer to, takes about a millisecond."""
 YOUNG_OBJECTS = 5000
 """Threshold for collecting the youngest generation. A hundred concurrent changes hold about this
 many objects, so they finish without triggering a collection."""
-PARTIAL_COLLECTIONS = 30
-"""Number of times that `collect_in_this_thread` skips the oldest generation."""
 
 
 def raise_gc_threshold() -> None:
@@ -27,17 +25,6 @@ def exclude_existing_objects() -> None:
     """Exclude all current objects from later collections: they live as long as the process."""
     gc.collect()
     gc.freeze()
-
-
-def collect_in_this_thread() -> None:
-    """Collect garbage if that is due. Call this regularly while automatic collection is off.
-
-    An automatic collection runs in whichever thread happens to allocate, but the objects of the
-    native core can only be freed by the thread that made them.
-    """
-    young_objects, _, partial_collections = gc.get_count()
-    if young_objects >= gc.get_threshold()[0]:
-        gc.collect(1 if partial_collections < PARTIAL_COLLECTIONS else 2)
 
 
 @contextmanager

@@ -11,7 +11,6 @@ import resource
 import signal
 import subprocess
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -28,17 +27,6 @@ TITLE_OCTETS_MAX = 15
 PACKAGE_ROOT = str(Path(__file__).resolve().parents[2])
 
 _libc = ctypes.CDLL(None, use_errno=True)
-_M_MMAP_THRESHOLD = -3
-LARGE_BLOCK_OCTETS = 1 << 20
-
-
-def return_large_blocks() -> None:
-    """Have the C library return large blocks of memory to the system as soon as they are freed.
-
-    Without this, glibc keeps them once one was freed: up to 100 MiB after a large zone file.
-    """
-    with suppress(AttributeError):  # Other C libraries return them anyway.
-        _libc.mallopt(_M_MMAP_THRESHOLD, LARGE_BLOCK_OCTETS)
 
 
 def set_title(title: str) -> None:

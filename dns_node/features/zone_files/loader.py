@@ -42,7 +42,6 @@ from dns_node.service.changes.request import Edits
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
-from dns_node.system.process import return_large_blocks
 
 PROPOSALS_MAX = 32
 """Maximum number of single-zone imports in flight per load."""
@@ -94,7 +93,6 @@ class Loader:
         readings: FileReadings | None = None,
         make_template: MakeTemplate = lambda _, apex: template(apex),
     ):
-        return_large_blocks()
         self._discard = discard
         self._readings = readings = readings or FileReadings()
         held: set[str] = set()

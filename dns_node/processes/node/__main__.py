@@ -76,7 +76,7 @@ from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import BackgroundTasks, Scheduler
 from dns_node.service.status import NodeStatus, ReportedFields, describe_copying, describe_lag
 from dns_node.service.workers import Workers
-from dns_node.system import gc_pauses, out_of_memory
+from dns_node.system import gc_pauses, out_of_memory, unused_memory
 from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_DAMAGED, EXIT_REPAIRED, read_start
 from dns_node.system.process import has_crashed, set_title
 from dns_node.transports.control_channel import Channel
@@ -189,6 +189,8 @@ class NodeProcess:
         )
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
             self._scheduler.add(partial(sd_notify.notify, "WATCHDOG=1"), interval_s)
+        memory = unused_memory.MemoryReclaimer(reactor.seconds)
+        self._scheduler.add(memory.assist_collector, unused_memory.INTERVAL_MIN_S)
         self._listener = ControlListener(reactor, self._api, self._features, node.data_dir)
         self._console: Console | None = None
 
@@ -478,6 +480,7 @@ def main() -> int:
     set_title("dns-node")
     out_of_memory.raise_oom_score(out_of_memory.NODE_OOM_SCORE)
     out_of_memory.report_failed_allocations()
+    unused_memory.configure_allocator()
     try:
         launch = launch_from(start["arguments"])
         logs.set_time_zone(launch.settings.logging.time_zone)

@@ -47,9 +47,9 @@ from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.geo_copy import GeoCopy
 from dns_node.store.lmdb_snapshot import DamageReport
 from dns_node.store.reader import LmdbReader
-from dns_node.system.gc_pauses import collect_in_this_thread
 from dns_node.system.process import allow_descriptors
 from dns_node.system.typed_messages import parse_message
+from dns_node.system.unused_memory import MemoryReclaimer
 from dns_node.transports import worker_control
 from dns_node.transports.answering import Answering
 from dns_node.transports.control_channel import Channel
@@ -112,6 +112,7 @@ class Worker:
         self._stamps: tuple[float, list[int]] | None = None
         self._is_changed = False
         self._reported: dict[str, float] = {}
+        self._memory = MemoryReclaimer(reactor.seconds)
         counters = Counters(mmap.mmap(start["counters"], BLOCK_SIZE_OCTETS))
         counters.clear_gauges()
         shared = mmap.mmap(start["limits"], 0)
@@ -213,7 +214,7 @@ class Worker:
         if self._awaits_core:
             self._look_for_core()
         if self._reactor.running:
-            collect_in_this_thread()
+            self._memory.replace_collector()
         if self._reactor.running and self._data_path == NATIVE and self._answering.native is None:
             self._data_path = f"{PYTHON} (the native one failed; see the log)"
             self._resolving.core_changed()

@@ -24,7 +24,6 @@ from dns_node.integrations.directadmin.client import PanelClient
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.service.changes.compose import zone_template
-from dns_node.system.gc_pauses import collect_in_this_thread
 from dns_node.transfers.catalog import member_owner
 from dns_node.transports.answering import Answering
 from dns_node.transports.lan_watcher import LanWatcher
@@ -89,7 +88,7 @@ def complain(what, error):
 
 def use(launch):
     """Give the settings of *launch* to the workers and to all else that reads them."""
-    collect_in_this_thread()
+    gc.collect(0)
     json.loads(private_parts(launch)["node"])
     given = msgspec.convert(json.loads(json.dumps(worker_settings(launch))), WorkerSettings)
     answering = Answering(Counters(), complain)
