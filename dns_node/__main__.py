@@ -4,7 +4,6 @@ Large modules are imported only when they are needed: ``--version``, ``check`` a
 without Twisted, LMDB and dnspython.
 """
 
-import os
 import sys
 from collections.abc import Sequence
 
@@ -24,10 +23,6 @@ def main(words: Sequence[str] | None = None) -> int:
     tolerate_encoding(sys.stdout)
     tolerate_encoding(sys.stderr)
     try:
-        if "DNS_NODE_START" in os.environ:
-            from dns_node.processes.supervisor.clean_start import resume
-
-            return resume()
         name = words[0] if words and words[0] in COMMANDS else ""
         return run_subcommand(name, words[1:] if name else words)
     except Exception as error:

@@ -5,7 +5,6 @@
 
 import importlib
 import os
-import sys
 from functools import cache
 from typing import Any, Final
 
@@ -34,8 +33,7 @@ def load_module(choice: str) -> Any:
     """
     if choice.lower() == PYTHON.lower():
         raise NoNativeError(f"{CHOICE_VARIABLE} says so")
-    if "dns_node._native" not in sys.modules:
-        importlib.invalidate_caches()  # it may have been built since this process began
+    importlib.invalidate_caches()  # it may have been built since this process began
     try:
         module: Any = importlib.import_module("dns_node._native")
     except ModuleNotFoundError as error:

@@ -2,8 +2,8 @@
 
 import os
 import sys
+from argparse import ArgumentParser
 from dataclasses import replace
-from typing import NoReturn
 
 from dns_node.cluster.members.join_options import (
     JOIN,
@@ -13,6 +13,8 @@ from dns_node.cluster.members.join_options import (
     with_name,
     with_token,
 )
+from dns_node.config.address import places
+from dns_node.config.child_arguments import private_parts
 from dns_node.config.environment import drop_unknown, read_environment
 from dns_node.config.launch import (
     JOINER_QUERY_LOC,
@@ -26,22 +28,14 @@ from dns_node.config.schema import Settings
 from dns_node.config.worker_count import slot_count, worker_count
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.printable import counted, say
-from dns_node.system.systemd_service import reporting_failed_start
+from dns_node.processes.supervisor.private_files import PrivateFiles
+from dns_node.system.launch import SupervisedNode
+from dns_node.system.sockets import without_unavailable_ipv6
 from dns_node.version import describe_version
 
 
-def run_command(words: list[str]) -> NoReturn:
-    """Replace this program with the supervisor of a node."""
-    environment = dict(os.environ)
-    if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
-        # The previous release accepted these variables; don't stop a serving node over them.
-        say(f"{unknown}\nThis is ignored now, but the next start will fail.", sys.stderr)
-    with reporting_failed_start():
-        _supervise(read_launch(words), words, environment)
-
-
-def read_launch(words: list[str]) -> Launch:
-    """Return the startup configuration for the command line *words*. Raises InputError."""
+def node_parser() -> ArgumentParser:
+    """Return the parser for the command line that starts a node."""
     parser = new_parser(
         "dns-node",
         "Run one node of the nameserver cluster. Without -c and --join: a cluster of one on\n"
@@ -87,7 +81,12 @@ def read_launch(words: list[str]) -> Launch:
     parser.add_argument(
         "--version", action="version", version=version, help="print the version and exit"
     )
-    given = find_join()
+    return parser
+
+
+def read_launch(words: list[str]) -> Launch:
+    """Return the startup configuration for the command line *words*. Raises InputError."""
+    parser, given = node_parser(), find_join()
     parser.set_defaults(join=given and given.member)
     options = parser.parse_args(words)
     if options.workers is not None and not 0 <= options.workers <= 256:
@@ -108,39 +107,35 @@ def read_launch(words: list[str]) -> Launch:
     return with_token(check_alone(prepare(arguments)), options.token_file, token)
 
 
-def _supervise(launch: Launch, words: list[str], environment: dict[str, str]) -> NoReturn:
-    from dns_node.config.address import places
-    from dns_node.config.child_arguments import private_parts
-    from dns_node.processes.supervisor.clean_start import become_supervisor
-    from dns_node.processes.supervisor.private_files import PrivateFiles
-    from dns_node.system.launch import SupervisedNode
-    from dns_node.system.process import allow_descriptors
-    from dns_node.system.sockets import without_unavailable_ipv6
-
+def describe_node(words: list[str], files: PrivateFiles) -> SupervisedNode:
+    """Read the configuration for the command line *words*. Return what the supervisor may know, and
+    write the rest into *files*. Raises InputError."""
+    environment = dict(os.environ)
+    if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
+        # The previous release accepted these variables; don't stop a serving node over them.
+        say(f"{unknown}\nThis is ignored now, but the next start will fail.", sys.stderr)
+    launch = read_launch(words)
+    files.fill(words, environment, private_parts(launch))
     node, settings = launch.node, launch.settings
-    allow_descriptors(launch.budget.files)
-    become_supervisor(
-        SupervisedNode(
-            node=node.id,
-            config=settings.source or None,
-            data_dir=node.data_dir,
-            addresses=places(node.query_loc),
-            encrypted={name: places(found) for name, found in node.encrypted.items()},
-            listeners={
-                listener: without_unavailable_ipv6(places(found))
-                for listener, found in node.listeners.items()
-            },
-            workers=worker_count(launch),
-            workers_max=slot_count(launch),
-            user=settings.user,
-            log_format=settings.logging.format,
-            log_level=settings.logging.level,
-            log_time_zone=settings.logging.time_zone,
-            advice=tuple(
-                f"{settings.source}: {advice}".removeprefix(": ") for advice in settings.advice
-            ),
+    return SupervisedNode(
+        node=node.id,
+        config=settings.source or None,
+        data_dir=node.data_dir,
+        addresses=places(node.query_loc),
+        encrypted={name: places(found) for name, found in node.encrypted.items()},
+        listeners={
+            listener: without_unavailable_ipv6(places(found))
+            for listener, found in node.listeners.items()
+        },
+        workers=worker_count(launch),
+        workers_max=slot_count(launch),
+        user=settings.user,
+        log_format=settings.logging.format,
+        log_level=settings.logging.level,
+        log_time_zone=settings.logging.time_zone,
+        advice=tuple(
+            f"{settings.source}: {advice}".removeprefix(": ") for advice in settings.advice
         ),
-        PrivateFiles.write(words, environment, private_parts(launch)),
     )
 
 

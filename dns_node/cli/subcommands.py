@@ -6,7 +6,7 @@ from typing import Final
 from dns_node.system.gc_pauses import without_collection
 
 COMMANDS: Final = {
-    "": ("dns_node.cli.node_commands", "run_command"),
+    "": ("dns_node.cli.node_start", "run_command"),
     "ctl": ("dns_node.cli.ctl_command", "run"),
     "health": ("dns_node.cli.health_check", "health_command"),
     "check": ("dns_node.cli.node_commands", "check_command"),

@@ -21,7 +21,7 @@ LIBRARIES: Final = (
 _PROGRAMS: Final = (
     "dns_node.processes.node.__main__",  # First, because it installs the reactor.
     "dns_node.processes.worker.worker_start",
-    "dns_node.processes.supervisor.clean_start",
+    "dns_node.cli.node_start",
     "dns_node.processes.supervisor.supervisor",
     "dns_node.cli.node_commands",
 )

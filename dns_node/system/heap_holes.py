@@ -19,6 +19,7 @@ def fill_holes() -> None:
     """Allocate the free blocks of Python and of the C library, and never free them."""
     if not _page_faults():
         return  # Some sandboxes don't count them.
+    ctypes.pythonapi.PyType_ClearCache()  # A child would free its entries, all over the heap.
     for size_octets in _C_BLOCK_OCTETS:
         _fill(ctypes.pythonapi.PyMem_RawMalloc, size_octets)
     for size_octets in _PYTHON_BLOCK_OCTETS:

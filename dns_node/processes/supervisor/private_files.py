@@ -6,60 +6,40 @@ in memory. Each child reads what it needs after the fork, and then closes them a
 
 import json
 import os
-import sys
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any, Final
+from dataclasses import asdict, dataclass
+from typing import Any
 
-from dns_node.system.memory_file import read_memory_file, write_memory_file
-
-_PUBLIC_VARIABLES: Final = ("DNS_NODE_DATA_PATH", "DNS_NODE_HOME", "DNS_NODE_INHERITED")
-
-
-def is_private(variable: str) -> bool:
-    """Return whether the environment *variable* is withheld from supervisor and workers."""
-    return variable.startswith("DNS_NODE_") and variable not in _PUBLIC_VARIABLES
+from dns_node.system.memory_file import create_memory_file, read_memory_file
+from dns_node.system.private_variables import private_variables
 
 
 @dataclass(frozen=True, slots=True)
 class Invocation:
-    """How the node was started: the interpreter's *command* line, the *words* in it that are for
-    dns-node, and the original *environment*. *variables* are the private variables that were left
-    after the configuration was read."""
+    """How the node was started: the *words* of its command line, and the original *environment*.
+    *variables* are the private variables that were left after the configuration was read."""
 
-    command: Sequence[str]
     words: Sequence[str] | None
     environment: Mapping[str, str]
     variables: Mapping[str, str]
 
 
-@dataclass(slots=True)
 class PrivateFiles:
     """Descriptors of JSON files: the `Invocation`, and the private *parts* of the start
     descriptions for "worker" and "node"."""
 
-    invocation: int
-    parts: dict[str, int]
+    def __init__(self) -> None:
+        self.invocation = create_memory_file("invocation")
+        self.parts = {child: create_memory_file("start") for child in ("worker", "node")}
 
-    @classmethod
-    def write(
-        cls, words: Sequence[str] | None, environment: Mapping[str, str], parts: Mapping[str, bytes]
-    ) -> "PrivateFiles":
-        """Store the *parts*, and the invocation of this process."""
-        invocation = {
-            "command": [sys.executable, *sys.orig_argv[1:]],
-            "words": words,
-            "environment": dict(environment),
-            "variables": {name: text for name, text in os.environ.items() if is_private(name)},
-        }
-        return cls(
-            write_memory_file("invocation", json.dumps(invocation).encode()),
-            {child: write_memory_file("start", octets) for child, octets in parts.items()},
-        )
-
-    def descriptors(self) -> tuple[int, ...]:
-        """Return the descriptors of all files."""
-        return self.invocation, *self.parts.values()
+    def fill(
+        self, words: Sequence[str] | None, environment: dict[str, str], parts: Mapping[str, bytes]
+    ) -> None:
+        """In the child that has read the configuration: write the files."""
+        invocation = Invocation(words, environment, private_variables())
+        os.write(self.invocation, json.dumps(asdict(invocation)).encode())
+        for child, octets in parts.items():
+            os.write(self.parts[child], octets)
 
     def replace_part(self, child: str, descriptor: int) -> None:
         """Keep the file *descriptor* for the next *child* that starts."""

@@ -9,14 +9,13 @@ import signal
 import socket
 import sys
 import time
-from collections.abc import Iterable, MutableMapping, Sequence
+from collections.abc import Iterable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NoReturn
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.processes.supervisor.log import SupervisorLog
-from dns_node.processes.supervisor.private_files import Invocation
 from dns_node.processes.supervisor.readdressing import readdress
 from dns_node.processes.supervisor.slots import WorkerSlot
 from dns_node.processes.supervisor.steering import stop_listening
@@ -143,9 +142,9 @@ def hand_over(
     addresses: tuple[tuple[str, int], ...],
     slots: Iterable[WorkerSlot],
     listeners: ListenerSockets,
-    invocation: Invocation,
+    environment: Mapping[str, str],
 ) -> NoReturn:
-    """Execute the installed release with *invocation* in place of this process; raises OSError if
+    """Execute the installed release with *environment* in place of this process; raises OSError if
     that fails."""
     slots, left_listeners = tuple(slots), listeners.hand_over()
     workers = [(slot.child.pid, slot.pair.far.fileno()) for slot in slots if slot.child is not None]
@@ -169,7 +168,8 @@ def hand_over(
     })  # fmt: skip
     for descriptor in (*descriptors, *more):
         os.set_inheritable(descriptor, True)
-    os.execve(sys.executable, [*invocation.command], {**invocation.environment, VARIABLE: left})
+    words = [sys.executable, *sys.orig_argv[1:]]
+    os.execve(sys.executable, words, {**environment, VARIABLE: left})
 
 
 def _sockets(guards: list[int], **described: list[dict[str, Any]]) -> WorkerSockets:

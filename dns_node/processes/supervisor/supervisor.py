@@ -15,6 +15,7 @@ from collections.abc import Iterable
 from functools import partial
 from typing import Any
 
+from dns_node.config.budget import FILES_WANTED
 from dns_node.diagnostics.logs import set_time_zone
 from dns_node.processes.supervisor import succession
 from dns_node.processes.supervisor.incidents import Incidents
@@ -47,6 +48,8 @@ def run(launch: SupervisedNode, files: PrivateFiles) -> int:
     """
     # Libraries create files as well, and those must be private too.
     os.umask(0o077)
+    process.avoid_huge_pages()
+    process.allow_descriptors(FILES_WANTED)
     user = privileges.service_user(launch.data_dir, launch.user)
     data_directory.make(launch.data_dir, user)
     if user is not None:
@@ -120,7 +123,7 @@ class Supervisor:
             if self._has_successor:
                 succession.hand_over(
                     self._lock, self._addresses, self._workers, self._node.listeners,
-                    self._files.read_invocation(),
+                    self._files.read_invocation().environment,
                 )  # fmt: skip
             return self._exit_status
         finally:

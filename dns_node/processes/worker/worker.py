@@ -40,7 +40,7 @@ from dns_node.dns.answer.respond import answer_settings
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.link import ExchangeLink
-from dns_node.native_module import why_not_built
+from dns_node.native_module import find_module, why_not_built
 from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import DRAIN_S, Resolving
 from dns_node.store.generation import current_generation, generation_path
@@ -154,7 +154,8 @@ class Worker:
         """Switch to the native core if possible. Return the text that STATUS
         shows for the data path: native, or Python with the reason."""
         try:
-            core = make_core(load_core(), *self._shared)
+            module = find_module()  # Usually the supervisor has loaded and checked it.
+            core = make_core(module.Core if module else load_core(), *self._shared)
         except NoNativeError as error:
             self._awaits_core = isinstance(error, NotBuiltError)
             return f"{PYTHON} ({error})"

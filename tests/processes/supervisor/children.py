@@ -124,7 +124,8 @@ def supervisor(folder: Path) -> None:
         "worker": encoded(settings=options.pop("worker_settings", {})),
         "node": encoded(arguments=options.pop("arguments", {})),
     }
-    files = PrivateFiles.write(None, options.pop("environment", os.environ), parts)
+    files = PrivateFiles()
+    files.fill(None, options.pop("environment", dict(os.environ)), parts)
     launch = SupervisedNode(
         node="0", config=None, data_dir=str(folder / "data"), node_command=command("node"),
         worker_command=command("worker"), **options,

@@ -138,7 +138,7 @@ def test_a_node_that_cannot_be_started_is_tried_again_ever_more_slowly(
 
     monkeypatch.setattr(os, "fork", refuse)
     launch = SupervisedNode("0", None, str(tmp_path), (), 0)
-    files = PrivateFiles(0, {})
+    files = PrivateFiles()
     supervisor, delays_s, now_s = Supervisor(launch, files, Holdings(0, (), ())), [], 100.0
     for _ in range(6):
         supervisor._start_due(now_s)
