@@ -173,8 +173,7 @@ def _choose_import(
             f"Run LOAD {key.path} to bring it back.", page="Import the file to bring it back."
         )
         return ImportPlan(None, warning=Problem(key.path, what, hint))
-    # The stored copy is empty if the file's zone was deleted, and has left the history.
-    if known is not None and (known.digest == digest or any(snapshot.walk(known.zone_id))):
+    if known is not None and (known.digest == digest or not _has_expired(snapshot, known)):
         if is_undone and not is_asked:
             what = f"the zone {name} differs from this file since a change of it was undone."
             hint = Hint(
@@ -188,6 +187,11 @@ def _choose_import(
     ):
         return _whole(key, contents, digest, "adopt", may_stage)
     return ImportPlan(None, _conflict(key.path, name, describe_owner(owner_of(zone))))
+
+
+def _has_expired(snapshot: LmdbSnapshot, known: SourceHeader) -> bool:
+    """Return whether the stored copy of a file was emptied when its deleted zone expired."""
+    return known.digest != rows_digest([]) and not any(snapshot.walk(known.zone_id))
 
 
 def _is_signed_here(snapshot: LmdbSnapshot, zone: ZoneHeader, apex: WireName) -> bool:
