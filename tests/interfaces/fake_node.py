@@ -29,6 +29,7 @@ from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.replication.leader_calls import OlderLeaderError
 from dns_node.cluster.replication.status import MemberProgress, MemberRelease, ReplicaStatus
 from dns_node.cluster.replication.store_machine import StoreMachine
+from dns_node.config.budget import Budget
 from dns_node.config.launch import Arguments, Launch
 from dns_node.config.load import parse_settings
 from dns_node.config.schema import Settings
@@ -314,7 +315,7 @@ class FakeNode(NodeApi):
         """The functions that answer the questions of other members, by topic."""
         member = FakeMember(self)
         super().__init__(
-            Launch(found, found.node("0"), None, Arguments()),
+            Launch(found, found.node("0"), None, Arguments(), Budget(1, 1, 1 << 30, 65_536, True)),
             member,
             self.workers,
             VALIDATION,

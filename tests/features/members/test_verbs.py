@@ -60,6 +60,7 @@ def test_status_members_and_tokens(console: Session) -> None:
         < members: 2
         < member 0: role voter, applied 9, lag 0, heard 0.0 s ago, connected yes
         < member 1: role voter, applied 6, lag 3, heard 0.0 s ago, connected yes
+        < memory: # MiB of # MiB
         < data path: none
         > JOIN-TOKEN 15m
         < {TOKEN}
