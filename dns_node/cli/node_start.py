@@ -73,6 +73,8 @@ def _call_in_child(function: Callable[[], bytes]) -> bytes:
             except DnsNodeError as error:
                 file.write(os.fsencode(str(error)))
                 os._exit(1)
+            except KeyboardInterrupt:
+                os._exit(128 + signal.SIGINT)
             os._exit(0)
         handler = signal.signal(signal.SIGINT, signal.SIG_IGN)  # The child may be at a prompt.
         status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
