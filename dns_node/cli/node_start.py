@@ -21,7 +21,7 @@ _VARIABLE: Final = "DNS_NODE_START"
 
 def run_command(words: list[str]) -> int:
     """Run a node until it stops; return the exit status."""
-    variables = _hide_private_variables()
+    variables = _hide_private_variables(may_exec=words == sys.argv[1:])
     if not sys.flags.safe_path:
         sys.path.append(sys.path.pop(0))  # A twisted.py here must not replace the library.
     with without_collection():  # Imported only now, because the exec would waste the time.
@@ -43,14 +43,15 @@ def run_command(words: list[str]) -> int:
         return supervisor.run(launch, files)
 
 
-def _hide_private_variables() -> int:
-    """Return the descriptor of a JSON file with the private variables, which this process lacks."""
+def _hide_private_variables(*, may_exec: bool) -> int:
+    """Return the descriptor of a JSON file with the private variables, which this process lacks.
+    A program that calls `run_command` with other words than its own can't be executed again."""
     if (passed := os.environ.pop(_VARIABLE, None)) is not None:
         os.set_inheritable(int(passed), False)
         return int(passed)
     private = private_variables()
     descriptor = write_memory_file("variables", json.dumps(private).encode())
-    if private:
+    if private and may_exec:
         os.set_inheritable(descriptor, True)
         public = {name: text for name, text in os.environ.items() if name not in private}
         command = [sys.executable, *sys.orig_argv[1:]]
