@@ -9,14 +9,11 @@ import os
 import signal
 import sys
 from collections.abc import Callable
-from typing import Final
 
 from dns_node.system.gc_pauses import without_collection
+from dns_node.system.launch import START_VARIABLE
 from dns_node.system.memory_file import create_memory_file, read_memory_file, write_memory_file
 from dns_node.system.private_variables import private_variables
-
-_VARIABLE: Final = "DNS_NODE_START"
-"""After the exec: the descriptor of a file with the private variables."""
 
 
 def run_command(words: list[str]) -> int:
@@ -38,6 +35,8 @@ def run_command(words: list[str]) -> int:
 
     with open(variables, "rb"), reporting_failed_start():
         node_parser().parse_args(words)  # This exits for --help and for mistakes.
+        for name in private_variables():  # There are some only if the exec was impossible.
+            del os.environ[name]
         files = PrivateFiles()
         launch = msgspec.json.decode(_call_in_child(describe), type=supervisor.SupervisedNode)
         return supervisor.run(launch, files)
@@ -46,7 +45,7 @@ def run_command(words: list[str]) -> int:
 def _hide_private_variables(*, may_exec: bool) -> int:
     """Return the descriptor of a JSON file with the private variables, which this process lacks.
     A program that calls `run_command` with other words than its own can't be executed again."""
-    if (passed := os.environ.pop(_VARIABLE, None)) is not None:
+    if (passed := os.environ.pop(START_VARIABLE, None)) is not None:
         os.set_inheritable(int(passed), False)
         return int(passed)
     private = private_variables()
@@ -55,7 +54,7 @@ def _hide_private_variables(*, may_exec: bool) -> int:
         os.set_inheritable(descriptor, True)
         public = {name: text for name, text in os.environ.items() if name not in private}
         command = [sys.executable, *sys.orig_argv[1:]]
-        os.execve(sys.executable, command, public | {_VARIABLE: str(descriptor)})
+        os.execve(sys.executable, command, public | {START_VARIABLE: str(descriptor)})
     return descriptor
 
 

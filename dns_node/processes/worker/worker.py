@@ -28,6 +28,7 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.cluster.replication.ticker import until_next
+from dns_node.config.budget import FILES_WANTED
 from dns_node.config.live_changes import with_changes
 from dns_node.config.local_names import with_renamed_views
 from dns_node.config.typed_values import for_node
@@ -75,9 +76,6 @@ from dns_node.transports.worker_requests import SampleQueries, TakeRefused, Take
 
 FINISH_S: Final = 3.0
 """How long a stopping worker waits for clients to read their replies."""
-
-DESCRIPTORS: Final = 32_768
-"""The open file limit for a worker; each outgoing query uses its own socket."""
 
 STORE_CHECK_S: Final = 1.0
 """Interval between checks for changed files in the data directory, such as the store's CURRENT
@@ -513,6 +511,6 @@ class Worker:
 
 def run_worker(reactor: Any, start: dict[str, Any]) -> None:
     """Run a worker until it stops."""
-    allow_descriptors(DESCRIPTORS)
+    allow_descriptors(FILES_WANTED)  # A supervisor of an older release has not done this.
     logs.redirect_twisted()
     Worker(reactor, start).run()
