@@ -11,7 +11,7 @@ import os
 import random
 import signal
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from inspect import iscoroutine
 from pathlib import Path
@@ -126,7 +126,7 @@ class NodeProcess:
                 log_octets_max=settings.cluster.log_size_max_mib << 20,
                 absent_s_max=settings.cluster.log_age_max_h * 3600.0,
             ),
-            lambda done: self._workers.follow_store(reactor, done),
+            self._on_new_store,
             lambda name: ThreadExecutor(name, lambda: set_title(f"dns-{name}")),
             launch.roles,
             str(node.raft_listen),
@@ -400,6 +400,10 @@ class NodeProcess:
             case {"event": "worker", "state": "ended", "worker": int() as number}:
                 self._workers.ended(number)
                 self._hooks.run(NodeEvent.WORKER_ENDED)
+
+    def _on_new_store(self, done: Callable[[], None]) -> None:
+        self._supervisor.send({"new_store": True})
+        self._workers.follow_store(reactor, done)
 
     def _snapshot_rate_octets_s(self) -> int:
         return self._api.settings.cluster.snapshot_rate_mib_s << 20

@@ -42,6 +42,11 @@ class Incidents:
             self._latest["deaths"] = text, now_s
         return text
 
+    def forget_deaths(self) -> None:
+        """Count deaths anew, because their likely cause is gone."""
+        self._deaths_s.extend([-inf] * DEATHS_MIN)
+        self._latest.pop("deaths", None)
+
     def current(self, now_s: float) -> dict[str, str]:
         """Return the texts of the current incidents, by kind. Call this regularly."""
         self._oom_kills.forget_old(now_s)

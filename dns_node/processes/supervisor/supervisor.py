@@ -315,6 +315,7 @@ class Supervisor:
             self._begin_stop(now_s)
             return
         if returncode == EXIT_REPAIRED:
+            self._incidents.forget_deaths()
             self._notes.say("info", "restarting the node process with the repaired store")
             return
         delay_s = self._node.plan.on_death(now_s)
@@ -348,6 +349,8 @@ class Supervisor:
                 os.close(attachment)
             if message.get("serve"):
                 self._is_serving = True
+            if message.get("new_store"):  # A damaged store crashes its readers.
+                self._incidents.forget_deaths()
             if "log" in message:
                 self._notes.threshold, time_zone = message["log"]
                 set_time_zone(time_zone)
