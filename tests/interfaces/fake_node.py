@@ -90,6 +90,9 @@ class FakeAccess:
             raise OlderLeaderError("node 1 leads, and runs an older release.")
         return await self._handlers[method][-1](self._replica.node, arguments)
 
+    def call_soon(self, function):
+        function()
+
     def notify(self, method, arguments):
         # Former leaders must release their locks too, because no reactor runs to expire them.
         for handler in self._handlers[method]:
@@ -102,6 +105,14 @@ class FakeAccess:
     async def decide(self, node, actor, size_octets, decide, timeout_s):
         decision = self._replica.machine.run_and_roll_back(decide)
         return await self._replica.propose(decision) if isinstance(decision, Command) else decision
+
+    async def decide_steps(self, node, actor, size_octets, steps, timeout_s, is_last):
+        decisions = []
+        for step in steps:
+            decisions.append(await self.decide(node, actor, size_octets, step, timeout_s))
+            if is_last(decisions[-1]):
+                break
+        return decisions
 
 
 class FakeReplica:

@@ -104,7 +104,7 @@ def test_the_leader_signs_for_voters_only(node, role, is_signed):
     submission = messages.Submission.of(node.store.new_id(), ME, add("a.signed.test"), NO_OPTIONS)
     node.replica.node = "asker" if role == "edge" else "1"
     reply = asyncio.run(access.call(messages.CHANGE, messages.encode(submission), 5))
-    assert isinstance(messages.parse_decision(reply), Applied) == is_signed
+    assert isinstance(messages.parse_decisions(reply)[0], Applied) == is_signed
     operations = [each for c in node.replica.commands[before:] for each in c.operations]
     assert any(isinstance(each, PutSigned) for each in operations) == is_signed
 

@@ -10,7 +10,7 @@ from dns_node.diagnostics.stored_messages import Reason
 from dns_node.interfaces.refusal_statuses import problem_document
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.answer import OverrideHint, Refused
-from dns_node.service.changes.leader_messages import Denied, encode, parse_decision
+from dns_node.service.changes.leader_messages import Denied, encode, parse_decisions
 
 RELEASED = {
     "problems": [{"where": "", "what": "No.", "cure": ""}],
@@ -35,7 +35,7 @@ def test_a_refusal_of_the_leader_arrives_whole(code: Code) -> None:
         (OverrideHint("force", "make it"),),
         rcode=8,
     )
-    assert parse_decision(encode(Denied.of(refused))).to_refused() == refused
+    assert parse_decisions(encode(Denied.of(refused)))[0].to_refused() == refused
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_other_releases_agree_through_the_flags(code: Code, flags: dict[str, boo
     del sent[1]["values"], sent[1]["problems"][0]["change"]  # Older releases skip unknown fields.
     assert sent == ["denied", older | {"code": code.name}]
     for received in (older, older | {"code": "OF_A_LATER_RELEASE"}):
-        found = parse_decision(encode(["denied", received])).to_refused()
+        found = parse_decisions(encode(["denied", received]))[0].to_refused()
         assert (found.code, found.reasons) == (code, refused.reasons)
 
 
@@ -62,5 +62,6 @@ def test_older_releases_exchange_a_message_and_its_place_as_text() -> None:
     (sent,) = msgspec.msgpack.decode(encode(Denied.of(refused)))[1]["problems"]
     assert (sent["where"], sent["what"]) == ("change 2", Reason.NO_ZONE.line("a."))
     assert (
-        parse_decision(encode(["denied", RELEASED | {"problems": [sent]}])).to_refused() == refused
+        parse_decisions(encode(["denied", RELEASED | {"problems": [sent]}]))[0].to_refused()
+        == refused
     )

@@ -374,8 +374,8 @@ def _forward_again(self):
     _tick(self)
 
 
-def _decide_without_earlier(requests, earlier, transaction):
-    return _decide(requests, (), transaction)
+def _decide_without_earlier(requests, earlier, *others):
+    return _decide(requests, (), *others)
 
 
 def _report_at_once(self, batch, result):

@@ -139,9 +139,10 @@ class LeaderCalls:
         *,
         wait_s: float = 0.0,
         has_effect: bool = False,
+        on_lost: Callable[[], None] = lambda: None,
     ) -> bytes:
         """Call *method* on the leader and return its result. A call with *has_effect* must be
-        idempotent.
+        idempotent. *on_lost* is called for each attempt whose outcome is not known.
 
         Raises NotServedError if no leader answers within *timeout_s*, or if the local store does
         not catch up within another *timeout_s*. A leader that stays reachable is allowed an
@@ -162,7 +163,9 @@ class LeaderCalls:
                     await self._wait_applied(reply.applied_index, timeout_s)
                     return reply.body
                 if reply is not None:
-                    may_have_effect |= has_effect and reply.status == "unknown"
+                    if reply.status == "unknown":
+                        may_have_effect = has_effect
+                        on_lost()
                     refusal = reply.body.decode(errors="replace")
                 is_overdue = seconds() >= deadline_s
                 outage = self._cluster.find_outage(refusal, is_overdue=is_overdue)
@@ -172,6 +175,10 @@ class LeaderCalls:
         except NotServedError as error:
             error.may_have_effect = may_have_effect
             raise
+
+    def call_soon(self, function: Callable[[], object]) -> None:
+        """Call the local *function* in the next iteration of the reactor."""
+        self._clock.callLater(0, function)
 
     def notify(self, method: str, arguments: bytes) -> None:
         """Send a call once, without retries, and ignore the result. Does nothing unless a leader

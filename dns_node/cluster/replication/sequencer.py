@@ -14,7 +14,7 @@ deposed leader.
 """
 
 from collections import deque
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final, TypeVar
@@ -39,10 +39,12 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.transaction import WriteTransaction
 
 REQUEST_OCTETS_MIN: Final = 2048
-"""Minimum cost that a request is charged in the `FairQueue`, however small the request is."""
+"""Minimum cost that a step is charged in the `FairQueue`, however small it is."""
 BATCH_OCTETS_MAX: Final = 128 * REQUEST_OCTETS_MIN
 COMMAND_OCTETS_MAX: Final = ENTRY_SIZE_OCTETS_MAX // 2
 """Maximum size of one command. A batch also ends once its commands reach this size in total."""
+BATCH_S_MAX: Final = 0.25
+"""A batch also ends after this time, so that a slow machine answers before the deadline."""
 BATCHES_IN_FLIGHT: Final = 4
 """Maximum number of batches under way, and so the number that begin in one round trip."""
 FAR_S: Final = 0.01
@@ -61,13 +63,14 @@ class _Request:
     node: str
     actor: str
     load_octets: int
-    decide: Callable[[LmdbSnapshot], object]
+    steps: Sequence[Callable[[LmdbSnapshot], object]]
+    is_last: Callable[[object], bool]
     deadline_s: float
     done: "Deferred[bool]" = field(default_factory=Deferred)
     """Fires with True if the request's batch produced a log entry, otherwise with False."""
-    decision: object = None
-    """The value that `decide` returned, or the exception that it raised. If the value is a command,
-    it is replaced by the command's outcome once that is known."""
+    decisions: list[Any] = field(default_factory=list)
+    """What the steps returned or raised. A command is replaced by its outcome once that is
+    known."""
 
 
 @dataclass(slots=True, eq=False)
@@ -120,21 +123,39 @@ class Sequencer:
         TooLargeError if the command does not fit into a log entry. Raises NotServedError if this
         node is not (or no longer) the leader, the queue is full, or the request times out.
         """
+        (decision,) = await self.decide_steps(node, actor, size_octets, [decide], timeout_s)
+        if isinstance(decision, Exception):
+            raise decision
+        return decision
+
+    async def decide_steps(
+        self,
+        node: str,
+        actor: str,
+        size_octets: int,
+        steps: Sequence[Callable[[LmdbSnapshot], Command | _Other]],
+        timeout_s: float,
+        is_last: Callable[[object], bool] = lambda decision: False,
+    ) -> list[Outcome | _Other | Exception]:
+        """Like `decide`, for several *steps* in order, whose commands share one log entry.
+
+        Return the results of the first steps, at least one. The others are not called if the batch
+        is full, or after a result for which *is_last* is true, or after an exception, which is
+        returned as a result.
+        """
         if (route := self._route) is None:
             raise NotServedError("not the leader")
         if self._queue.is_full_for(node, actor):
             raise NotServedError("too many changes are waiting")
-        load_octets = max(size_octets, REQUEST_OCTETS_MIN)
-        request = _Request(node, actor, load_octets, decide, self._deadline_seconds() + timeout_s)
+        load_octets = max(size_octets, REQUEST_OCTETS_MIN * len(steps))
+        deadline_s = self._deadline_seconds() + timeout_s
+        request = _Request(node, actor, load_octets, steps, is_last, deadline_s)
         self._pending[request] = None
         self._queue.put(request)
         self._kick()
         if not await request.done:
             await self._confirm(route)
-        decision: Any = request.decision
-        if isinstance(decision, Exception):
-            raise decision
-        return decision
+        return request.decisions
 
     @property
     def has_work(self) -> bool:
@@ -171,9 +192,8 @@ class Sequencer:
         if requests:
             earlier = [command for batch in self._under_way for command in batch.commands]
             self._under_way.append(batch := _Batch(requests, self._seconds()))
-            applier.run_and_roll_back(
-                partial(_decide_or_fail, requests, earlier), partial(self._decided, batch)
-            )
+            work = partial(_decide_or_fail, requests, earlier, self._seconds)
+            applier.run_and_roll_back(work, partial(self._decided, batch))
 
     def _is_due(self, round_trip_s: float) -> bool:
         if not self._under_way:
@@ -191,7 +211,8 @@ class Sequencer:
         for request in batch.requests[count:]:
             self._queue.put(request)
         batch.requests, batch.is_decided = batch.requests[:count], True
-        batch.commands = [e.decision for e in batch.requests if isinstance(e.decision, Command)]
+        decisions = (each for request in batch.requests for each in request.decisions)
+        batch.commands = [each for each in decisions if isinstance(each, Command)]
         self.batches += 1
         self.on_outcomes([])
         self._kick()
@@ -216,8 +237,10 @@ class Sequencer:
                 return
             self._under_way.popleft()
             for request in batch.requests:
-                if isinstance(request.decision, Command):
-                    request.decision = known[request.decision.operation_id]
+                request.decisions = [
+                    known[each.operation_id] if isinstance(each, Command) else each
+                    for each in request.decisions
+                ]
             self._finish(batch.requests, has_entry=batch.is_appended)
 
     def _finish(self, requests: Sequence[_Request], *, has_entry: bool) -> None:
@@ -248,39 +271,55 @@ class Sequencer:
 
 
 def _decide_or_fail(
-    requests: Sequence[_Request], earlier: Sequence[Command], transaction: WriteTransaction
+    requests: Sequence[_Request],
+    earlier: Sequence[Command],
+    seconds: Callable[[], float],
+    transaction: WriteTransaction,
 ) -> tuple[int, bytes | None]:
     """Like `_decide`, but if a command needs a damaged row, only this batch fails."""
     try:
-        return _decide(requests, earlier, transaction)
+        return _decide(requests, earlier, seconds, transaction)
     except DamageError as error:
         for request in requests:
-            request.decision = error
+            request.decisions = [error]
         return len(requests), None
 
 
 def _decide(
-    requests: Sequence[_Request], earlier: Sequence[Command], transaction: WriteTransaction
+    requests: Sequence[_Request],
+    earlier: Sequence[Command],
+    seconds: Callable[[], float],
+    transaction: WriteTransaction,
 ) -> tuple[int, bytes | None]:
-    """Evaluate *requests* in order, after the *earlier* commands, until their commands fill a log
-    entry. Return the number evaluated, and the entry (None if there are no commands)."""
+    """Evaluate *requests* in order, after the *earlier* commands, until the batch is full. Return
+    the number evaluated, and the entry (None if there are no commands)."""
     meta = transaction.meta()
-    apply_commands(transaction, meta.applied_index + 1, earlier, [])
     commands: list[msgspec.Raw] = []
-    count = size_octets = 0
-    for count, request in enumerate(requests, 1):
+    size_octets, end_s, unapplied = 0, seconds() + BATCH_S_MAX, earlier
+    for request, step in _due_steps(requests):
+        apply_commands(transaction, meta.applied_index + 1, unapplied, [])
+        unapplied = ()
         try:
-            request.decision = command = request.decide(transaction)
-            if not isinstance(command, Command):
-                continue
-            if len(octets := compose_command(command)) > COMMAND_OCTETS_MAX:
-                raise TooLargeError
+            if isinstance(decision := step(transaction), Command):
+                if len(octets := compose_command(decision)) > COMMAND_OCTETS_MAX:
+                    raise TooLargeError
+                commands.append(msgspec.Raw(octets))
+                size_octets, unapplied = size_octets + len(octets), (decision,)
         except Exception as error:
-            request.decision = error
-            continue
-        commands.append(msgspec.Raw(octets))
-        size_octets += len(octets)
-        if size_octets >= COMMAND_OCTETS_MAX or count == len(requests):
-            break  # No later decision depends on this command.
-        apply_commands(transaction, meta.applied_index + 1, (command,), [])
+            decision = error
+        request.decisions.append(decision)
+        if size_octets >= COMMAND_OCTETS_MAX or seconds() >= end_s:
+            break
+    count = sum(bool(request.decisions) for request in requests)
     return count, compose_entry(commands, meta.schema) if commands else None
+
+
+def _due_steps(
+    requests: Sequence[_Request],
+) -> Iterator[tuple[_Request, Callable[[LmdbSnapshot], object]]]:
+    """Yield the steps to call. The caller records each decision before it takes the next step."""
+    for request in requests:
+        for step in request.steps:
+            yield request, step
+            if isinstance(last := request.decisions[-1], Exception) or request.is_last(last):
+                break

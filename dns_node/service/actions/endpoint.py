@@ -16,6 +16,7 @@ from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.changes.pipeline import Turn
 from dns_node.service.changes.request import Actor, Options
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
@@ -95,6 +96,8 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
     """The directory against which file names are resolved; '' is the node's own."""
     fetch_files: FetchFiles | None = None
     """Set if the client can send files that the node can't open."""
+    turn: Turn | None = None
+    """Set if the change of this call is pipelined with others."""
 
     @property
     def is_new_only(self) -> bool:

@@ -55,7 +55,7 @@ class Change(msgspec.Struct, frozen=True):
 async def submit(call: Call, request: Request) -> Answer:
     """Submit *request* to the write path with the options of *call*, and return the answer."""
     options = options_of(call, call.query if isinstance(call.query, ChangeOptions) else None)
-    answer = await call.api.store.change(call.actor, request, options, call.progress)
+    answer = await call.api.store.change(call.actor, request, options, call.progress, call.turn)
     return with_cname_hints(call.api, request, answer)
 
 

@@ -12,12 +12,11 @@ from dns_node.cluster.replication.leader_access import LeaderAccess
 from dns_node.cluster.replication.leader_calls import OlderLeaderError
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.changes import leader_messages as messages
-from dns_node.service.changes.leader_messages import Decision, Delegated, LockRequest, Submission
+from dns_node.service.changes.batches import Batches
+from dns_node.service.changes.leader_messages import LockRequest
 from dns_node.service.changes.lock_table import LEASE_S, WAIT_S_MAX, LockTable
 from dns_node.service.changes.resources import Resource
 
-SUBMISSION_OCTETS_MAX: Final = 80 * 1024
-"""Maximum encoded size of a change sent to the leader; large enough for any UPDATE message."""
 RENEW_S: Final = LEASE_S / 4
 KEY_OCTETS: Final = 8
 
@@ -36,18 +35,7 @@ class LeaderClient:
         self._access, self._locks, self._timeout_s, self._clock = access, locks, timeout_s, clock
         self._keys: set[bytes] = set()
         self._timer: Any = None
-
-    async def submit(self, submission: Submission) -> Decision:
-        """Send *submission* to the leader, and return the leader's decision once this node has
-        applied it. Raises NotServedError if no leader serves the request."""
-        arguments = messages.encode(submission)
-        if len(arguments) > SUBMISSION_OCTETS_MAX:
-            return Delegated()
-        result = await self._access.calls.call(
-            messages.CHANGE, arguments, self._timeout_s(), wait_s=WAIT_S_MAX, has_effect=True
-        )
-        decision: Decision = messages.parse_decision(result)
-        return decision
+        self.batches = Batches(access, timeout_s)
 
     async def catch_up(self) -> None:
         """Wait until this node's store has every change that was acknowledged before this call.

@@ -1,6 +1,8 @@
 """Request and response types of the RPCs that send changes and lock requests to the leader."""
 
-from typing import Final
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Annotated, Final
 
 import msgspec
 
@@ -16,8 +18,9 @@ from dns_node.service.changes.request import Actor, Edits, Options, Update
 from dns_node.service.changes.resources import Resource
 
 CHANGE, LOCK, RENEW, UNLOCK = "change", "lock", "renew", "unlock"
-"""RPC method names. `CHANGE` takes a `Submission`, `LOCK` a `LockRequest`, and `RENEW` and `UNLOCK`
+"""RPC method names. `CHANGE` takes a `Batch`, `LOCK` a `LockRequest`, and `RENEW` and `UNLOCK`
 a list of lock keys."""
+BATCH_MAX: Final = 128
 
 LOCKED: Final = Refused.because(
     Code.UNAVAILABLE,
@@ -35,10 +38,10 @@ class _Edits(msgspec.Struct, frozen=True, array_like=True, tag="edits"):
 
 
 class _Optimistic(msgspec.Struct, frozen=True, array_like=True, tag="optimistic"):
-    """*edits* that are valid only if all *reads* are current. An older leader would ignore a new
-    field, but it hands a request with an unknown tag back."""
+    """A *request* that is valid only if all *reads* are current. An older leader would ignore a
+    new field, but it hands a request with an unknown tag back."""
 
-    edits: _Edits
+    request: _Edits | Update
     reads: tuple[Read, ...]
 
 
@@ -73,9 +76,7 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
             actor.interface, actor.name, rules, actor.address, actor.account, actor.proof,
             actor.grantors,
         )  # fmt: skip
-        if isinstance(request, Update):
-            return cls(operation_id, sender, request, options)
-        body = _Edits(
+        body = request if isinstance(request, Update) else _Edits(
             request.operations, request.preconditions, request.reason, request.loss,
             request.has_serial,
         )  # fmt: skip
@@ -99,10 +100,9 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
 
     def to_request(self) -> Edits | Update:
         """Return the submitted request."""
-        if isinstance(body := self.body, Update):
+        body = self.body.request if isinstance(self.body, _Optimistic) else self.body
+        if isinstance(body, Update):
             return body
-        if isinstance(body, _Optimistic):
-            body = body.edits
         return Edits(
             body.operations, body.preconditions, body.reason, body.loss, has_serial=body.has_serial
         )
@@ -183,6 +183,25 @@ class Delegated(msgspec.Struct, frozen=True, array_like=True, tag="delegated"):
 Decision = Applied | Denied | Unknown | Delegated
 
 
+@dataclass(frozen=True, slots=True)
+class Batch:
+    """Submissions of one actor, each a change of its own. The leader may leave some undecided, and
+    the node sends those again. If *is_ordered*, it decides none after one that it hands back or
+    leaves undecided.
+
+    A batch of one is encoded as a bare submission and gets a bare decision, which is all that older
+    releases know. They answer a larger batch with a bare `Delegated`.
+    """
+
+    submissions: Annotated[list[Submission], msgspec.Meta(min_length=1, max_length=BATCH_MAX)]
+    is_ordered: bool
+
+
+@dataclass(frozen=True, slots=True)
+class _Decisions:
+    decisions: Sequence[Decision | None]
+
+
 class LockRequest(msgspec.Struct, frozen=True, array_like=True):
     """Requests an exclusive lock on *resources*, identified by *key*. The reply says whether it was
     granted."""
@@ -193,8 +212,32 @@ class LockRequest(msgspec.Struct, frozen=True, array_like=True):
 
 
 encode: Final = msgspec.msgpack.Encoder().encode
-parse_submission: Final = msgspec.msgpack.Decoder(Submission).decode
-parse_decision: Final = msgspec.msgpack.Decoder(Decision).decode
+_parse_call: Final = msgspec.msgpack.Decoder(Submission | Batch).decode
+_parse_reply: Final = msgspec.msgpack.Decoder(Decision | _Decisions).decode
 parse_lock_request: Final = msgspec.msgpack.Decoder(LockRequest).decode
 parse_keys: Final = msgspec.msgpack.Decoder(list[bytes]).decode
 parse_flag: Final = msgspec.msgpack.Decoder(bool).decode
+
+
+def compose_batch(submissions: Sequence[bytes], *, is_ordered: bool) -> bytes:
+    """Encode the `Batch` of the encoded *submissions*."""
+    if len(submissions) == 1:
+        return submissions[0]
+    return encode({"submissions": list(map(msgspec.Raw, submissions)), "is_ordered": is_ordered})
+
+
+def parse_batch(octets: bytes) -> Batch:
+    """Decode a batch; raises msgspec.ValidationError if it is of a newer release."""
+    found: Submission | Batch = _parse_call(octets)
+    return found if isinstance(found, Batch) else Batch([found], is_ordered=True)
+
+
+def compose_decisions(decisions: Sequence[Decision | None]) -> bytes:
+    """Encode the reply to a batch, with None for each undecided submission."""
+    return encode(decisions[0] if len(decisions) == 1 else _Decisions(decisions))
+
+
+def parse_decisions(octets: bytes) -> Sequence[Decision | None]:
+    """Decode the reply to a batch."""
+    found: Decision | _Decisions = _parse_reply(octets)
+    return found.decisions if isinstance(found, _Decisions) else [found]

@@ -1,8 +1,7 @@
 """The leader's RPC service: validates and proposes small changes, and grants locks for others."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import partial
 
 import msgspec
 from twisted.internet.defer import Deferred
@@ -10,39 +9,34 @@ from twisted.python.failure import Failure
 
 from dns_node.cluster.operations.command import (
     Applied,
-    Command,
     Outcome,
     Rejected,
-    Unknown,
-    needed_schema,
 )
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.sequencer import TooLargeError
-from dns_node.diagnostics.errors import DamageError, InputError
-from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.dnssec.signing import BadSignatureError
+from dns_node.diagnostics.errors import DamageError
 from dns_node.service.changes import leader_messages as messages
 from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
-from dns_node.service.changes.derivation import NotQuickError
-from dns_node.service.changes.domain_guard import may_make_zones
-from dns_node.service.changes.leader_messages import Decision, Delegated, Denied, Submission
+from dns_node.service.changes.batch_evaluation import BatchEvaluation, Blocked, Verdict, may_sign
+from dns_node.service.changes.leader_messages import Batch, Decision, Delegated, Denied
 from dns_node.service.changes.lock_table import LockTable
-from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
-from dns_node.service.changes.preparation import ChangeContext, is_quick, is_small, prepare
+from dns_node.service.changes.preparation import ChangeContext
 from dns_node.service.changes.read_set import are_current
-from dns_node.service.changes.request import Update
-from dns_node.service.changes.resources import Resource, find_resources
-from dns_node.service.changes.update_message import resolve_update
+from dns_node.service.changes.resources import Resource
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+
+_Decided = dict[bytes, Decision]
+"""Decisions by operation id."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Blocked:
-    """The request has to wait, because a node has locked some of its *resources*."""
+class _Call:
+    """A call that is being served, with the *retries* that wait for its decisions."""
 
-    resources: frozenset[Resource]
+    ids: list[bytes]
+    retries: list[Deferred[_Decided]]
 
 
 class LeaderService:
@@ -61,8 +55,8 @@ class LeaderService:
     ):
         self._replica, self._locks = replica, locks
         self._find_circumstances, self._snapshot = change_context, snapshot
-        self._retries: dict[bytes, list[Deferred[bytes]]] = {}
-        """The retries waiting on each request that is still being decided, by operation id."""
+        self._calls: dict[bytes, _Call] = {}
+        """The call in which each request is being decided, by operation id."""
         calls = replica.access.calls
         calls.register(messages.CHANGE, self._change)
         calls.register(messages.LOCK, self._lock)
@@ -70,91 +64,71 @@ class LeaderService:
         calls.register(messages.UNLOCK, self._unlock)
 
     async def _change(self, node: str, arguments: bytes) -> bytes:
-        """Serve a change RPC from *node*, and return the encoded result. A concurrent retry shares
-        the first call's result; otherwise one could be refused and the other applied later."""
+        """Serve a change RPC from *node*, and return the encoded decisions. A concurrent retry
+        shares those of the first call; otherwise one could be refused and the other applied later.
+        """
         try:
-            submission = messages.parse_submission(arguments)
+            batch = messages.parse_batch(arguments)
         except msgspec.ValidationError:
             return messages.encode(Delegated())  # A newer release has sent it.
-        if (repetitions := self._retries.get(submission.operation_id)) is not None:
-            repetitions.append(repetition := Deferred[bytes]())
-            return await repetition
-        self._retries[submission.operation_id] = []
-        try:
-            result = messages.encode(await self._decide(node, submission, len(arguments)))
-        except Exception:
-            for repetition in self._retries.pop(submission.operation_id):
-                repetition.errback(Failure())
-            raise
-        for repetition in self._retries.pop(submission.operation_id):
-            repetition.callback(result)
-        return result
+        ids = [each.operation_id for each in batch.submissions]
+        while (first := self._calls.get(ids[0])) and (batch.is_ordered or first.ids == ids):
+            first.retries.append(retry := Deferred[_Decided]())
+            if ids[0] in (decided := await retry):
+                break
+        else:
+            decided = await self._serve(node, batch, _Call(ids, []), len(arguments))
+        return messages.compose_decisions(list(map(decided.get, ids)))
 
-    async def _decide(self, node: str, submission: Submission, size_octets: int) -> Decision:
+    async def _serve(self, node: str, batch: Batch, call: _Call, size_octets: int) -> _Decided:
+        """Decide *batch*, up to the first request that is being decided already."""
+        own = []
+        for submission in batch.submissions:
+            if submission.operation_id in self._calls:
+                break
+            self._calls[submission.operation_id] = call
+            own.append(submission)
+        if not own:
+            return {}
+        try:
+            try:
+                decided = await self._decide(node, Batch(own, batch.is_ordered), size_octets)
+            finally:
+                for submission in own:
+                    del self._calls[submission.operation_id]
+        except Exception:
+            for retry in call.retries:
+                retry.errback(Failure())
+            raise
+        for retry in call.retries:
+            retry.callback(decided)
+        return decided
+
+    async def _decide(self, node: str, batch: Batch, size_octets: int) -> _Decided:
+        first = batch.submissions[0]
         if self._replica.proposer.reserve:
-            return Delegated()  # The proposer knows which commands a nearly full disk accepts.
-        key, actor = object(), submission.sender.name
+            # The proposer knows which commands a nearly full disk accepts.
+            return {first.operation_id: Delegated()}
+        key, actor = object(), first.sender.name
         try:
             while True:
                 given = self._find_circumstances()
-                decide = partial(self._decide_in_order, node, submission, given)
-                found = await self._replica.access.sequencer.decide(
-                    node, actor, size_octets, decide, given.settings.cluster.command_timeout_s
-                )
-                if not isinstance(found, _Blocked):
-                    return _to_decision(found, submission.operation_id)
-                if not await self._locks.acquire(key, actor, found.resources, is_shared=True):
-                    return Denied.of(messages.LOCKED)
-                if not are_current(self._snapshot(), submission.reads):
+                evaluation = BatchEvaluation(node, batch, given, self._locks)
+                found = await self._replica.access.sequencer.decide_steps(
+                    node, actor, size_octets, evaluation.steps(),
+                    given.settings.cluster.command_timeout_s, evaluation.is_last,
+                )  # fmt: skip
+                if not batch.is_ordered or not isinstance(found[0], Blocked):
+                    return _to_decisions(batch, found)
+                if not await self._locks.acquire(key, actor, found[0].resources, is_shared=True):
+                    return {first.operation_id: Denied.of(messages.LOCKED)}
+                if not are_current(self._snapshot(), first.reads):
                     # The request was in order once. Another round would delay the next lock holder.
-                    return Delegated(is_in_order=True)
+                    return {first.operation_id: Delegated(is_in_order=True)}
         except DamageError:
-            return Delegated()  # The node that asks may have a sound store.
-        except TooLargeError:
-            return Delegated(is_in_order=True)
-        except InputError as error:
-            return Denied.of(Refused(Code.CONFLICT, error.problems))
-        except BadSignatureError as error:
-            return Denied.of(Refused.because(Code.UNAVAILABLE, str(error)))
+            return {first.operation_id: Delegated()}  # The node that asks may have a sound store.
         finally:
             self._locks.release(key)
-
-    def _decide_in_order(
-        self, node: str, submission: Submission, given: ChangeContext, snapshot: LmdbSnapshot
-    ) -> Command | Outcome | Answer | Delegated | _Blocked:
-        """Evaluate *submission* against *snapshot*. Runs in the store thread."""
-        actor, request, options = submission.to_actor(), submission.to_request(), submission.options
-        if isinstance(request, Update):
-            found: bytes | Outcome = resolve_update_id(snapshot, actor, request)
-        else:
-            found = resolve_id(snapshot, submission.operation_id)
-        if not isinstance(found, bytes):
-            return found
-        if not are_current(snapshot, submission.reads):
-            return Delegated()
-        edits = resolve_update(snapshot, request) if isinstance(request, Update) else request
-        if isinstance(edits, Done | Refused):
-            return edits
-        if not is_small(edits, options) or not is_quick(snapshot, edits, options):
-            return Delegated()
-        if locked := self._locks.locked:
-            changed = find_resources(snapshot, edits)
-            resources = given.validation.with_derived_lock(snapshot, changed, edits)
-            if not locked.isdisjoint(resources):
-                return _Blocked(resources)
-        keys = given.keys if _may_sign(snapshot, node) else {}
-        given = msgspec.structs.replace(given, keys=keys, must_be_quick=True, is_in_order=True)
-        try:
-            prepared = prepare(snapshot, actor, edits, options, found, given)
-        except NotQuickError:
-            return Delegated()
-        if isinstance(prepared, Done | Refused | Unknown):
-            return prepared
-        if not isinstance(prepared, Command) or may_make_zones(prepared):
-            return Delegated()  # New zones depend on the node's host name and resolver.
-        if needed_schema(prepared) > snapshot.meta().schema:
-            return Delegated()  # The proposer reports that the change can be retried later.
-        return msgspec.structs.replace(prepared, node=node)
 
     async def _lock(self, node: str, arguments: bytes) -> bytes:
         """Serve a lock request from *node*, and return the encoded flag that says whether the lock
@@ -162,7 +136,7 @@ class LeaderService:
         applied."""
         request = messages.parse_lock_request(arguments)
         key, resources, view = (node, request.key), request.resources, self._snapshot()
-        if not _may_sign(view, node):
+        if not may_sign(view, node):
             resources = frozenset(each for each in resources if _is_open_to_all(view, each))
         if not await self._locks.acquire(key, request.actor, resources):
             return messages.encode(False)
@@ -180,6 +154,20 @@ class LeaderService:
         return b""
 
 
+def _to_decisions(batch: Batch, results: Sequence[Verdict | Exception]) -> _Decided:
+    """Return the decisions among *results*. A request that has raised an error stays undecided
+    until it comes alone, so that only its own call fails."""
+    decided: _Decided = {}
+    for submission, found in zip(batch.submissions, results, strict=False):
+        if isinstance(found, TooLargeError):
+            decided[submission.operation_id] = Delegated(is_in_order=True)
+        elif not isinstance(found, Blocked | Exception):
+            decided[submission.operation_id] = _to_decision(found, submission.operation_id)
+        elif isinstance(found, Exception) and len(batch.submissions) == 1:
+            raise found
+    return decided
+
+
 def _to_decision(found: Outcome | Answer | Delegated, operation_id: bytes) -> Decision:
     if isinstance(found, Delegated):
         return Delegated(is_in_order=True)
@@ -188,16 +176,6 @@ def _to_decision(found: Outcome | Answer | Delegated, operation_id: bytes) -> De
     if isinstance(found, Done):
         return Applied(found.revision, found.has_changed, found.zones, tuple(map(str, found.notes)))
     return Denied.of(found) if isinstance(found, Refused) else found
-
-
-def _may_sign(snapshot: LmdbSnapshot, node: str) -> bool:
-    """Return whether *node* is allowed to hold zone signing keys (only voters are).
-
-    Every member can read the log, so the leader must not sign on behalf of any other node, not even
-    for a command that will be rejected.
-    """
-    member = snapshot.member(node)
-    return member is not None and member.role == "voter"
 
 
 def _is_open_to_all(snapshot: LmdbSnapshot, resource: Resource) -> bool:

@@ -22,8 +22,6 @@ from dns_node.cluster.operations import command as log
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, new_operation_id
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.undo import is_undone
-from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeaderError
-from dns_node.cluster.replication.proposer import OUTCOME_UNKNOWN_HINT, answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
@@ -35,7 +33,7 @@ from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.service.access.message_filter import MessageFilter
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, Visibility, answer_to
+from dns_node.service.changes.answer import Answer, Done, Refused, Visibility
 from dns_node.service.changes.changed_answers import has_changed_answers
 from dns_node.service.changes.consequences import (
     Consequence,
@@ -49,6 +47,7 @@ from dns_node.service.changes.consequences import (
     find_missing_upstreams,
     find_unseen,
 )
+from dns_node.service.changes.deciding import Decider
 from dns_node.service.changes.domain_guard import (
     Known,
     find_new_zones,
@@ -62,25 +61,22 @@ from dns_node.service.changes.host import Host
 from dns_node.service.changes.large_signing import SIGNER, LargeSigning
 from dns_node.service.changes.large_work import LargeWork
 from dns_node.service.changes.leader_client import LeaderClient
-from dns_node.service.changes.leader_messages import Delegated, Denied, Submission
 from dns_node.service.changes.leader_service import LeaderService
 from dns_node.service.changes.lock_table import LockTable
-from dns_node.service.changes.locked_changes import LockedChanges, Plan, not_made
-from dns_node.service.changes.operation_ids import resolve_id
+from dns_node.service.changes.locked_changes import Plan, not_made
 from dns_node.service.changes.pending_upgrade import name_members, needed_schema_of
-from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext, is_small
+from dns_node.service.changes.pipeline import Pipeline, Turn
+from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext
 from dns_node.service.changes.read_set import OutdatedError
 from dns_node.service.changes.readable_answer import filter_answer
 from dns_node.service.changes.replaced import find_replaced
 from dns_node.service.changes.request import (
     NO_OPTIONS,
     Actor,
-    BringBack,
     Edits,
     Options,
     Request,
     Undo,
-    Update,
 )
 from dns_node.service.changes.resources import Resource
 from dns_node.service.changes.unanswered import find_hiding, is_harmless, is_quick
@@ -169,7 +165,7 @@ class ReplicatedStore:
         self._leader = LeaderClient(
             replica.access, locks, lambda: settings().cluster.command_timeout_s, reactor
         )
-        self._locked = LockedChanges(self, self._leader, replica, reactor.seconds)
+        self._decider = Decider(self, self._leader, replica, reactor.seconds)
         self.large_signing = LargeSigning(self)
         self._rng = b""
         self._has_begun = False
@@ -272,20 +268,26 @@ class ReplicatedStore:
         request: Request,
         options: Options = NO_OPTIONS,
         note_progress: ProgressCallback = ignore_progress,
+        turn: Turn | None = None,
     ) -> Answer:
         """Apply one atomic change and return the answer; a dry run changes nothing.
 
         Returns once the change is applied on this node, or later if ``options.wait`` says so. A
         mass deletion is refused unless it is forced. An invalid request results in a refusal, never
-        an exception. *note_progress* receives the progress of signing large zones.
+        an exception. *note_progress* receives the progress of signing large zones. With a *turn*,
+        the change keeps its place in a `Pipeline`.
 
         Raises OutdatedError if *actor* has open reads that are outdated; see `run_optimistically`.
         """
-        deciding = self._decide(actor, request, options)
+        deciding = self._decide(actor, request, options, turn=turn)
         answer = await self._complete(actor, deciding, options, note_progress)
         if isinstance(request, Undo) and isinstance(answer, Refused):
             answer = await self._explain_undo(actor, request.revision, answer)
         return self.readable(actor, answer)
+
+    def new_pipeline(self) -> Pipeline:
+        """Return a pipeline, for changes that overlap but must be decided in order."""
+        return Pipeline(self._leader.batches)
 
     async def change_as_planned(
         self,
@@ -326,6 +328,7 @@ class ReplicatedStore:
         source: Request | Plan,
         options: Options,
         resources: Collection[Resource] = (),
+        turn: Turn | None = None,
     ) -> Answer | Edits:
         read_set, operation_id = actor.read_set, options.operation
         if read_set is not None:
@@ -334,124 +337,11 @@ class ReplicatedStore:
         await self._require_cluster()
         operation_id = operation_id or self.new_id()
         try:
-            return await self._submit_or_lock(actor, source, options, operation_id, resources)
+            return await self._decider.decide(actor, source, options, operation_id, resources, turn)
         except OutdatedError:
             if read_set is not None:
                 read_set.unused_id = operation_id
             raise
-
-    async def _submit_or_lock(
-        self,
-        actor: Actor,
-        source: Request | Plan,
-        options: Options,
-        operation_id: bytes,
-        resources: Collection[Resource],
-    ) -> Answer | Edits:
-        lost = None
-        try:
-            if callable(source):
-                answer = await self._submit_plan(actor, source, options, operation_id)
-            else:
-                answer = await self._submit_request(actor, source, options, operation_id)
-            if answer is not None:
-                return answer
-        except OlderLeaderError as error:
-            lost = error if error.may_have_effect else None
-        except NotServedError as error:
-            return self._give_up(error, operation_id)
-        try:
-            found = await self._locked.change(actor, source, options, operation_id, resources)
-        except NotServedError as error:
-            return self._give_up(lost or error, operation_id)
-        is_undecided = isinstance(found, Refused) and found.is_temporary
-        return self._give_up(lost, operation_id) if lost and is_undecided else found
-
-    def _give_up(self, error: NotServedError, operation_id: bytes) -> Answer:
-        """Return the result of a request that got no reply from a leader: the outcome recorded in
-        the local store if any, else "unknown" if the request may have arrived, else a refusal."""
-        with suppress(StoreError):
-            if not isinstance(found := resolve_id(self.shared_snapshot(), operation_id), bytes):
-                return answer_to(answer_of(found, operation_id))
-        if not error.may_have_effect:
-            return not_made(error)
-        return Unknown(operation_id, f"{error.why} {OUTCOME_UNKNOWN_HINT}")
-
-    def _may_submit(self, request: Edits | Update, options: Options) -> bool:
-        """Return whether the leader should decide *request*. While this node's disk is nearly full,
-        only its own proposer knows which commands it still accepts."""
-        if self._replica.proposer.reserve:
-            return False
-        return isinstance(request, Update) or is_small(request, options)
-
-    async def _submit_request(
-        self, actor: Actor, request: Request, options: Options, operation_id: bytes
-    ) -> Answer | None:
-        """Send *request* to the leader and return its answer, or return None if this node has to
-        prepare the change itself. Raises OutdatedError if the actor's reads are outdated."""
-        if isinstance(request, Undo | BringBack) or not self._may_submit(request, options):
-            return None
-        answer = await self._submit(actor, request, options, operation_id)
-        if isinstance(answer, Delegated) and (read_set := actor.open_reads):
-            read_set.verify(self.shared_snapshot())
-            if not answer.is_in_order:
-                # A leader of an older release can't verify reads, but decides the bare request.
-                answer = await self._submit(actor, request, options, operation_id)
-        return None if isinstance(answer, Delegated) else answer
-
-    async def _submit_plan(
-        self, actor: Actor, plan: Plan, options: Options, operation_id: bytes
-    ) -> Answer | None:
-        """Run *plan* without a lock, send its edits to the leader and return the answer. Return
-        None if the plan has to run under a lock."""
-        read_set = actor.open_reads
-        if read_set is None or options.is_dry_run:
-            return None
-        with read_set.nested():
-            try:
-                edits = await plan()
-            except Exception:
-                return None  # If the current store causes the error too, the next run raises it.
-            if not isinstance(edits, Edits) or not self._may_submit(edits, options):
-                return None
-            answer = await self._submit(actor, edits, options, operation_id)
-        if isinstance(answer, Done):
-            return answer.with_notes(*edits.notes)
-        return None if isinstance(answer, Delegated) else answer
-
-    async def _submit(
-        self, actor: Actor, request: Edits | Update, options: Options, operation_id: bytes
-    ) -> Answer | Delegated:
-        """Send *request* to the leader with the actor's open reads, and return the decision. If
-        the leader hands a request with open reads back, this node has caught up."""
-        answer: Answer
-        match await self._leader.submit(Submission.of(operation_id, actor, request, options)):
-            case Delegated(is_in_order=False) as unread if actor.open_reads:
-                if (earlier := await self._find_outcome(operation_id)) is None:
-                    return unread
-                answer = earlier
-            case Denied() as denied:
-                answer = denied.to_refused()
-            case Unknown() | Delegated() as undecided:
-                return undecided
-            case done:
-                operations = request.operations if isinstance(request, Edits) else ()
-                asked = Command(operation_id, 0, actor.interface, actor.name, operations)
-                answer = answer_to(done, self.find_consequences(asked, done, options))
-        is_temporary = isinstance(answer, Refused) and answer.is_temporary
-        if not is_temporary and (read_set := actor.open_reads):
-            read_set.close()
-        return answer
-
-    async def _find_outcome(self, operation_id: bytes) -> Answer | None:
-        """Catch up, and return the outcome of *operation_id* if it has one. An earlier leader may
-        have received the request too, so a failure to catch up leaves the outcome unknown."""
-        try:
-            await self.catch_up()
-        except NotServedError as error:
-            raise NotServedError(error.why, error.hint, may_have_effect=True) from None
-        found = resolve_id(self.shared_snapshot(), operation_id)
-        return None if isinstance(found, bytes) else answer_to(answer_of(found, operation_id))
 
     async def _complete(
         self,
