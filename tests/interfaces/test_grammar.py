@@ -11,8 +11,7 @@ from hypothesis import strategies as st
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.interfaces.console.completion import complete
-from dns_node.interfaces.console.conversation import Terminal
-from dns_node.interfaces.console.layout import lay_out
+from dns_node.interfaces.console.layout import Terminal, lay_out
 from dns_node.interfaces.console.matching import attempts
 from dns_node.service.actions.grammar import Argument, Remainder, leaves
 from dns_node.service.actions.replies import DONE

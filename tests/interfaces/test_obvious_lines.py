@@ -5,10 +5,10 @@ import os
 import pytest
 
 from dns_node.diagnostics.errors import InputError
-from dns_node.interfaces.console.conversation import Terminal
 from dns_node.interfaces.console.ctl_words import with_options
 from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.json_session import JsonSession
+from dns_node.interfaces.console.layout import Terminal
 from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.transaction_lines import fails_transaction, is_meant_as_begin
 from tests.interfaces.fake_node import VERBS, ask, made, session_at

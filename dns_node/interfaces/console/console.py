@@ -10,8 +10,7 @@ import queue
 import signal
 import sys
 import threading
-from collections.abc import Callable, Coroutine, Iterator
-from functools import partial
+from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, TextIO
 
 from twisted.internet.defer import ensureDeferred
@@ -19,8 +18,8 @@ from twisted.internet.defer import ensureDeferred
 from dns_node.diagnostics.logs import CONSOLE_VARIABLE
 from dns_node.diagnostics.printable import printable_lines, tolerate_encoding
 from dns_node.interfaces.console.completion import complete
-from dns_node.interfaces.console.conversation import Terminal
 from dns_node.interfaces.console.failed_lines import FailedLines
+from dns_node.interfaces.console.layout import Terminal
 from dns_node.interfaces.console.line_reader import (
     STILL_RUNNING,
     LineReader,
@@ -42,8 +41,6 @@ CLOSED = (
     "The console is closed; the node keeps running until you press Ctrl-C or close",
     "this terminal. A node that is started with nohup outlives its terminal.",
 )
-
-Answering = Callable[[], Coroutine[Any, Any, VerbReply]]
 
 
 class Console:
@@ -76,6 +73,7 @@ class Console:
         self._failed = FailedLines()
         self._terminal_state: Any = None
         self._replies: queue.SimpleQueue[VerbReply | None] = queue.SimpleQueue()
+        self._counts: queue.SimpleQueue[int] = queue.SimpleQueue()
         self._is_stopped = threading.Event()
         self._reader: LineReader | None = None
         self._logs: LogListener | None = None
@@ -103,6 +101,8 @@ class Console:
     def stop(self) -> None:
         """Stop answering and put the terminal back as it was."""
         self._is_stopped.set()
+        self._session.talk.interrupt()
+        self._counts.put(1)
         self._replies.put(None)
         if self._reader is not None:
             self._reader.close()
@@ -129,6 +129,17 @@ class Console:
             self._progress.clear()
             self._print((text,))
 
+    async def _handle(self, lines: list[str]) -> None:
+        self._counts.put(count := await self._session.start(lines))
+        for line in lines[:count]:
+            await self._reply(self._session.handle(line))
+
+    async def _reply(self, answering: Awaitable[VerbReply]) -> None:
+        try:
+            self._replies.put(await answering)
+        except Exception:
+            self._replies.put(VerbReply())
+
     # ---- the console's thread
 
     def _run(self) -> None:
@@ -145,20 +156,7 @@ class Console:
 
     def _answer_lines(self, lines: Iterator[str]) -> None:
         for line in lines:
-            if self._is_stopped.is_set():
-                return
-            self._session.talk.terminal = self._describe_terminal()
-            reply = self._ask(partial(self._session.handle, line))
-            if self._session.talk.failed_line is not None and self._is_idle():
-                # The user sees this reply before the next line.
-                self._session.talk.failed_line = None
-            if reply is None or not self._print((STALE,) * reply.is_stale + reply.lines):
-                return
-            self._failed.note(line, has_failed=reply.exit_status != DONE)
-            if reply.is_quit or self._is_idle():
-                self._summarize()
-            if reply.is_quit:
-                self._reactor.callFromThread(self._on_quit)
+            if self._is_stopped.is_set() or not self._answer_from(line):
                 return
         if self._is_stopped.is_set():
             return
@@ -166,9 +164,44 @@ class Console:
         if self._reader is not None:
             self._reader.close()
         if self._session.talk.transaction is not None:
-            self._print((self._ask(self._session.end) or VerbReply()).lines)
+            self._reactor.callFromThread(lambda: ensureDeferred(self._reply(self._session.end())))
+            self._print((self._next_reply() or VerbReply()).lines)
         if self._is_terminal and not self._session.talk.is_silent:
             self._print(("", *CLOSED))
+
+    def _answer_from(self, first: str) -> bool:
+        """Answer the line *first*, and the waiting lines that start with it. Return whether the
+        console goes on."""
+        talk, reader = self._session.talk, self._reader or self._script
+        talk.terminal = self._describe_terminal()
+        lines = [first, *(reader.waiting() if talk.transaction is None else ())]
+        self._reactor.callFromThread(lambda: ensureDeferred(self._handle(lines)))
+        count = self._counts.get()
+        reader.skip(count - 1)
+        for line in lines[:count]:
+            reply = self._next_reply()
+            if talk.failed_line is not None and self._is_idle():
+                # The user sees this reply before the next line.
+                talk.failed_line = None
+            if reply is None or not self._print((STALE,) * reply.is_stale + reply.lines):
+                self._reactor.callFromThread(talk.interrupt)
+                return False
+            self._failed.note(line, has_failed=reply.exit_status != DONE)
+            if reply.is_quit:
+                self._summarize()
+                self._reactor.callFromThread(self._on_quit)
+                return False
+            self._poll_interrupt()
+        if self._is_idle():
+            self._summarize()
+        return True
+
+    def _poll_interrupt(self) -> bool:
+        """Return whether Ctrl-C was pressed, which stops the lines that are not under way yet."""
+        if self._reader is None or not self._reader.poll_interrupt():
+            return False
+        self._reactor.callFromThread(self._session.talk.interrupt)
+        return True
 
     def _summarize(self) -> None:
         """Name the lines that have failed. Scripts read standard output, so it stays as it is."""
@@ -190,12 +223,11 @@ class Console:
         columns = terminal_columns(self._out.fileno()) if is_typed else shared_columns()
         return None if columns is None else Terminal(columns, has_colour())
 
-    def _ask(self, answer: Answering) -> VerbReply | None:
-        self._reactor.callFromThread(self._begin, answer)
+    def _next_reply(self) -> VerbReply | None:
         with contextlib.suppress(queue.Empty):
             return self._replies.get(timeout=SHOWN_EVERY_S)
         while True:
-            if self._reader is not None and self._reader.poll_interrupt():
+            if self._poll_interrupt():
                 self._show(STILL_RUNNING)
             self._show_progress(self._session.talk.progress.describe())
             with contextlib.suppress(queue.Empty):
@@ -212,10 +244,6 @@ class Console:
             self._print((PROGRESS_MARK + text,))
         else:
             self._progress.show(text)
-
-    def _begin(self, answer: Answering) -> None:
-        done = ensureDeferred(answer())
-        done.addCallbacks(self._replies.put, lambda failure: self._replies.put(VerbReply()))
 
     def _print(self, lines: tuple[str, ...]) -> bool:
         """Print the lines; return False if the output is closed."""

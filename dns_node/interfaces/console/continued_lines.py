@@ -4,10 +4,13 @@
 """
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from itertools import islice
 from typing import Final
 
 LINES_MAX: Final = 200
+WAITING_LINES_MAX: Final = 511
+WAITING_CHARACTERS_MAX: Final = 100_000
 _VERB: Final = r"\s*+(?:\S++\s++)??(?:add|create|insert|remove|delete|del|rm|replace|set)[\s:]"
 """A record's verb, perhaps after the id of a node."""
 _RECORD: Final = re.compile(rf"(?!\s*+(?:#|(?:\S++\s++)?(?:kv|settings)\s)){_VERB}", re.IGNORECASE)
@@ -26,10 +29,7 @@ def join_record(first: str, read_more: Callable[[], str | None]) -> list[str]:
     If its parenthesis is not closed before a blank line or another change, nothing is joined.
     """
     lines = [first]
-    if "(" not in first or not _RECORD.match(first):
-        return lines
-    syntax = _syntax(first)
-    if _depth(syntax) != 1 or _PLAIN_TEXT.search(syntax):
+    if not _is_continued(first):
         return lines
     while len(lines) < LINES_MAX and (line := read_more()) is not None:
         lines.append(line)
@@ -41,6 +41,25 @@ def join_record(first: str, read_more: Callable[[], str | None]) -> list[str]:
         if _depth(syntax) < 0:
             return [" ".join(map(_without_comment, lines)), *[""] * (len(lines) - 1)]
     return lines
+
+
+def first_whole_lines(lines: Iterable[str]) -> list[str]:
+    """Return the first *lines* that are complete by themselves, within the limits for lines that
+    start together."""
+    found, characters = [], 0
+    for line in islice(lines, WAITING_LINES_MAX):
+        characters += len(line)
+        if characters > WAITING_CHARACTERS_MAX or _is_continued(line):
+            break
+        found.append(line)
+    return found
+
+
+def _is_continued(line: str) -> bool:
+    if "(" not in line or not _RECORD.match(line):
+        return False
+    syntax = _syntax(line)
+    return _depth(syntax) == 1 and not _PLAIN_TEXT.search(syntax)
 
 
 def _without_comment(line: str) -> str:

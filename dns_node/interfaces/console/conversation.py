@@ -3,6 +3,8 @@
 from dataclasses import dataclass, field
 
 from dns_node.dns.zone.sent_files import FetchFiles
+from dns_node.interfaces.console.layout import Terminal
+from dns_node.interfaces.console.started_lines import StartedLines
 from dns_node.interfaces.console.undo_stack import UndoStack
 from dns_node.service.actions.progress import Progress
 from dns_node.service.actions.results import Change
@@ -26,14 +28,6 @@ class Transaction:
     problems: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     lines: int = 0
-
-
-@dataclass(frozen=True, slots=True)
-class Terminal:
-    """The terminal on which replies are shown."""
-
-    columns: int
-    has_colour: bool
 
 
 @dataclass(slots=True)
@@ -64,6 +58,12 @@ class Conversation:
     undo_stack: UndoStack = field(default_factory=UndoStack)
     fetch_files: FetchFiles | None = None
     """Set if the client can send files that the node can't open."""
+    started: StartedLines | None = None
+
+    def interrupt(self) -> None:
+        """Stop the `started` lines, as far as that is still possible."""
+        if self.started:
+            self.started.cancel()
 
     @property
     def has_failed_transaction(self) -> bool:

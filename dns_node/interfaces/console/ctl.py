@@ -7,6 +7,8 @@ The protocol is one JSON object per line. Requests:
   earlier replies. ``"arguments": […]`` are shell arguments that follow the line, and
   ``"terminal": {"columns": …, "has_colour": …}`` asks for a reply that fits a terminal. With
   ``"sends_files": true``, the node may ask for the files that the line names (`file_transfer`).
+  ``"waiting": […]`` offers the next lines. If the node starts some of them too, it first sends
+  ``{"taken": …}`` with their number, and then answers each line.
 - ``{"protocol": …}`` does nothing. Its reply shows whether the node is of release 1.0.0, which
   ignores ``arguments`` and takes options with dashes for data.
 - ``{"complete": …}`` completes an unfinished line.
@@ -30,7 +32,7 @@ import socket
 import struct
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import Any, NamedTuple, TextIO
+from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from dns_node.diagnostics.printable import say
 from dns_node.interfaces.console.ctl_output import Output
@@ -38,6 +40,9 @@ from dns_node.interfaces.console.ctl_words import find_flag, join_words, with_op
 from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.system.unix_socket import path_to_connect
+
+if TYPE_CHECKING:
+    from dns_node.interfaces.console.line_reader import LineReader
 
 DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3
 PROTOCOL = 2
@@ -58,6 +63,15 @@ class _Outcome(NamedTuple):
     is_answered: bool = True
     protocol: int = 1
     has_failed_transaction: bool = False
+
+
+class _Line(NamedTuple):
+    """A line of input. *is_typed*: the user has seen all earlier replies. *reader* may have further
+    lines waiting."""
+
+    text: str
+    is_typed: bool = False
+    reader: "ScriptReader | LineReader | None" = None
 
 
 def run_ctl(
@@ -90,7 +104,7 @@ def run_ctl(
             return DONE if client.last.is_answered else UNKNOWN
         if list(words) != ["-"]:
             return client.run_command(words)
-        script = _read_standard_input() if lines is None else ((line, False) for line in lines)
+        script = _read_standard_input() if lines is None else map(_Line, lines)
         try:
             return client.run_script(script)
         except _UnreadableError as error:
@@ -109,6 +123,8 @@ class _Client:
         self.options = tuple(dict.fromkeys(options))
         self.last = _Outcome(DONE)
         self._failed = FailedLines()
+        self._taken = 0
+        """How many of the waiting lines the node has started with the last request."""
 
     def run_command(self, words: Sequence[str]) -> int:
         """Run the verb and the shell arguments in *words*; return the exit status."""
@@ -119,26 +135,43 @@ class _Client:
                 "into a file, and run them with: dns-node ctl - <FILE",
                 self._output.err)  # fmt: skip
             return REFUSED
-        return self.run_script(iter([(words[0], False)]), words[1:])
+        return self.run_script(iter([_Line(words[0])]), words[1:])
 
-    def run_script(self, script: Iterator[tuple[str, bool]], arguments: Sequence[str] = ()) -> int:
-        """Run each line of *script*, followed by *arguments*; return the worst exit status. Each
-        line comes with a flag that says whether it was typed interactively."""
+    def run_script(self, script: Iterator[_Line], arguments: Sequence[str] = ()) -> int:
+        """Run each line of *script*, followed by *arguments*; return the worst exit status."""
         # Release 1.0.0 takes this for a request to complete a comment, and finds nothing.
         if (worst := self.ask({"protocol": PROTOCOL, "complete": "#"})) != DONE:
             return worst
-        for line, is_typed in script:
-            request = self._request_for(line.rstrip("\r\n")[:SENT_CHARACTERS_MAX], arguments)
+        for line in script:
+            request = self._request_for(line.text.rstrip("\r\n")[:SENT_CHARACTERS_MAX], arguments)
             if request is None:
                 return max(worst, REFUSED)
-            worst = max(worst, self._run({**request, "typed": is_typed}))
-            self._failed.note(line, has_failed=self.last.exit_status != DONE)
+            worst = max(worst, self._run_from(line, {**request, "typed": line.is_typed}))
             if not self.last.is_answered:
                 break
         if self.last.is_in_transaction:
             self._run({"line": "", "end": True})
             worst = max(worst, REFUSED)
         self.summarize()
+        return worst
+
+    def _run_from(self, line: _Line, request: dict[str, Any]) -> int:
+        """Run the *request* for *line*, and the waiting lines that the node takes with it. Return
+        the worst exit status."""
+        waiting = line.reader.waiting() if line.reader and not self.last.is_in_transaction else []
+        if waiting:
+            request["waiting"] = [with_options(each, self.options) for each in waiting]
+        self._taken = 0
+        worst = self._run(request)
+        self._failed.note(line.text, has_failed=worst != DONE)
+        if line.reader:
+            line.reader.skip(self._taken)
+        for text in waiting[: self._taken]:
+            if self.last.is_answered:
+                worst = max(worst, self._print_reply(_replies(self._link, self._replies, {})))
+            self._failed.note(text, has_failed=self.last.exit_status != DONE)
+        if waiting and not self.last.is_answered:
+            say("Record changes in the next lines may have been made too.", self._output.err)
         return worst
 
     def summarize(self) -> None:
@@ -164,8 +197,11 @@ class _Client:
 
     def ask(self, request: dict[str, Any]) -> int:
         """Send *request*, print the reply, and return its exit status."""
+        return self._print_reply(_replies(self._link, self._replies, request))
+
+    def _print_reply(self, messages: Iterator[dict[str, Any]]) -> int:
         try:
-            for reply in _replies(self._link, self._replies, request):
+            for reply in messages:
                 if "exit" in reply:
                     is_open, protocol = bool(reply.get("transaction")), reply.get("protocol", 1)
                     self.last = _Outcome(
@@ -175,7 +211,10 @@ class _Client:
                         has_failed_transaction=bool(reply.get("failed")),
                     )
                     break
-                self._output.show(reply)
+                if "taken" in reply:
+                    self._taken = reply["taken"]
+                else:
+                    self._output.show(reply)
         except _NoOutcomeError as error:
             self._output.show({"text": str(error), "stderr": True})
             self.last = _Outcome(UNKNOWN, is_answered=False)
@@ -183,7 +222,7 @@ class _Client:
         return self.last.exit_status
 
 
-def _read_typed_lines(data_dir: str, client: _Client) -> Iterator[tuple[str, bool]]:
+def _read_typed_lines(data_dir: str, client: _Client) -> Iterator[_Line]:
     """Yield the lines of the line editor as `_read_standard_input` does, until QUIT or Ctrl-D."""
     from dns_node.interfaces.console.line_reader import open_reader, prompt_for
 
@@ -207,20 +246,19 @@ def _read_typed_lines(data_dir: str, client: _Client) -> Iterator[tuple[str, boo
                 return
             if line.strip(" \t:;").upper() in ("QUIT", "EXIT"):
                 return
-            yield line, is_typed
+            yield _Line(line, is_typed, reader)
 
 
 class _UnreadableError(Exception):
     """Standard input can't be read."""
 
 
-def _read_standard_input() -> Iterator[tuple[str, bool]]:
-    """Yield each line of standard input, and whether a user typed it after seeing the last
-    reply."""
+def _read_standard_input() -> Iterator[_Line]:
+    """Yield the lines of standard input."""
     reader, is_terminal, is_typed = ScriptReader(0, SENT_CHARACTERS_MAX), os.isatty(0), False
     try:
         for line in reader:
-            yield line, is_typed
+            yield _Line(line, is_typed, reader)
             is_typed = is_terminal and reader.is_idle()
     except OSError as error:
         raise _UnreadableError(f"cannot read standard input: {error.strerror}.") from None
@@ -309,11 +347,13 @@ def _send_files(link: socket.socket, request: dict[str, Any], wanted: dict[str, 
 def _replies(
     link: socket.socket, replies: Any, request: dict[str, Any]
 ) -> Iterator[dict[str, Any]]:
+    """Send *request*, unless it is empty, and yield the node's messages."""
     octets = json.dumps(request, ensure_ascii=False).encode(errors="surrogatepass")
     try:
         # A node that has closed the connection may have said why.
         with contextlib.suppress(BrokenPipeError):
-            link.sendall(octets + b"\n")
+            if request:
+                link.sendall(octets + b"\n")
         for reply in map(json.loads, replies):
             if "send" in reply:
                 _send_files(link, request, reply)

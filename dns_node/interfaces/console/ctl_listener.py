@@ -18,15 +18,17 @@ from twisted.python.failure import Failure
 from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import user_name
 from dns_node.dns.zone.contents import DisabledRRset
-from dns_node.dns.zone.sent_files import NOT_SENT, FetchFiles, SentFiles
+from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.verbs import import_account
 from dns_node.features.records.disabled_records import add_disabled
 from dns_node.features.records.imported_notes import plan_notes
 from dns_node.interfaces.console.completion import complete
-from dns_node.interfaces.console.conversation import Conversation, Terminal
+from dns_node.interfaces.console.continued_lines import first_whole_lines
+from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.ctl import PROTOCOL
 from dns_node.interfaces.console.json_session import JsonSession
+from dns_node.interfaces.console.layout import Terminal
 from dns_node.interfaces.console.node_selection import DATA_DIR_VARIABLE
 from dns_node.interfaces.console.session import LINES_AT_ONCE, Session
 from dns_node.service.actions.progress import SHOWN_EVERY_S
@@ -46,8 +48,6 @@ CONNECTIONS_MAX = 256
 REQUEST_OCTETS_MAX = 8 << 20
 """Maximum request size. It fits a line that sets `views` with its quotes escaped, and is more than
 `ctl` ever sends, because `ctl` truncates overlong lines."""
-
-ProgressReporter = Callable[[Session], contextlib.AbstractContextManager[None]]
 
 
 class _FileMessage(msgspec.Struct):
@@ -84,6 +84,8 @@ class ControlProtocol(LineOnlyReceiver):
     def connectionLost(self, reason: Failure = connectionDone) -> None:  # noqa: N802
         """Discard the session, including any uncommitted transaction."""
         self._waiting.clear()
+        if self._session is not None:
+            self._session.talk.interrupt()
         if self._file_lines is not None:
             self._file_lines.put(b"")
         self._interface.end(self)
@@ -111,13 +113,39 @@ class ControlProtocol(LineOnlyReceiver):
                 line = self._waiting.pop(0)
                 if len(self._waiting) == QUEUE_MAX // 2:
                     self.transport.resumeProducing()
-                reply = await _reply(session, line, self._reporting_progress, self._fetch_files)
-                if session.talk.reading and session.talk.terminal is None:
-                    self._send_notice(f"# {session.talk.reading}")
-                session.talk.reading = ""
-                await self._send_in_chunks(reply)
+                await self._serve(session, line)
         finally:
             self._is_busy = False
+
+    async def _serve(self, session: Session, raw: bytes) -> None:
+        request = await _read_request(session, raw)
+        if isinstance(request, VerbReply):
+            await self._send_in_chunks(request)
+            return
+        talk = session.talk
+        talk.fetch_files = self._fetch_files if request.get("sends_files") else None
+        if request.get("output") == "json":
+            session = JsonSession(talk)
+        if request.get("end"):
+            await self._send_in_chunks(await session.end())
+            return
+        if request.get("typed"):
+            talk.failed_line = None
+        wants_progress = request.get("progress")  # Earlier releases of `ctl` would print it.
+        with self._reporting_progress(session) if wants_progress else contextlib.nullcontext():
+            await self._run_lines(session, request["lines"], request["cwd"], request["arguments"])
+
+    async def _run_lines(
+        self, session: Session, lines: list[str], working_dir: str, arguments: list[str]
+    ) -> None:
+        if (count := await session.start(lines)) > 1:
+            self.transport.write(f"{json.dumps({'taken': count - 1})}\n".encode())
+        for line in lines[:count]:
+            reply = await session.handle(line, working_dir, arguments)
+            if session.talk.reading and session.talk.terminal is None:
+                self._send_notice(f"# {session.talk.reading}")
+            session.talk.reading = ""
+            await self._send_in_chunks(reply)
 
     async def _fetch_files(self, name: str, octets_max: int) -> SentFiles:
         """Ask the client for the files *name*. A transfer that breaks off yields no files."""
@@ -190,9 +218,8 @@ def _compose_lines(lines: Iterable[str]) -> bytes:
     return "".join([f'{{"text": {json.dumps(line)}}}\n' for line in lines]).encode()
 
 
-async def _reply(
-    session: Session, raw: bytes, reporting_progress: ProgressReporter, fetch_files: FetchFiles
-) -> VerbReply:
+async def _read_request(session: Session, raw: bytes) -> dict[str, Any] | VerbReply:
+    """Return the fields of a request that has console lines, or the reply to any other request."""
     try:
         request = json.loads(raw.decode("utf-8", "surrogatepass"))
         if "protocol" in request:
@@ -215,22 +242,13 @@ async def _reply(
             rrsets = msgspec.convert(request["disabled"], list[DisabledRRset])
             return await _add_disabled(session.talk, str(request["zone"]), rrsets)
         line, arguments = str(request["line"]), [*map(str, request.get("arguments", ()))]
+        waiting = [] if arguments else first_whole_lines(map(str, request.get("waiting", ())))
         session.talk.terminal = msgspec.convert(request.get("terminal"), Terminal | None)
     except (ValueError, KeyError, TypeError, AttributeError):
         if session.talk.transaction is not None:
             session.talk.transaction.problems.append("a request could not be read")
         return VerbReply(('a request is one line: {"line": "…", "cwd": "…"}',), REFUSED)
-    session.talk.fetch_files = fetch_files if request.get("sends_files") else None
-    if request.get("output") == "json":
-        session = JsonSession(session.talk)
-    if request.get("end"):
-        return await session.end()
-    if request.get("typed"):
-        session.talk.failed_line = None
-    if not request.get("progress"):  # Earlier releases of `ctl` would print it.
-        return await session.handle(line, working_dir, arguments)
-    with reporting_progress(session):
-        return await session.handle(line, working_dir, arguments)
+    return {**request, "lines": [line, *waiting], "cwd": working_dir, "arguments": arguments}
 
 
 async def _add_disabled(talk: Conversation, zone: str, rrsets: list[DisabledRRset]) -> VerbReply:

@@ -4,11 +4,11 @@ wrapped, so that it can be copied."""
 import re
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from itertools import groupby, zip_longest
 from typing import Final
 
 from dns_node.diagnostics.printable import printable
-from dns_node.interfaces.console.conversation import Terminal
 from dns_node.service.actions.replies import PARSE_ERROR
 from dns_node.service.actions.tables import Row
 
@@ -32,6 +32,14 @@ _MESSAGE: Final = re.compile(rf"({'|'.join(_STYLES)})(?= |$)")
 _SENTENCE: Final = re.compile(r"(?:[a-z]+[,;:]? ){4}")
 _DATA: Final = re.compile(r"\s*(?:[-+$;] |[A-Z]+:? |\S+\s+\d+\s+[A-Z])|.*(?:[{\t]| --[a-z])")
 """Matches records, commands and JSON, which may contain sentences."""
+
+
+@dataclass(frozen=True, slots=True)
+class Terminal:
+    """The terminal on which replies are shown."""
+
+    columns: int
+    has_colour: bool
 
 
 class Heading(str):

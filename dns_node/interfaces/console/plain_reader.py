@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from dns_node.interfaces.console.continued_lines import join_record
+from dns_node.interfaces.console.continued_lines import first_whole_lines, join_record
 from dns_node.interfaces.console.history_file import append_history, read_history
 from dns_node.interfaces.console.script_reader import has_input, split_lines
 from dns_node.interfaces.console.tab_key import PASTE_GAP_MS, last_word, replacements
@@ -59,6 +59,15 @@ class LineReader:
             return ""
         self._pasted.extendleft(reversed(later))
         return line
+
+    def waiting(self) -> list[str]:
+        """Return the next lines of pasted text, without consuming them."""
+        return first_whole_lines(self._pasted)
+
+    def skip(self, count: int) -> None:
+        """Discard the first *count* of the `waiting` lines."""
+        for _ in range(count):
+            self._pasted.popleft()
 
     def _read_line(self, prompt: str) -> str:
         if not self._pasted:

@@ -10,7 +10,11 @@ import select
 from collections import deque
 from typing import Final
 
-from dns_node.interfaces.console.continued_lines import join_record
+from dns_node.interfaces.console.continued_lines import (
+    WAITING_LINES_MAX,
+    first_whole_lines,
+    join_record,
+)
 
 READ_OCTETS: Final = 65_536
 _MARKS: Final = (
@@ -91,6 +95,7 @@ class ScriptReader:
         self._decoder = ScriptDecoder(characters_max)
         self._lines: deque[str] = deque()
         self._has_ended = False
+        self._error: OSError | None = None
 
     def __iter__(self) -> "ScriptReader":
         return self
@@ -105,18 +110,44 @@ class ScriptReader:
         self._lines.extendleft(reversed(later))
         return line
 
+    def waiting(self) -> list[str]:
+        """Return the next lines that have already arrived, without consuming them."""
+        # A terminal yields one line for each read.
+        for _ in range(WAITING_LINES_MAX):
+            lines = first_whole_lines(self._lines)
+            is_full = len(lines) < len(self._lines)
+            if is_full or self._has_ended or not has_input(self._descriptor):
+                break
+            self._read()
+        return lines
+
+    def skip(self, count: int) -> None:
+        """Discard the first *count* of the `waiting` lines."""
+        for _ in range(count):
+            self._lines.popleft()
+
     def _read_line(self) -> str | None:
         while not self._lines:
+            if self._error is not None:
+                raise self._error
             if self._has_ended:
                 return None
-            try:
-                octets = os.read(self._descriptor, READ_OCTETS)
-            except BlockingIOError:  # Another process has made the descriptor non-blocking.
+            if not self._read():
                 has_input(self._descriptor, timeout_ms=-1)
-                continue
+        return self._lines.popleft()
+
+    def _read(self) -> bool:
+        """Read once; return False if nothing has arrived."""
+        try:
+            octets = os.read(self._descriptor, READ_OCTETS)
+        except BlockingIOError:  # Another process has made the descriptor non-blocking.
+            return False
+        except OSError as error:
+            self._error, self._has_ended = error, True
+        else:
             self._has_ended = not octets
             self._lines += self._decoder.feed(octets)
-        return self._lines.popleft()
+        return True
 
     def is_idle(self) -> bool:
         """Return whether no further input is pending."""

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import islice
+from itertools import islice, takewhile
 from typing import Any
 
 from msgspec import structs
@@ -27,6 +27,7 @@ from dns_node.interfaces.console import help
 from dns_node.interfaces.console.conversation import Conversation, Transaction
 from dns_node.interfaces.console.history_file import may_hold_secret
 from dns_node.interfaces.console.layout import lay_out
+from dns_node.interfaces.console.started_lines import StartedLines, may_start_early
 from dns_node.interfaces.console.transaction_lines import change_to_collect, is_meant_as_begin
 from dns_node.interfaces.console.verb_table import SETTINGS, Request, verb_table
 from dns_node.service.actions import foreign_terms
@@ -86,6 +87,27 @@ class Session:
         self.talk = talk
         self.table = verb_table(tuple(talk.features.listed))
 
+    async def start(self, lines: Sequence[str]) -> int:
+        """Start the changes of the first *lines* together, as far as they are changes of records.
+        Return how many lines the caller must now pass to `handle`, at least one. Never raises."""
+        talk, slices = self.talk, Slices()
+        if len(lines) == 1 or talk.transaction is not None or talk.failed_line is not None:
+            return 1
+        talk.started = started = StartedLines(talk.api.store.new_pipeline())
+        for line in takewhile(_is_short, lines):
+            try:
+                request = self.table.parse(line)
+            except Exception:
+                break  # `handle` reports it.
+            if not may_start_early(request):
+                break
+            if request is None:
+                started.add_blank()
+            else:
+                started.start(request, self.call_of(request))
+            await slices.rest()
+        return len(started) or 1
+
     async def handle(
         self, line: str, working_dir: str = "", arguments: Sequence[str] = ()
     ) -> VerbReply:
@@ -101,6 +123,8 @@ class Session:
             reply = await self._answer(line, arguments)
         except Exception as error:
             reply = await self.explain(line, error)
+        if self.talk.started:
+            self.talk.started.end_first()
         if self.talk.terminal is None:
             reply = fold_details(reply)
         lines: list[str] = []
@@ -314,6 +338,8 @@ class Session:
         return VerbReply((*self._echo(change), *(warning_line(each) for each in warnings)))
 
     def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
+        if self.talk.started:
+            return self.talk.started.first()
         octets_max = LONG_LINE_OCTETS_MAX if _IS_SETTINGS.match(line) else LINE_SIZE_OCTETS_MAX
         if len(" ".join((line, *arguments)).encode(errors="replace")) > octets_max:
             most = f"at most {octets_max} octets are allowed."
@@ -516,6 +542,10 @@ def _subject(request: Request) -> str:
     if not invocation.subject and isinstance(invocation.body, Change):
         return invocation.body.subject
     return invocation.subject or " ".join((request.verb.name, *invocation.path.values()))
+
+
+def _is_short(line: str) -> bool:
+    return len(line.encode(errors="replace")) <= LINE_SIZE_OCTETS_MAX
 
 
 def _is_session_dry_run(request: Request) -> bool:
