@@ -18,7 +18,7 @@ from twisted.internet.defer import Deferred
 from dns_node.interfaces.console.console import Console
 from dns_node.interfaces.console.ctl_listener import ControlListener
 from dns_node.interfaces.console.json_session import JsonSession
-from dns_node.interfaces.console.script_reader import ScriptDecoder
+from dns_node.interfaces.console.script_reader import ScriptDecoder, ScriptReader
 from dns_node.interfaces.console.session import Session
 from tests.interfaces.fake_node import FakeNode, ask, features_of, session_at
 from tests.interfaces.test_listeners import InterfaceTest, ctl, in_thread
@@ -155,6 +155,19 @@ def test_a_line_that_is_too_long_is_cut_and_does_not_become_two():
     assert decode(b"aaaaaa", b"aaaaaa\nb", characters_max=3) == ["aaaa", "b"]
 
 
+@pytest.mark.parametrize("unfinished", [b"ADD: c", b"ADD: example.com MX (\n"])
+def test_only_complete_lines_are_waiting(unfinished):
+    source, sink = os.pipe()
+    with open(source, "rb"), open(sink, "wb", buffering=0) as pipe:
+        reader = ScriptReader(source, 100)
+        pipe.write(b"first\na\n")
+        assert next(reader) == "first"
+        pipe.write(b"b\n" + unfinished)
+        assert reader.waiting() == ["a", "b"]
+        reader.skip(1)
+        assert next(reader) == "b"
+
+
 def test_damaged_utf_16_is_refused_and_not_stored(session, node):
     (line,) = decode("KV SET one 12".encode("utf-16")[:-1])
     assert run(session, line) == [1]
@@ -186,6 +199,20 @@ class CtlTest(InterfaceTest):
     async def test_a_script_from_windows_is_one_change(self) -> None:
         done = await self.pipe(SAVED["UTF-16"](SCRIPT))
         assert (done.returncode, keys(self.node)) == (0, {"one": "caf\u00e9", "two": "2"})
+
+    async def test_waiting_lines_get_their_own_replies_and_numbers(self) -> None:
+        lines = [f"ADD: h{n}.example.com A 192.0.2.1" for n in range(100)]
+        lines[50:53] = "ADD: h1.example.com CNAME x.", "ADD: example.com MX (", "10 h1.example.com)"
+        done = await self.pipe("\n".join([*lines, "UNDO"]).encode())
+        assert (done.returncode, done.stdout.count(b"\nOK ")) == (1, 99)
+        assert f"51: {lines[50]}".encode() in done.stderr
+        undo = next(self.node.store.shared_snapshot().histories())
+        assert undo.zones[0].diff[0].owner.startswith(b"\3h99")
+
+    async def test_a_dry_run_covers_the_waiting_lines(self) -> None:
+        before = self.node.machine.revision()
+        done = await self.pipe(b"\n" + b"ADD: www.example.com A 192.0.2.1\n" * 3, "--dry-run")
+        assert (done.returncode, self.node.machine.revision()) == (0, before)
 
     async def test_a_script_that_ends_inside_a_transaction_fails(self) -> None:
         status, out, _ = await in_thread(lambda: ctl(self.folder, "-", lines=["BEGIN", ONE]))

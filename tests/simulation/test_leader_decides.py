@@ -174,3 +174,14 @@ def test_an_older_leader_gets_no_call(cluster):
     (found,) = finish(cluster, start(cluster.replicas[follower].access.calls.call("a", b"", 5)))
     assert isinstance(found, OlderLeaderError)
     assert not found.may_have_effect
+
+
+@pytest.mark.parametrize("last", [lambda view: "last", lambda view: 1 / 0])
+def test_the_steps_of_a_request_see_each_other_and_end_at_the_last_or_at_an_error(cluster, last):
+    leader, step = cluster.elect(), partial(increment, cluster)
+    deciding = cluster.replicas[leader].access.sequencer.decide_steps(
+        leader, "a", 0, [step, step, last, step], TIMEOUT_S, lambda found: found == "last"
+    )
+    (decisions,) = finish(cluster, start(deciding))
+    assert [isinstance(each, Applied) for each in decisions] == [True, True, False]
+    assert finish(cluster, read(cluster, leader, "n")) == ["2"]

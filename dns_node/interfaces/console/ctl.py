@@ -50,6 +50,8 @@ HISTORY_FILE = "~/.dns-node-history"
 REPLY_TIMEOUT_S = 120.0
 """Timeout for any message from the node. A working node reports progress every few seconds."""
 COMPLETION_TIMEOUT_S = 2.0
+OFFERED_AT_FIRST = 32
+"""Number of waiting lines that are offered to a node that has taken none of the last ones."""
 SENT_CHARACTERS_MAX = (2 << 20) + 1
 """Length to which lines are truncated before they are sent. It is just over the node's limit, so
 the node still rejects a truncated line as too long."""
@@ -159,6 +161,8 @@ class _Client:
         """Run the *request* for *line*, and the waiting lines that the node takes with it. Return
         the worst exit status."""
         waiting = line.reader.waiting() if line.reader and not self.last.is_in_transaction else []
+        if not self._taken:
+            del waiting[OFFERED_AT_FIRST:]
         if waiting:
             request["waiting"] = [with_options(each, self.options) for each in waiting]
         self._taken = 0
