@@ -24,7 +24,7 @@ class NodeEvent(enum.Enum):
     STOP = enum.auto()
     """Features stop their child processes and save their state."""
     SETTINGS_CHANGED = enum.auto()
-    """Cluster settings or secrets changed in the store. Runs before the change is acknowledged."""
+    """Cluster settings, secrets or accounts changed. Runs before the change is acknowledged."""
     REREAD_CONFIGURATION = enum.auto()
     """The user asked for a reload.  Each hook returns lines of text for the user, or raises
     InputError if the configuration is invalid."""

@@ -64,7 +64,7 @@ class WriteTransaction(LmdbSnapshot):
         self._digest_added = 0
         """The amount that has yet to be added to the digest in `_meta`."""
         self.concerns_cluster = False
-        """Whether this transaction has written members or settings."""
+        """Whether this transaction has written members, settings, secrets or accounts."""
 
     def __enter__(self) -> Self:
         return self
@@ -391,6 +391,7 @@ class WriteTransaction(LmdbSnapshot):
 
     def put_account(self, name: str, account: rows.AccountRow | None) -> None:
         """Write an account, or delete it (None)."""
+        self.concerns_cluster = True
         value = None if account is None else rows.compose_row(account)
         self._set("secrets", b"a" + name.encode(), value)
 
