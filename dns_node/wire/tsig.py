@@ -2,6 +2,7 @@
 
 import hashlib
 import hmac
+import struct
 from typing import Final, Protocol
 
 import msgspec
@@ -98,8 +99,7 @@ class TsigKey(msgspec.Struct, frozen=True):
 
     def compute_mac(self, octets: bytes) -> bytes:
         """Return the HMAC of *octets*."""
-        digest = getattr(hashlib, ALGORITHMS[self.algorithm])
-        return hmac.new(self.secret, octets, digest).digest()
+        return hmac.digest(self.secret, octets, ALGORITHMS[self.algorithm])
 
     def check_mac(self, octets: bytes, mac: bytes) -> bool:
         """Raise WireError unless *mac* is right for *octets*. Return False if it is truncated."""
@@ -287,7 +287,7 @@ def _error(tsig: Tsig) -> bytes:
 
 def _signed_size_octets(octets: bytes) -> int:
     """Return where the last record of a well-formed message begins."""
-    questions, *counts = (int.from_bytes(octets[at : at + 2], "big") for at in (4, 6, 8, 10))
+    questions, *counts = struct.unpack_from(">4H", octets, 4)
     offset = start = HEADER_SIZE_OCTETS
     for _ in range(questions):
         offset = skip_name(octets, offset) + 4

@@ -37,16 +37,20 @@ class BadSignature(Exception):
         self.reply, self.reason, self.key_name = reply, reason, key_name
 
 
-def check_signature(octets: bytes, keys: Mapping[WireName, Key], now_s: int) -> ReplySigner:
+def check_signature(
+    octets: bytes, keys: Mapping[WireName, Key], now_s: int, found: Tsig | None = None
+) -> ReplySigner:
     """Verify the TSIG of the request *octets* and return a signer for its replies.
 
-    The request must be accepted by `query.parse` and end with a TSIG record.  Raises BadSignature.
+    The request must be accepted by `query.parse` and end with a TSIG record. *found* is the result
+    of `find_tsig`, if the caller has it already. Raises BadSignature.
     """
     try:
-        found = tsig.find_tsig(octets)
+        found = found or tsig.find_tsig(octets)
         key = keys.get(found.key_name)
         tsig.check(octets, found, key, now_s)
     except TsigError as error:
+        assert found is not None
         reply = _add_error(_compose_reply(octets, error.rcode), found, key, error.error, now_s)
         raise BadSignature(reply, str(error), found.key_name) from None
     except WireError as error:
