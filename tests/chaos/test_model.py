@@ -132,6 +132,15 @@ def test_a_wrong_history_is_rejected(program: Path, name: str) -> None:
     assert (verdict.linearizable, len(verdict.violations)) == (0, 1)
 
 
+def test_piped_lines_must_take_effect_in_their_order(program: Path) -> None:
+    def is_accepted(*lines: Operation) -> bool:
+        piped = tuple(replace(each, interface=Interface.PIPE) for each in lines)
+        return not check(program, in_order(piped, read(set()))).violations
+
+    assert is_accepted(add(1), add(2, UNKNOWN), remove(1))
+    assert not is_accepted(remove(1), add(2, UNKNOWN), add(1))
+
+
 def test_without_reads_the_changes_and_the_final_state_still_count(program: Path) -> None:
     def is_accepted(name: str) -> bool:
         return not check(program, WRONG[name], ignores_reads=True).violations

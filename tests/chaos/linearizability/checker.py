@@ -145,17 +145,26 @@ def _encode(operations: Sequence[Operation]) -> list[dict[str, Any]]:
         key = numbers.setdefault(clause.key, len(numbers))
         return {"verb": clause.verb, "key": key, "values": sum(1 << n for n in clause.values)}
 
-    encoded = []
+    encoded, lines = [], 0
+    last_lines: dict[float, int] = {}
     for operation in operations:
         request = operation.request
         if isinstance(request, Read):
             seen = zip(request.keys, operation.reply.seen, strict=True)
             request = Change((), tuple(Clause(Verb.IS, key, values) for key, values in seen))
+        line = follows = 0
+        if operation.interface is Interface.PIPE:
+            line = lines = lines + 1
+            follows = last_lines.get(operation.call_s, 0)
+            if not _is_open(operation):
+                last_lines[operation.call_s] = line
         encoded.append(
             {
                 "conditions": [encode_clause(each) for each in request.conditions],
                 "edits": [encode_clause(each) for each in request.edits],
                 "result": operation.reply.result,
+                "line": line,
+                "follows": follows,
                 "call": round(operation.call_s * 1e9),
                 "return": round(operation.return_s * 1e9),
             }

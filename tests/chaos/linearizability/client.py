@@ -1,9 +1,10 @@
 """The base of the clients: each sends a request to one node, and classifies the reply."""
 
+import base64
 import http.client
 import select
 import socket
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -59,6 +60,10 @@ class Client:
     def __init__(self, target: Target):
         self._target = target
 
+    def send_all(self, requests: Sequence[Request]) -> list[Reply]:
+        """Return the replies to *requests*, which must take effect in their order."""
+        return [self.send(each) for each in requests]
+
     def send(self, request: Request) -> Reply:
         """Return the reply to *request*.  A fault is a result, not an exception."""
         try:
@@ -72,8 +77,8 @@ class Client:
             return Reply(result, f"no reply: {type(error).__name__}")
         if reply.result is Result.REFUSED and _NO_KEYS in reply.text:
             return replace(reply, result=Result.NOT_MADE)
-        if reply.result is Result.DONE and request.keys[0].kind is Kind.POOL:
-            # The order of the members is part of a pool, but not of the model.
+        if reply.result is Result.DONE and request.keys[0].kind in (Kind.POOL, Kind.TSIG):
+            # The model has neither the order of a pool's members nor the nonce of a sealed secret.
             return replace(reply, result=Result.ACCEPTED)
         return reply
 
@@ -91,7 +96,9 @@ class Client:
 
 
 def text_of(key: Key, value: int) -> str:
-    """Return the address, the list item or the number that *value* stands for."""
+    """Return the address, the list item, the secret or the number that *value* stands for."""
+    if key.kind is Kind.TSIG:
+        return base64.b64encode(bytes([value]) * 32).decode()
     if key.kind is Kind.SETTING:
         return str(100 + value)
     return f"i{value}{key.suffix}" if key.kind is Kind.LIST else f"192.0.2.{value}"

@@ -3,7 +3,8 @@
 import json
 import re
 import socket
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import BinaryIO
 
 from dns_node.system.unix_socket import path_to_connect
 from tests.chaos.linearizability.client import (
@@ -31,6 +32,7 @@ from tests.chaos.linearizability.history import (
 
 _TEMPORARY = re.compile(
     r"was not made|REPLICATION STOPPED|store is closed|is starting|too many connections"
+    r"|reply was lost"
 )
 """The console has one exit status for all refusals; these make no claim about the state."""
 
@@ -39,9 +41,13 @@ class ConsoleClient(Client):
     """The console, over the socket that `ctl` uses."""
 
     _link: socket.socket | None = None
+    _replies: BinaryIO
+    _taken = 0
+    """The number of further lines that the node has taken, and has yet to answer."""
 
     def close(self) -> None:
         if self._link is not None:
+            self._replies.close()
             self._link.close()
             self._link = None
 
@@ -75,6 +81,8 @@ class ConsoleClient(Client):
             self.close()  # After a transaction has failed, a script may make no more changes.
         text = " ".join(line for line in lines if line.startswith((" ", "REFUSED", "UNKNOWN")))
         text = re.sub(r"^(REFUSED .*?: nothing changed\.|UNKNOWN .*?:) ", "", text or lines[-1])
+        if "is no account" in text and not change.edits[0].values:
+            return Reply(Result.UNCHANGED, text)
         if status == 2:
             return Reply(Result.UNKNOWN, text)
         return Reply(Result.NOT_MADE if _TEMPORARY.search(text) else Result.REFUSED, text)
@@ -83,19 +91,17 @@ class ConsoleClient(Client):
         """Send *script*; return the exit status and the reply of its last line."""
         link = self._connect()
         link.sendall("".join(f"{json.dumps({'line': line})}\n" for line in script).encode())
-        statuses, lines = [], []
-        with link.makefile("rb") as replies:
-            for raw in replies:
-                if not raw.endswith(b"\n"):
-                    break
-                reply = json.loads(raw)
-                if "text" in reply:
-                    lines.append(reply["text"])
-                elif "exit" in reply:
-                    statuses.append(reply["exit"])
-                    if len(statuses) == len(script):
-                        return statuses[-1], lines
-                    lines = []
+        return [self._receive() for _ in script][-1]
+
+    def _receive(self) -> tuple[int, list[str]]:
+        lines = []
+        while (raw := self._replies.readline()).endswith(b"\n"):
+            reply = json.loads(raw)
+            self._taken += reply.get("taken", 0)
+            if "text" in reply:
+                lines.append(reply["text"])
+            elif "exit" in reply:
+                return reply["exit"], lines
         raise ConnectionResetError
 
     def _connect(self) -> socket.socket:
@@ -104,12 +110,34 @@ class ConsoleClient(Client):
         self.close()
         self._link = socket.socket(socket.AF_UNIX)
         self._link.settimeout(REPLY_S)
+        self._replies, self._taken = self._link.makefile("rb"), 0
         try:
             with path_to_connect(self._target.data_dir) as path:
                 self._link.connect(path)
         except OSError as error:
             raise NotSentError(type(error).__name__) from None
         return self._link
+
+
+class PipeClient(ConsoleClient):
+    """Sends each line together with those that wait behind it, as ``ctl -`` does."""
+
+    def send_all(self, requests: Sequence[Change]) -> list[Reply]:
+        self._waiting = [line for each in requests for line in _console_lines(*each.edits)]
+        replies: list[Reply] = []
+        for request in requests:
+            # A lost connection leaves the remaining lines in the same state as the last one.
+            replies.append(replies[-1] if replies and self._link is None else self.send(request))
+        return replies
+
+    def _run(self, script: list[str]) -> tuple[int, list[str]]:
+        line = self._waiting.pop(0)
+        if self._link is not None and self._taken:
+            self._taken -= 1
+        else:
+            request = {"line": line, "waiting": self._waiting}
+            self._connect().sendall(f"{json.dumps(request)}\n".encode())
+        return self._receive()
 
 
 def _view_option(key: Key) -> str:
@@ -121,6 +149,9 @@ def _console_lines(edit: Clause) -> Iterator[str]:
     order = "" if edit.verb is Verb.REPLACE else f"{edit.verb} "
     if key.kind is Kind.POOL:
         yield f"POOL {key.name} {order}{' '.join(texts) or 'remove'}"
+    elif key.kind is Kind.TSIG:
+        change = f"tsig hmac-sha256:{texts[0]} allow update" if texts else "delete"
+        yield f"ACCOUNT {key.name} {change}"
     elif key.kind is not Kind.RRSET:
         yield f"SETTINGS {key.name} {order}{' '.join(texts) or 'default'}"
     elif not texts:

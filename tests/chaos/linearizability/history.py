@@ -1,7 +1,8 @@
 """Requests and replies, in terms that all interfaces share.
 
 The cluster is modelled as keys that each hold a set of small numbers.  A number stands for an
-address, for an item of a list, or for the value of a setting; the empty set means absent.
+address, for an item of a list, for the value of a setting, or for a TSIG secret; the empty set
+means absent.
 """
 
 from dataclasses import dataclass
@@ -20,12 +21,13 @@ class Kind(StrEnum):
     POOL = "pool"
     SETTING = "setting"
     LIST = "list setting"
+    TSIG = "TSIG key"
 
 
 @dataclass(frozen=True, slots=True)
 class Key:
-    """The A records or the pool at *name*, or the setting *name*.  A key of the kind LIST covers
-    only the items that end with *suffix*."""
+    """The A records or the pool at *name*, or the setting or TSIG key *name*.  A key of the kind
+    LIST covers only the items that end with *suffix*."""
 
     kind: Kind
     name: str
@@ -139,6 +141,7 @@ class Interface(StrEnum):
 
     HTTP = "HTTP"
     CONSOLE = "console"
+    PIPE = "piped lines"
     UPDATE = "DNS UPDATE"
     POWERDNS = "PowerDNS API"
     FINAL = "final state"
@@ -147,7 +150,8 @@ class Interface(StrEnum):
 @dataclass(frozen=True, slots=True)
 class Operation:
     """One request with its reply.  Operations of different groups share no key.  *is_old*: the
-    node ran the release that an upgrade replaces."""
+    node ran the release that an upgrade replaces. Lines that were piped together have the same
+    *call_s*, and are in the history in their order."""
 
     group: str
     node: int

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 
 from tests.chaos.linearizability.client import Client, Target
-from tests.chaos.linearizability.console_client import ConsoleClient
+from tests.chaos.linearizability.console_client import ConsoleClient, PipeClient
 from tests.chaos.linearizability.history import (
     Interface,
     Kind,
@@ -19,11 +19,12 @@ from tests.chaos.linearizability.history import (
 )
 from tests.chaos.linearizability.http_clients import HttpClient, PowerDnsClient
 from tests.chaos.linearizability.update_client import UpdateClient
-from tests.chaos.linearizability.workload import SHARES, Groups, choose_request, interfaces_for
+from tests.chaos.linearizability.workload import SHARES, Groups, choose_requests, interfaces_for
 
 CLIENTS: dict[Interface, type[Client]] = {
     Interface.HTTP: HttpClient,
     Interface.CONSOLE: ConsoleClient,
+    Interface.PIPE: PipeClient,
     Interface.UPDATE: UpdateClient,
     Interface.POWERDNS: PowerDnsClient,
 }
@@ -108,29 +109,34 @@ class Load:
                 n, interface = rng.choice(routes)
                 client = self._idle[n, interface].pop()
                 key = group.keys[int(place * len(group.keys))]
-                request = choose_request(rng, group, key, interface)
-                group.begin()
+                requests = choose_requests(rng, group, key, interface)
+                for _ in requests:
+                    group.begin()
             is_old, call_s = self._is_old(n), self._clock()
-            reply = self._send(client, request)
+            replies = self._send(client, requests)
             return_s = self._clock()
-            if reply.result is Result.NOT_SENT:
+            if replies[0].result is Result.NOT_SENT:
                 self._stopping.wait(RECONNECT_S)
             with self._lock:
                 self._idle[n, interface].append(client)
-                group.end(request, reply)
-                self.history.append(
-                    Operation(group.name, n, interface, request, reply, call_s, return_s, is_old)
-                )
+                for pair in zip(requests, replies, strict=True):
+                    group.end(*pair)
+                    self.history.append(
+                        Operation(group.name, n, interface, *pair, call_s, return_s, is_old)
+                    )
 
-    def _send(self, client: Client, request: Request) -> Reply:
+    def _send(self, client: Client, requests: list[Request]) -> list[Reply]:
         try:
-            return client.send(request)
+            return client.send_all(requests)
         except Exception as error:  # It fails the run, but the history is still worth checking.
-            self.failures.append(f"the reply to '{request}' can't be understood: {error!r}")
+            self.failures.append(f"the reply to '{requests[0]}' can't be understood: {error!r}")
             client.close()
-            return Reply(Result.NOT_MADE if isinstance(request, Read) else Result.UNKNOWN)
+            result = Result.NOT_MADE if isinstance(requests[0], Read) else Result.UNKNOWN
+            return [Reply(result)] * len(requests)
 
     def _idle_routes(self, kind: Kind) -> list[tuple[int, Interface]]:
+        if kind is Kind.TSIG and any(self._is_old(n) for n, _ in self._idle):
+            return []  # Release 1.2 accepts a secret that has just been replaced.
         return [
             (n, interface)
             for (n, interface), clients in self._idle.items()

@@ -16,9 +16,10 @@ SUCCESSES_MIN = 10
 SUCCESS_SHARE_MIN = 0.2
 """This share of all requests that were sent has to succeed."""
 
-INTERFACES = (Interface.HTTP, Interface.CONSOLE, Interface.UPDATE, Interface.POWERDNS)
+INTERFACES = tuple(each for each in Interface if each is not Interface.FINAL)
 COLUMNS = tuple(each for each in Result if each is not Result.ACCEPTED_OR_IGNORED)
 MADE = (Result.DONE, Result.ACCEPTED)
+KEY_CHANGES = "changing TSIG keys"
 
 FEATURES: dict[str, Callable[[Change], bool]] = {
     "signed zones": lambda change: any(key.zone == SIGNED_ZONE for key in change.keys),
@@ -26,6 +27,7 @@ FEATURES: dict[str, Callable[[Change], bool]] = {
     "pools": lambda change: change.keys[0].kind is Kind.POOL,
     "settings": lambda change: change.keys[0].kind is Kind.SETTING,
     "list settings": lambda change: change.keys[0].kind is Kind.LIST,
+    KEY_CHANGES: lambda change: any(key.kind is Kind.TSIG for key in change.keys[1:]),
     "several zones": lambda change: len({edit.key.zone for edit in change.edits}) > 1,
     "preconditions": lambda change: bool(change.conditions) and change.undoes is None,
     "UNDO": lambda change: change.undoes is not None,
@@ -103,10 +105,13 @@ class Report:
             if (made := sum(counts[interface, each] for each in MADE)) < SUCCESSES_MIN:
                 yield f"{made} changes through {interface}"
             reads = counts[interface, Result.READ]
-            if interface is not Interface.UPDATE and reads < SUCCESSES_MIN:
+            if interface not in (Interface.UPDATE, Interface.PIPE) and reads < SUCCESSES_MIN:
                 yield f"{reads} reads through {interface}"
         if not is_short:
-            yield from (f"no change with {name}" for name, n in self._features().items() if not n)
+            features = self._features()
+            if any(each.is_old for each in self.history):
+                del features[KEY_CHANGES]  # They begin only after the upgrade.
+            yield from (f"no change with {name}" for name, n in features.items() if not n)
         results = Counter(
             each.reply.result for each in self.history if each.interface in INTERFACES
         )

@@ -221,7 +221,7 @@ class Run:
         for n, target in targets.items():
             with contextlib.closing(HttpClient(target)) as client:
                 for group in load.groups.all:
-                    for key in group.keys:
+                    for key in (each for each in group.keys if each.kind is not Kind.TSIG):
                         call_s = self.schedule.now_s()
                         for reply in self._read_finally(n, client, key):
                             times = call_s, self.schedule.now_s()

@@ -12,6 +12,7 @@ import dns.update
 from tests.chaos.linearizability.client import REPLY_S, TTL_S, Client, NotSentError, texts_of
 from tests.chaos.linearizability.history import (
     Change,
+    Kind,
     Reply,
     Result,
     Verb,
@@ -22,7 +23,8 @@ _message_ids = itertools.count()
 
 
 class UpdateClient(Client):
-    """DNS UPDATE over UDP, without retransmission.  The TSIG key chooses the view."""
+    """DNS UPDATE over UDP, without retransmission.  The TSIG key chooses the view. A condition
+    on a TSIG key means that the update is signed with that secret."""
 
     def _change(self, change: Change) -> Reply:
         message = self._compose(change)
@@ -39,6 +41,8 @@ class UpdateClient(Client):
             return Reply(Result.UNKNOWN, "SERVFAIL")
         try:
             response = dns.message.from_wire(octets, message.keyring, message.mac)
+        except (dns.tsig.PeerBadKey, dns.tsig.PeerBadSignature) as error:
+            return Reply(Result.REFUSED, type(error).__name__)
         except dns.tsig.PeerError as error:
             return Reply(Result.NOT_MADE, type(error).__name__)
         reasons = (each.text or "" for each in response.options if each.otype == dns.edns.EDE)
@@ -46,7 +50,7 @@ class UpdateClient(Client):
         match response.rcode():
             case dns.rcode.NOERROR:
                 return Reply(Result.ACCEPTED)
-            case dns.rcode.NXRRSET | dns.rcode.YXRRSET | dns.rcode.REFUSED:
+            case dns.rcode.NXRRSET | dns.rcode.YXRRSET | dns.rcode.REFUSED | dns.rcode.NOTAUTH:
                 return Reply(Result.REFUSED, text)
         return Reply(Result.NOT_MADE, text)
 
@@ -59,7 +63,9 @@ class UpdateClient(Client):
         message.use_edns()
         for condition in change.conditions:
             name = f"{condition.key.name}."
-            if condition.verb is Verb.EXISTS or condition.values:
+            if condition.key.kind is Kind.TSIG:
+                message.use_tsig(dns.tsig.Key(name, *texts_of(condition)))
+            elif condition.verb is Verb.EXISTS or condition.values:
                 message.present(name, "A", *texts_of(condition))
             else:
                 message.absent(name, "A")

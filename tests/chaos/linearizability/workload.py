@@ -46,7 +46,8 @@ FIXED_MEMBER = frozenset({9})
 OPERATIONS_MAX, OPEN_MAX = 120, 10
 """Clients leave a group after this many operations, or when this many are open."""
 
-SHARES = {Kind.RRSET: 0.72, Kind.POOL: 0.12, Kind.SETTING: 0.08, Kind.LIST: 0.08}
+SHARES = {Kind.RRSET: 0.64, Kind.POOL: 0.1, Kind.SETTING: 0.07, Kind.LIST: 0.07, Kind.TSIG: 0.12}
+PIPED_LINES = (2, 3, 4)
 READ_SHARE = 0.3
 
 
@@ -125,6 +126,8 @@ class Groups:
                 ]
             case Kind.POOL:
                 keys = [Key(kind, f"pool.{label}.{zone}", zone) for zone in ZONES]
+            case Kind.TSIG:
+                keys = [Key(kind, label), Key(Kind.RRSET, f"a.{label}.{PLAIN_ZONE}", PLAIN_ZONE)]
             case Kind.LIST:
                 keys = [Key(kind, LIST_SETTING, suffix=f".{label}")]
             case Kind.SETTING:
@@ -143,11 +146,38 @@ def interfaces_for(kind: Kind, is_edge: bool) -> tuple[Interface, ...]:
     nor settings."""
     general = (Interface.HTTP, Interface.CONSOLE)
     if kind is Kind.RRSET:
-        return (*general, Interface.POWERDNS, *(() if is_edge else (Interface.UPDATE,)))
+        updates = () if is_edge else (Interface.UPDATE,)
+        return (*general, Interface.PIPE, Interface.POWERDNS, *updates)
+    if kind is Kind.TSIG:
+        return () if is_edge else (Interface.CONSOLE, Interface.UPDATE)
     return () if is_edge and kind is not Kind.POOL else general
 
 
-def choose_request(rng: random.Random, group: Group, key: Key, interface: Interface) -> Request:
+def choose_requests(
+    rng: random.Random, group: Group, key: Key, interface: Interface
+) -> list[Request]:
+    """Return the requests about *key* that a client of *interface* sends together."""
+    if interface is Interface.PIPE:
+        # With few values, the replies depend on the order.
+        verbs = rng.choices((Verb.ADD, Verb.REMOVE, Verb.REPLACE), k=rng.choice(PIPED_LINES))
+        return [Change((Clause(verb, key, frozenset({rng.choice(VALUES[:2])})),)) for verb in verbs]
+    if group.keys[0].kind is Kind.TSIG:
+        return [_use_tsig_key(rng, group, interface)]
+    return [_choose_request(rng, group, key, interface)]
+
+
+def _use_tsig_key(rng: random.Random, group: Group, interface: Interface) -> Request:
+    """Return an update with one of two secrets, a read of its record, or a change of the key."""
+    tsig_key, rrset = group.keys
+    secret, draw = frozenset({rng.choice(VALUES[:2])}), rng.random()
+    if interface is Interface.UPDATE:
+        return Change((_edit_rrset(rng, group, rrset),), (Clause(Verb.IS, tsig_key, secret),))
+    if draw < 0.15:
+        return Read((rrset,))
+    return Change((Clause(Verb.REPLACE, tsig_key, ABSENT if draw < 0.3 else secret),))
+
+
+def _choose_request(rng: random.Random, group: Group, key: Key, interface: Interface) -> Request:
     """Return a request about *key*, and perhaps others of its *group*, that *interface* offers."""
     is_list_by_http = key.kind is Kind.LIST and interface is Interface.HTTP
     if is_list_by_http or (interface is not Interface.UPDATE and rng.random() < READ_SHARE):

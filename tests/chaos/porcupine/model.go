@@ -12,8 +12,14 @@ const keysMax = 8
 // A set holds small numbers, one bit each. The empty set means that the key is absent.
 type set uint64
 
-// A state is the value of each key: an RRset, the members of a pool, or a setting.
-type state [keysMax]set
+// linesMax is the maximum number of piped lines in one history.
+const linesMax = 128
+
+// A state has the value of each key: an RRset, the members of a pool, a setting or a TSIG secret.
+type state struct {
+	values [keysMax]set
+	hasRun [linesMax + 1]bool
+}
 
 // A clause is a condition on one key, or an edit of one key.
 type clause struct {
@@ -23,18 +29,21 @@ type clause struct {
 }
 
 // An operation makes all its edits if all its conditions hold. A read has only conditions.
+// Piped lines are numbered from 1 in Line, and each comes after the line that it Follows, if any.
 type operation struct {
 	Conditions []clause `json:"conditions"`
 	Edits      []clause `json:"edits"`
 	Result     string   `json:"result"`
 	Call       int64    `json:"call"`
 	Return     int64    `json:"return"`
+	Line       int      `json:"line"`
+	Follows    int      `json:"follows"`
 	index      int
 }
 
 func (s state) meets(conditions []clause) bool {
 	for _, condition := range conditions {
-		if !condition.holds(s[condition.Key]) {
+		if !condition.holds(s.values[condition.Key]) {
 			return false
 		}
 	}
@@ -59,11 +68,11 @@ func (s state) after(edits []clause) state {
 	for _, edit := range edits {
 		switch edit.Verb {
 		case "add":
-			s[edit.Key] |= edit.Values
+			s.values[edit.Key] |= edit.Values
 		case "remove":
-			s[edit.Key] &^= edit.Values
+			s.values[edit.Key] &^= edit.Values
 		case "replace":
-			s[edit.Key] = edit.Values
+			s.values[edit.Key] = edit.Values
 		default:
 			panic(fmt.Sprintf("unknown edit %q", edit.Verb))
 		}
@@ -73,6 +82,10 @@ func (s state) after(edits []clause) state {
 
 // step returns the states that op can leave behind; none if its result is impossible in before.
 func step(before state, op operation) []interface{} {
+	if op.Follows != 0 && !before.hasRun[op.Follows] {
+		return nil
+	}
+	before.hasRun[op.Line] = true
 	isMet, after := before.meets(op.Conditions), before.after(op.Edits)
 	switch op.Result {
 	case "done":
