@@ -4,6 +4,7 @@ limiting and counters."""
 import contextlib
 import time
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 import msgspec
@@ -37,6 +38,7 @@ from dns_node.dns.answer.respond import (
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.store.entry_lists import MARK
+from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
 from dns_node.transports.events import Event, EventRing, Lines, Sink, Source, count_queries
 from dns_node.transports.ignored_queries import Ignored
 from dns_node.transports.native import (
@@ -50,7 +52,7 @@ from dns_node.transports.refused_clients import RefusedClients
 from dns_node.transports.relaying import SIZE_OCTETS, Relaying, RelayLink
 from dns_node.transports.reply_counts import count_block, count_reply
 from dns_node.transports.top_sample import Sampler, compute_top
-from dns_node.wire.codes import FORMERR, NOTAUTH, REFUSED, SERVFAIL
+from dns_node.wire.codes import FORMERR, NOTAUTH, REFUSED, SERVFAIL, UPDATE
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import TCP, UDP, Transport
 from dns_node.wire.tsig import find_tsig
@@ -96,9 +98,16 @@ class Hold(NamedTuple):
     client: Client
 
 
-Later = Recurse | Relay | Signed | Hold
+class Recheck(NamedTuple):
+    """A decision to refuse the update of *client* only after a catch-up, because the cluster may
+    just have got its first key or rule."""
+
+    client: Client
+
+
+Later = Recurse | Relay | Signed | Hold | Recheck
 """The requests that can't be answered immediately: they need recursion, another process, TSIG
-verification, or their client's MAC address."""
+verification, their client's MAC address, or a catch-up."""
 
 Local = tuple[str, int]
 """The local address and port at which a query arrived."""
@@ -206,6 +215,7 @@ class Answering:
         self.signing = Relaying(link)
         """A separate relay for TSIG-signed queries, so that a flood of them can't crowd out updates
         and transfers."""
+        self._rechecks = None if link is None else CatchUpQueue(link.catch_up, UNAUTHENTICATED_MAX)
         self.counters = counters
         self.sinks: list[Sink] = []
         """Consumers of all answers. While there is one, Python composes all lines of the logs."""
@@ -299,6 +309,11 @@ class Answering:
                 elif isinstance(decision, Hold):
                     assert self._lan is not None
                     self._lan.hold(HeldQuery(octets, decision.client, local, send))
+                elif isinstance(decision, Recheck):
+                    assert self._rechecks is not None
+                    self._rechecks.hold(
+                        partial(self._recheck, decision.client, octets, local, send)
+                    )
                 elif self.recursion is None:
                     send(None)
                 else:
@@ -310,6 +325,31 @@ class Answering:
             send(self.finish_reply(octets, client, local, reply))
 
         self.relaying.ask(client, octets, finish)
+
+    def _needs_recheck(self, reply: bytes, client: Client) -> bool:
+        """Return whether the *reply* to an update refuses it for lack of an exchange process."""
+        if self._rechecks is None or self.settings.has_relay:
+            return False
+        return reply[3] & 15 in (REFUSED, NOTAUTH) and self.settings.query.lists(client.address)
+
+    def _recheck(
+        self, client: Client, octets: bytes, local: Local, send: Send, is_current: bool
+    ) -> None:
+        """Answer an update that has waited for a catch-up, in a batch of its own."""
+        assert self.relaying.link is not None
+        if not is_current:
+            send(self.finish_reply(octets, client, local, self.servfail(octets, client)))
+            return
+        self.follow(has_relay=self.relaying.link.is_there(), expired=self.settings.expired)
+        self.begin()
+        try:
+            decision = self._decide(octets, client, local, is_current=True)
+            if isinstance(decision, Later):
+                self.reply_later(decision, octets, local, send)
+        finally:
+            self.end()
+        if decision is None or isinstance(decision, bytes):
+            send(decision)
 
     def _verify_tsig(self, client: Client, octets: bytes, local: Local, send: Send) -> None:
         """Have the TSIG signature of the request *octets* verified by the process that holds the
@@ -510,7 +550,9 @@ class Answering:
         native = () if self.native is None else self.native.take_refused()
         return sorted({*self._refused.take(), *native})
 
-    def _decide(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
+    def _decide(
+        self, octets: bytes, client: Client, local: Local, *, is_current: bool = False
+    ) -> bytes | Later | None:
         counters = self.counters
         reply: Reply | Drop
         try:
@@ -523,6 +565,13 @@ class Answering:
                     decision = respond(octets, self._snapshot, client, self._now_s, alone)
                 if not isinstance(decision, Reply) and not isinstance(decision, Drop):
                     return decision
+                if (
+                    isinstance(decision, Reply)
+                    and octets[2] >> 3 == UPDATE
+                    and not is_current
+                    and self._needs_recheck(decision.octets, client)
+                ):
+                    return Recheck(client)
                 reply = decision
         except Exception as error:
             # A query must never crash a worker: the client would retry and crash the next one.

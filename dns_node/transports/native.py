@@ -69,9 +69,9 @@ def configure_log(core: "Core", ignored: Ignored, node: str, worker: int) -> Non
 
 
 def configure_exchange(core: "Core", settings: AnswerSettings) -> None:
-    """Tell the native core whether transfers are relayed to the process that handles them, and
-    which zones have expired."""
-    core.configure_relay(settings.has_relay)
+    """Tell the native core which zones have expired, and to leave transfers and updates to Python.
+    Even without an exchange process, an update may be refused only after a catch-up."""
+    core.configure_relay(True)
     core.configure_expired(list(settings.expired))
 
 

@@ -27,6 +27,8 @@ Finish = Callable[[bool], None]
 """Callback after the last chunk; its argument says whether the replies are complete."""
 Done = Callable[[bytes | None], None]
 """Callback that is called once with a single reply message, or with None on failure."""
+CaughtUp = Callable[[bool], None]
+"""Callback after a catch-up; its argument says whether the store has all acknowledged changes."""
 
 SIZE_OCTETS: Final = 2
 
@@ -49,6 +51,15 @@ class RelayedReply(Protocol):
 
 class RelayLink(Protocol):
     """The connection to the exchange process."""
+
+    def is_there(self) -> bool:
+        """Return whether the exchange process runs or can be started."""
+        ...
+
+    def catch_up(self, done: CaughtUp) -> None:
+        """Have the node catch up, and offer the exchange process if a key or a rule needs it by
+        then. Call *done* once afterwards."""
+        ...
 
     def begin(
         self, client: Client, octets: bytes, take: Take, finish: Finish, reply: bytes | None = None

@@ -80,6 +80,10 @@ class Script:
         facts = struct.pack("!IHH", self.composed, self.is_stopped, len(self.waiting))
         return Reply(octets[:2] + b"\x80\0" + facts)
 
+    def catch_up(self, done):
+        """Have nothing to wait for."""
+        done(True)
+
     def begin(self, _client, octets, take, finish, _reply):
         """Begin a transfer, or hold an update until ``commit.``."""
         if parse(octets).qname == b"\x08transfer\0":

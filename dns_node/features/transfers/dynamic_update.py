@@ -35,13 +35,14 @@ async def update(
     five minutes are applied only once.
 
     *wait* says which members must have applied the update before this returns (see `Options`).
-    *view_name* is the view to change, or '' for the base zone.
+    *view_name* is the view to change, or '' for the base zone. Raises OutdatedError if the actor's
+    reads are outdated.
     """
     period = store.now_ms() // UPDATE_PERIOD_MS
     apex = ROOT if message.question is None else message.question.qname
     options = Options(wait=wait, operation=compose_update_id(actor, octets, period))
     answer = await store.change(actor, Update(apex, octets, view_name, period), options)
-    if isinstance(answer, Done):
+    if isinstance(answer, Done) and (len(message.authority) > 1 or not answer.has_changed):
         seen = OverlayReader(store.shared_snapshot(), view_name)
         if ignored := _describe_ignored_address(seen, apex, message):
             return ExchangeOutcome(NOERROR, ignored)
@@ -61,6 +62,8 @@ def _describe_ignored_address(snapshot: ZoneSnapshot, apex: WireName, message: M
 
 def _outcome_of(answer: Answer, view_name: str) -> ExchangeOutcome:
     match answer:
+        case Done() if not answer.consequences:
+            return ExchangeOutcome(NOERROR)
         case Done():
             warnings = (
                 warning.facts

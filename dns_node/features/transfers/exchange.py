@@ -1,9 +1,7 @@
-"""Manages the exchange process, which talks to other DNS servers, and applies the updates it
-forwards."""
+"""Manages the exchange process, which talks to other DNS servers."""
 
-from collections import OrderedDict
 from contextlib import suppress
-from itertools import takewhile
+from functools import partial
 from math import inf
 from pathlib import Path
 from typing import Any, Final
@@ -12,13 +10,17 @@ import msgspec
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.members.local_member import LocalMember
-from dns_node.cluster.operations.needs import DENIALS_SINCE
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.kerberos.service import KerberosService
-from dns_node.features.transfers.dynamic_update import update
+from dns_node.features.transfers.catch_ups import LimitedCatchUps
 from dns_node.features.transfers.exchange_socket import ExchangeSocket
+from dns_node.features.transfers.forwarded_updates import UPDATING, ForwardedUpdates
 from dns_node.features.transfers.notify import NotifiedServers, allows_transfers
+from dns_node.features.transfers.processes.changed_zones import find_changed
+from dns_node.features.transfers.processes.clients import RULES
 from dns_node.features.transfers.processes.copy_list import plain_keys
 from dns_node.features.transfers.processes.current_views import FixedViews
 from dns_node.features.transfers.processes.exchange_control import (
@@ -40,15 +42,13 @@ from dns_node.features.transfers.processes.exchange_control import (
     SendNotify,
     SerialsFound,
     Suspended,
-    UpdatePart,
+    UpdateBatch,
     UpdateResult,
 )
-from dns_node.features.transfers.processes.messages import ExchangeOutcome
+from dns_node.features.transfers.processes.messages import SOCKET
 from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.features.transfers.secondary_zones import SecondaryZones
-from dns_node.service.access.rules import known_rules
-from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check, failure_of
-from dns_node.service.changes.request import Actor, actor_of, principal_actor
+from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import find_addresses
@@ -60,20 +60,18 @@ from dns_node.system.typed_messages import parse_message
 from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.transports.worker_control import FollowExchange
 from dns_node.wire.codes import NOERROR, SERVFAIL
-from dns_node.wire.messages import BULK_LIMITS, parse
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.tsig import TsigKey
 
 SUBJECT: Final = "transfers"
-UPDATING: Final = failure_of("answering an update").about()
 EXITING: Final = AlarmKind(
     SUBJECT, place=Place("setting", "transfers"), urgency=Urgency.OUTAGE
 ).about()
 STEADY_S: Final = 600.0
 """The process keeps running if it is needed more often than this."""
-UNFINISHED_MAX: Final = 100
-"""Maximum number of partially received requests that are kept."""
+LINGER_S: Final = 2.0
+"""Time for which the process outlasts the last key or rule, to refuse the updates in progress."""
 
 _MODULE: Final = "dns_node.features.transfers.processes.process"
 
@@ -99,17 +97,21 @@ class TransferServer:
     ):
         self._api, self._member, self._workers = api, member, workers
         self._processes = ChannelProcesses(reactor, _MODULE, "exchanges", self._take)
-        self._keys: dict[tuple[str, str], TsigKey | None] = {}
-        self._revision: tuple[int, tuple[str, ...]] = (-1, ())
+        self._keys: dict[tuple[str, str, str], TsigKey | None] = {}
+        self._opened_with: tuple[str, ...] | None = None
+        """The ids of the cluster keys that opened `_keys`; None if those must be read again."""
         self._sent_state: Any = None
         self._notices, self._zones, self._kerberos = notices, zones, kerberos
         self._notice_orders: Any = None
         self._views = FixedViews(Path(api.launch.node.data_dir))
         self._key_rules_transfer = self._has_access_lists = False
-        self._parts: OrderedDict[int, bytearray] = OrderedDict()
+        self._key_sources: dict[str, tuple[str, str]] = {}
+        self._updates = ForwardedUpdates(reactor, api, self._send)
+        self._catch_ups = LimitedCatchUps(reactor, Path(api.launch.node.data_dir), self._catch_up)
+        self._offered_until_s = -inf
         self._counts: dict[str, int] = {}
         self._reactor = reactor
-        self._socket = ExchangeSocket(reactor, Path(api.launch.node.data_dir), self._wake)
+        self._socket = ExchangeSocket(reactor, Path(api.launch.node.data_dir, SOCKET), self._wake)
         self._idle_timeout = IdleTimeout(STEADY_S)
         self._is_awake = False
         self._requests: list[ExchangeRequest] = []
@@ -130,7 +132,8 @@ class TransferServer:
         """Return whether any TSIG key or setting needs the process for transfers and updates."""
         section, has_keys = self._api.settings.transfers, self._keys or self._kerberos.keytab
         has_rules = section.rules or self._has_access_lists
-        return bool(has_keys or has_rules or section.notify or section.secondaries)
+        has_servers = section.notify or section.secondaries
+        return bool(has_keys or has_rules or has_servers or self._is_awake)
 
     @task("looking after transfers", interval_s=0.5, has_work=has_work, follows_settings=True)
     def look(self) -> None:
@@ -139,12 +142,16 @@ class TransferServer:
         settings = self._api.settings
         self._views.keep(settings)
         self._load_keys()
-        if None in self._keys.values() and self._api.awaits_keys():
+        if self._awaits_keys():
             return  # Just after startup, the key to decrypt the secrets is about to arrive.
         keys = [key for key in self._keys.values() if key is not None]
         section, keytab = settings.transfers, self._kerberos.keytab
         has_clients = keys or keytab or section.rules or section.notify or section.secondaries
         is_offered = bool(has_clients or self._has_access_lists)
+        if is_offered:
+            self._offered_until_s = self._reactor.seconds() + LINGER_S
+        elif self._is_awake:
+            is_offered = self._reactor.seconds() < self._offered_until_s
         self._serials.is_in_use = is_offered and not self._member.members.is_removed
         if not self._serials.is_in_use:
             self._withdraw()
@@ -163,13 +170,24 @@ class TransferServer:
         else:
             self._socket.watch()
 
+    def _awaits_keys(self) -> bool:
+        return None in self._keys.values() and self._api.awaits_keys()
+
     def _has_to_notify(self, orders: NotifyOrders) -> bool:
         return orders.is_active and (
             self._suspended is None
-            or self._suspended.revision != self._revision[0]
+            or self._have_zones_changed(self._suspended)
             or self._seen_views != self._api.settings.views
             or self._reactor.seconds() >= self._retry_s
         )
+
+    def _have_zones_changed(self, suspended: Suspended) -> bool:
+        with self._api.store.snapshot() as snapshot:
+            revision = snapshot.revision()
+            if find_changed(snapshot, suspended.revision, revision) != set():
+                return True
+        self._suspended = msgspec.structs.replace(suspended, revision=revision)
+        return False
 
     def _run(self, keys: list[TsigKey], orders: NotifyOrders) -> None:
         """Keep the process running, and send it what it does not have yet."""
@@ -194,19 +212,31 @@ class TransferServer:
             self._send(Resume(idle_s, self._counts, saved))
             self._suspended = self._sent_state = self._notice_orders = None
             self._seen_views = settings.views
-            self._parts.clear()
-        rules, keytab = tuple(settings.transfers.rules), self._kerberos.keytab
-        if (state := (keys, rules, keytab)) != self._sent_state:
-            self._sent_state = state
-            # In one part, because many would overflow the channel of a starting process.
-            self._send(
-                AccessPart(plain_keys(keys), rules, is_first=True, is_last=True, keytab=keytab)
-            )
+        self._send_access(keys)
         if orders != self._notice_orders:
             self._notice_orders = orders
             self._send(ConfigureNotify(orders))
         while self._requests and self._send(self._requests[0]):
             del self._requests[0]
+
+    def _send_access(self, keys: list[TsigKey]) -> None:
+        """Send the keys and rules if they have changed, or if the views in the file have."""
+        settings, keytab = self._api.settings, self._kerberos.keytab
+        rules, are_stored = tuple(settings.transfers.rules), not is_in_file(settings, RULES)
+        views = settings.views if is_in_file(settings, VIEWS) else None
+        state = keys, self._key_sources, rules, are_stored, keytab, views
+        if state != self._sent_state:
+            # In one part, because many would overflow the channel of a starting process.
+            part = AccessPart(
+                plain_keys(keys),
+                rules,
+                is_first=True,
+                is_last=True,
+                keytab=keytab,
+                are_rules_stored=are_stored,
+                key_sources=self._key_sources,
+            )
+            self._sent_state = state if self._send(part) else None
 
     def _withdraw(self) -> None:
         """End the process, and have the workers refuse its requests."""
@@ -260,33 +290,42 @@ class TransferServer:
     def _may_transfer_by_rule(self) -> bool:
         return self._key_rules_transfer or allows_transfers(self._api.settings.transfers.rules)
 
+    @on(NodeEvent.SETTINGS_CHANGED)
+    def invalidate_keys(self) -> None:
+        """Have the keys and the access lists read again. Changes of records can't affect them."""
+        self._opened_with = None
+
     def _load_keys(self) -> None:
+        known = self._member.keys.keys
+        if tuple(known) == self._opened_with:
+            return
         with self._api.store.snapshot() as snapshot:
-            known = self._member.keys.keys
-            if (state := (snapshot.revision(), tuple(known))) == self._revision:
-                return
-            self._revision = state
             self._has_access_lists = any(snapshot.access_lists())
+            found = [
+                (name, account, sealed)
+                for name, sealed in tsig_accounts(snapshot)
+                if (account := snapshot.account(name)) is not None
+            ]
+            self._key_sources = {name: (row.identity, sealed) for name, row, sealed in found}
             # Opening a sealed key takes time, and keys rarely change.
             self._keys = {
-                (name, sealed): self._keys.get((name, sealed))
+                (name, identity, sealed): self._keys.get((name, identity, sealed))
                 or open_key(snapshot, name, sealed, known)
-                for name, sealed in tsig_accounts(snapshot)
-                if snapshot.account(name) is not None
+                for name, (identity, sealed) in self._key_sources.items()
             }
-            accounts = (snapshot.account(name) for name, _ in self._keys)
-            self._key_rules_transfer = any(
-                allows_transfers(account.rules) for account in accounts if account is not None
-            )
+            self._key_rules_transfer = any(allows_transfers(row.rules) for _, row, _ in found)
+        self._opened_with = tuple(known)
 
     # ---- requests from other servers
 
     def _take(self, _name: str, message: dict[str, Any]) -> None:
         match parse_message(message, ExchangeReport):
-            case UpdatePart() as part:
-                self._take_update(part)
+            case UpdateBatch(updates):
+                self._updates.take(updates)
+            case CatchUp(number, is_limited=True):
+                self._catch_ups.queue.hold(partial(self._confirm, number))
             case CatchUp(number):
-                ensureDeferred(self._catch_up(number))
+                ensureDeferred(self._catch_up()).addCallback(partial(self._confirm, number))
             case FindAddresses(server):
                 ensureDeferred(self._find_addresses(server))
             case KerberosReport(state):
@@ -307,60 +346,23 @@ class TransferServer:
         if addresses := await find_addresses(self._api, parse_name(server)):
             self._request(AddressesFound(server, tuple(addresses)))
 
-    async def _catch_up(self, number: int) -> None:
+    async def _catch_up(self) -> bool:
+        """Bring the store, the socket and the process's keys up to date; return whether that has
+        succeeded."""
         try:
-            await self._api.store.catch_up()
-        except DnsNodeError as error:
-            self._answer(number, ExchangeOutcome(SERVFAIL, str(error)))
-        else:
-            self._answer(number, ExchangeOutcome(NOERROR))
+            if await self._api.store.refuse_if_behind():
+                return False
+            self._load_keys()
+            if self._awaits_keys():
+                await self._api.store.begin()
+            self.look()
+            return not self._awaits_keys()
+        except Exception:  # The background task meets the same error, and reports it.
+            return False
 
-    def _take_update(self, part: UpdatePart) -> None:
-        number = part.number
-        octets = self._parts.setdefault(number, bytearray())
-        octets += part.octets
-        if part.is_last:
-            del self._parts[number]
-            updating = self._apply_update(bytes(octets), part)
-            done = ensureDeferred(self._api.alarms.watch(UPDATING, updating))
-            done.addErrback(lambda _: ExchangeOutcome(SERVFAIL, "internal error"))
-            done.addCallback(lambda outcome: self._answer(number, outcome))
-        elif len(self._parts) > UNFINISHED_MAX:
-            self._parts.popitem(last=False)
-
-    async def _apply_update(self, octets: bytes, asked: UpdatePart) -> ExchangeOutcome:
-        message = parse(octets, BULK_LIMITS)
-        actor = self._find_actor(asked)
-        wait = self._api.settings.transfers.update_wait
-        try:
-            return await update(self._api.store, actor, octets, message, wait, asked.view_name)
-        except DnsNodeError as error:
-            return ExchangeOutcome(SERVFAIL, str(error))
-
-    def _find_actor(self, asked: UpdatePart) -> Actor:
-        account, address = asked.account, asked.address
-        if asked.principal:
-            with self._api.store.snapshot() as snapshot:
-                rows = {name: row for name in asked.grantors if (row := snapshot.account(name))}
-            return principal_actor(asked.principal, rows, address)
-        if account is None:
-            rules = known_rules(self._api.settings.transfers.rules)
-            # These have no effect here, but an older leader would take principals for names.
-            rules = tuple(rule for rule in rules if not rule.principals)
-            if any(rule.is_denial for rule in rules):
-                with self._api.store.snapshot() as snapshot:
-                    if snapshot.meta().schema < DENIALS_SINCE:
-                        # An older leader would skip the denials of this node's configuration file.
-                        rules = tuple(takewhile(lambda rule: not rule.is_denial, rules))
-            return Actor("dns", address, rules, address)
-        with self._api.store.snapshot() as snapshot:
-            row = snapshot.account(account)
-        if row is None:
-            return Actor("dns", account, (), address)
-        return actor_of(account, row, "dns", address)
-
-    def _answer(self, number: int, outcome: ExchangeOutcome) -> None:
-        self._send(UpdateResult(number, outcome.rcode, outcome.reason, outcome.info))
+    def _confirm(self, number: int, is_current: bool) -> None:
+        has_keys = self._sent_state is not None
+        self._send(UpdateResult(number, NOERROR if is_current and has_keys else SERVFAIL))
 
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[Subject, str]:
@@ -370,8 +372,14 @@ class TransferServer:
         text = "transfers and updates are not answered: their helper process keeps exiting"
         return {EXITING: f"{text}. The log says why."}
 
+    @on(NodeEvent.STORE_OPENED)
+    def start(self) -> None:
+        """Let the workers ask for catch-ups."""
+        self._catch_ups.listen()
+
     @on(NodeEvent.STOP)
     def stop(self) -> None:
         """Stop the helper process for transfers and updates."""
         self._processes.look({})
         self._socket.close()
+        self._catch_ups.stop()

@@ -1,21 +1,21 @@
-"""The listening socket of the exchange process. The node keeps it open, so that the connections of
-workers wait in its backlog while no process runs."""
+"""A listening socket for workers. The node keeps that of the exchange process open, so that
+connections wait in its backlog while no process runs."""
 
 import socket
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from dns_node.features.transfers.processes.messages import BACKLOG, SOCKET
+from dns_node.features.transfers.processes.messages import BACKLOG
 from dns_node.system.unix_socket import bind_privately
 
 
 class ExchangeSocket:
-    """The socket in *data_directory*. After `watch`, a connection calls *on_connection* once."""
+    """The socket at *path*. After `watch`, a connection calls *on_connection* once."""
 
-    def __init__(self, reactor: Any, data_directory: Path, on_connection: Callable[[], None]):
+    def __init__(self, reactor: Any, path: Path, on_connection: Callable[[], None]):
         self._reactor, self._on_connection = reactor, on_connection
-        self._path = data_directory / SOCKET
+        self._path = path
         self._socket: socket.socket | None = None
 
     def is_open(self) -> bool:
@@ -25,8 +25,9 @@ class ExchangeSocket:
     def open(self) -> None:
         """Listen on a new socket. Raises OSError."""
         self.close()
-        self._socket = bind_privately(str(self._path.parent), SOCKET, socket.SOCK_STREAM)
+        self._socket = bind_privately(str(self._path.parent), self._path.name, socket.SOCK_STREAM)
         self._socket.listen(BACKLOG)
+        self._socket.setblocking(False)
 
     def close(self) -> None:
         """Stop listening. The file stays, so workers wait for the next node process."""
@@ -44,7 +45,13 @@ class ExchangeSocket:
 
     def watch(self) -> None:
         """Wait for a connection, without accepting it."""
-        self._reactor.addReader(self)
+        if self._socket is not None:
+            self._reactor.addReader(self)
+
+    def accept(self) -> socket.socket:
+        """Return the next connection. Raises OSError if none is waiting."""
+        assert self._socket is not None
+        return self._socket.accept()[0]
 
     def fileno(self) -> int:
         """Return the descriptor of the socket."""

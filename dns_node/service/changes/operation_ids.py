@@ -60,8 +60,7 @@ def resolve_update_id(snapshot: StoreSnapshot, actor: Actor, update: Update) -> 
 def compose_update_id(actor: Actor, octets: bytes, period: int, attempt: int = 0) -> bytes:
     """Derive an operation id from the UPDATE message *octets*, so that every node recognizes a
     retransmission within the same time *period*."""
-    parts = (actor.name, str(period), str(attempt))
-    digest = sha256("\0".join(parts).encode() + b"\0" + octets).digest()
+    digest = sha256(f"{actor.name}\0{period}\0{attempt}\0".encode() + octets).digest()
     # The period determines when this id expires, not the log index as for other ids.
     return new_operation_id(_LAST_INDEX, digest)
 

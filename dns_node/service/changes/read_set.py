@@ -46,6 +46,7 @@ _COMPARED: Final[dict[str, Callable[[Any], object]]] = {
     "find_operation_id": _whole,
     "meta": lambda meta: meta.schema,
     "node": _whole,
+    "secret": _whole,
     "setting": _whole,
     "value": _whole,
     "values": list,
@@ -72,6 +73,10 @@ class Read(msgspec.Struct, frozen=True, array_like=True):
         return _digest(self.method, getattr(snapshot, self.method)(*self.arguments)) == self.digest
 
 
+compose_reads: Final = msgspec.msgpack.Encoder().encode
+parse_reads: Final = msgspec.msgpack.Decoder(list[Read]).decode
+
+
 def are_current(snapshot: LmdbSnapshot, reads: Iterable[Read]) -> bool:
     """Return whether all *reads* have the same results in *snapshot*."""
     return all(each.is_current(snapshot) for each in reads)
@@ -89,8 +94,8 @@ class ReadSet:
     leader's decision. While it is open, no reply may be based on the local store.
     """
 
-    def __init__(self) -> None:
-        self.reads: set[Read] = set()
+    def __init__(self, reads: Iterable[Read] = ()):
+        self.reads = set(reads)
         self.is_open = True
         self.has_asked_leader = False
         """Whether the request has tried to reach the leader, with or without success."""

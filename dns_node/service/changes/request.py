@@ -64,6 +64,11 @@ class Actor:
         """The actor's `read_set`, if its reads have yet to be verified."""
         return self.read_set if self.read_set is not None and self.read_set.is_open else None
 
+    def with_reads(self, read_set: ReadSet) -> "Actor":
+        """Return this actor with *read_set*. This is much faster than `dataclasses.replace`."""
+        identity = self.interface, self.name, self.rules, self.address, self.account, self.proof
+        return Actor(*identity, self.grantors, self.reader, read_set)
+
     def may(self, need: Need, now_ms: int) -> bool:
         """Return whether the actor has the permission *need* at *now_ms*."""
         if self.rules is None:

@@ -5,6 +5,7 @@ to a child zone that is also hosted here.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
 from itertools import groupby
 from typing import Final, NoReturn
 
@@ -47,6 +48,8 @@ _COMMON_TYPES: Final = {A, AAAA, CNAME, MX, NS, PTR, SRV, TXT}
 """The most common record types."""
 _SINGLE: Final = (SOA, CNAME, DNAME)
 """Types whose new record replaces the old one (section 3.4.2.2, RFC 6672 section 5.2)."""
+_CACHED_OCTETS_MAX: Final = 512
+_parse_cached: Final = lru_cache(maxsize=128)(parse)
 
 
 class NotDoneError(Exception):
@@ -61,10 +64,16 @@ def _refuse(rcode: int, reason: str) -> NoReturn:
     raise NotDoneError(rcode, reason)
 
 
+def parse_update(octets: bytes) -> Message:
+    """Parse an UPDATE message; raises WireError. Recent short messages are cached, so that a leader
+    does not parse its own clients' messages again to decide them."""
+    return (_parse_cached if len(octets) <= _CACHED_OCTETS_MAX else parse)(octets, BULK_LIMITS)
+
+
 def resolve_update(snapshot: StoreSnapshot, update: Update) -> Edits | Done | Refused:
     """Return the edits for *update* against *snapshot*, or the answer if it fails or is a no-op."""
     try:
-        edits = read_update(snapshot, parse(update.octets, BULK_LIMITS), update.view_name)
+        edits = read_update(snapshot, parse_update(update.octets), update.view_name)
     except NotDoneError as error:
         return Refused(Code.CONFLICT, (Problem("", str(error)),), rcode=error.rcode)
     return edits if edits.operations else Done(snapshot.revision(), has_changed=False)
@@ -75,7 +84,8 @@ def read_update(snapshot: ZoneSnapshot, message: Message, view_name: str = "") -
     data that was read. With a *view_name*, the update applies to the zone as that view sees it.
     Raises NotDoneError."""
     zone = _find_zone(snapshot, message, view_name)
-    _check_prerequisites(zone, message.answer, message.authority)
+    if message.answer:
+        _check_prerequisites(zone, message.answer, message.authority)
     for record in message.authority:
         _check_change(zone, record)
     changes = _Changes(zone)
@@ -134,13 +144,11 @@ def _find_zone(snapshot: ZoneSnapshot, message: Message, view_name: str) -> Zone
     asked = message.question
     if asked is None or asked.qtype != SOA:
         _refuse(FORMERR, "the zone section holds no SOA")
-    header, name = (
-        snapshot.zone(asked.qname) if asked.qclass == IN else None,
-        name_text(asked.qname),
-    )
+    header = snapshot.zone(asked.qname) if asked.qclass == IN else None
     if header is None:
-        _refuse(NOTAUTH, f"there is no zone {name} here")
+        _refuse(NOTAUTH, f"there is no zone {name_text(asked.qname)} here")
     if isinstance(owner := owner_of(header), Secondary):
+        name = name_text(asked.qname)
         _refuse(REFUSED, f"zone {name} belongs to {describe_owner(owner)}; update it there")
     return ZoneBefore(snapshot, asked.qname, view_name)
 

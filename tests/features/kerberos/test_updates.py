@@ -10,6 +10,7 @@ import uuid
 import dns.flags
 import dns.message
 import dns.name
+import dns.opcode
 import dns.rcode
 import dns.rdataclass
 import dns.rrset
@@ -18,14 +19,14 @@ import dns.update
 import pytest
 from dns.rdtypes.ANY.TKEY import TKEY
 
+from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.features.kerberos.negotiation import LIFETIME_S_MAX, Negotiator
 from dns_node.features.kerberos.service import SUBJECT, KerberosService
-from dns_node.features.transfers.dynamic_update import update
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
-from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
-from dns_node.features.transfers.processes.responder import KerberosAccess, Responder
-from dns_node.wire.codes import BADKEY, NOERROR, SERVFAIL
+from dns_node.features.transfers.processes.messages import RelayedRequest
+from dns_node.features.transfers.processes.responder import Responder
+from dns_node.wire.codes import BADKEY
 from dns_node.wire.tkey import BADALG, BADMODE, BADNAME
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.realm import PROGRAMS, REALM, Realm
@@ -33,6 +34,7 @@ from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client as HttpClient
 from tests.needs import need
 from tests.system_clock import YEAR_S, set_clock_error
+from tests.transfers.processes.exchange_process import ExchangeProcess
 
 SPNEGO, KERBEROS = "1.3.6.1.5.5.2", "1.2.840.113554.1.2.2"
 HOST, COMPUTER, USER = "host/pc1.ad.example", "PC2$", "alice"
@@ -59,12 +61,13 @@ class Server:
 
     def __init__(self, folder, keytab):
         self.node, self.meanwhile = FakeNode(folder, kerberos={"keytab": str(keytab)}), []
-        self.service, self.catching_up = self.node.features.get(KerberosService), NOERROR
+        self.service = self.node.features.get(KerberosService)
         self.negotiator = Negotiator(folder)
         self.negotiator.use_keytab(self.service.keytab)
         files = ExpiredZones(folder), CurrentViews(folder)
-        kerberos = KerberosAccess(self.negotiator, self._catch_up)
-        self.responder = Responder(self.node.store, None, self._apply, None, *files, kerberos)
+        self.responder = Responder(self.node.store, None, None, *files, self.negotiator)
+        self.exchange = ExchangeProcess(self.node, folder, self.negotiator)
+        self.exchange.meanwhile = lambda: [self.do(line) for line in self.meanwhile]
         self.do("ADD: ad.example TXT here", f"ACCOUNT machines {MACHINES}")
 
     def do(self, *lines):
@@ -74,18 +77,11 @@ class Server:
             assert reply.exit_status == 0, reply
         return "\n".join(reply.lines)
 
-    async def _catch_up(self):
-        return ExchangeOutcome(self.catching_up)
-
-    async def _apply(self, asked, view_name):
-        for line in self.meanwhile:
-            await session_at(self.node).handle(line)
-        store, octets = self.node.store, asked.request.octets
-        return await update(store, asked.actor, octets, asked.message, "node", view_name)
-
     def send(self, octets, transport="tcp", **more):
         """Return the octets of the reply."""
         request = RelayedRequest("192.0.2.1", 5353, transport, octets, **more)
+        if dns.opcode.is_update(octets[2] << 8):
+            return self.exchange.answer(request)[0]
 
         async def answer():
             return [reply async for reply in self.responder.answer(request)]
@@ -236,9 +232,9 @@ def test_deleting_a_record_that_does_not_exist_needs_only_some_right_in_the_zone
 
 def test_the_rules_at_the_time_of_the_change_decide(realm, server):
     client = Client(realm, HOST).negotiate(server)
-    server.catching_up = SERVFAIL
+    server.node.replica.access.outage = NotServedError("There is no leader.")
     assert client.add(server, "pc1") == "SERVFAIL"
-    server.catching_up = NOERROR
+    server.node.replica.access.outage = None
     server.meanwhile = [f"ACCOUNT machines allow update principals bob@{REALM}"]
     assert client.add(server, "pc1") == "REFUSED"
 

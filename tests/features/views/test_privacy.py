@@ -24,13 +24,14 @@ from dns_node.config.worker_settings import Access, WorkerSettings
 from dns_node.dns.answer.respond import Client, answer_settings, respond
 from dns_node.features.aliases.refresh import AliasRefresher
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
+from dns_node.features.transfers.processes.clients import KeysAndRules
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import NotifyOrders
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.messages import FramedPart, RelayedRequest
 from dns_node.features.transfers.processes.notifier import Notifier
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
-from dns_node.features.transfers.processes.responder import KeysAndRules, Responder
+from dns_node.features.transfers.processes.responder import Responder
 from dns_node.integrations.backends.ledger import Ledger
 from dns_node.integrations.backends.store_source import StoreSource
 from dns_node.store.entry_lists import MARK
@@ -191,7 +192,7 @@ class Site:
         """Return the replies to transfers of all zones, whole and since their first serial."""
         store, views = OneStore(self.node.machine.writer), CurrentViews(self.folder)
         outgoing = OutgoingTransfers(store, str(self.folder), views)
-        responder = Responder(store, outgoing, None, None, ExpiredZones(self.folder), views, None)
+        responder = Responder(store, outgoing, None, ExpiredZones(self.folder), views, None)
         responder.access = KeysAndRules(rules=("allow transfer",))
 
         async def fetch(query):

@@ -1,6 +1,7 @@
 """Which requests the node process gets, and who is refused before."""
 
 import asyncio
+import json
 import logging
 
 import dns.message
@@ -10,32 +11,32 @@ import dns.update
 import pytest
 
 from dns_node.cluster.operations.records import Add
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.features.transfers.processes.clients import KeysAndRules
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.incoming_notify import NotifyReceiver
-from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
-from dns_node.features.transfers.processes.responder import KeysAndRules, Responder
+from dns_node.features.transfers.processes.messages import RelayedRequest
+from dns_node.features.transfers.processes.responder import Responder
 from dns_node.service.changes.request import Edits
-from dns_node.wire.codes import NOERROR
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.interfaces.fake_node import ME, FakeNode
+from tests.transfers.processes.exchange_process import ExchangeProcess
 
 
 class Asking:
     """A responder for a store with example.com; *passed* are the requests that the node gets."""
 
     def __init__(self, folder):
-        self.node, self.passed = FakeNode(folder), []
+        self.node = FakeNode(folder)
+        self.exchange = ExchangeProcess(self.node, folder)
+        self.passed = self.exchange.batches
         change = Add(parse_name("www.example.com"), A, 60, (bytes(4),))
         asyncio.run(self.node.store.change(ME, Edits((change,))))
         intake = NotifyReceiver(folder, self.passed.append)
         files = ExpiredZones(folder), CurrentViews(folder)
-        self.responder = Responder(self.node.store, None, self._take, intake, *files, None)
-
-    async def _take(self, asked, view_name):
-        self.passed.append(asked)
-        return ExchangeOutcome(NOERROR)
+        self.responder = Responder(self.node.store, None, intake, *files, None)
 
     def rcode(self, message, *rules, address="192.0.2.1"):
         """Return the reply's rcode where *rules* are in force."""
@@ -45,7 +46,11 @@ class Asking:
         async def ask():
             return [reply async for reply in self.responder.answer(request)]
 
-        [self.reply] = asyncio.run(ask())
+        if message.opcode() == dns.opcode.UPDATE:
+            asyncio.run(self.node.apply(PutSetting("transfers.rules", json.dumps(rules))))
+            [self.reply] = self.exchange.answer(request)
+        else:
+            [self.reply] = asyncio.run(ask())
         return dns.rcode.to_text(dns.message.from_wire(self.reply).rcode())
 
 
@@ -70,7 +75,7 @@ def test_the_node_gets_only_updates_that_some_rule_may_allow(asking):
         assert asking.rcode(update(), *rules) == "REFUSED"
     assert asking.rcode(update("example.org"), "allow update") == "NOTAUTH"
     assert not asking.passed
-    assert asking.rcode(update(), "allow update on example.com names x* types TXT") == "NOERROR"
+    assert asking.rcode(update(), "allow update on example.com names n* types A") == "NOERROR"
     assert len(asking.passed) == 1
 
 

@@ -4,18 +4,25 @@ import msgspec
 
 from dns_node.features.kerberos.negotiation import NegotiationState
 from dns_node.transfers.secondary_state import SecondaryState
+from dns_node.wire.edns_codes import OTHER_ERROR
 
 
 class AccessPart(msgspec.Struct, frozen=True):
     """Sends the exchange process a batch of TSIG *keys* (see `plain_keys`). The first batch starts
     a new key set and has the access *rules*; the last one activates the set, and the Kerberos
-    *keytab* at that path."""
+    *keytab* at that path.
+
+    Keys and rules lag behind the store. So *key_sources* has the account's identity and the sealed
+    secret from which each key was read, and *are_rules_stored* says that no file sets the rules.
+    """
 
     keys: list[list[str]]
     rules: tuple[str, ...]
     is_first: bool = msgspec.field(name="first")
     is_last: bool = msgspec.field(name="last")
     keytab: str = ""
+    are_rules_stored: bool = False
+    key_sources: dict[str, tuple[str, str]] = {}
 
 
 class NotifyOrders(msgspec.Struct, frozen=True):
@@ -54,13 +61,21 @@ class SendNotify(msgspec.Struct, frozen=True):
 
 
 class UpdateResult(msgspec.Struct, frozen=True):
-    """Tells the exchange process the result of the DNS UPDATE that it forwarded as *number*. The
-    other fields are as in `ExchangeOutcome`."""
+    """Tells the exchange process the result of the DNS UPDATE that it forwarded as *number*. If it
+    *is_outdated*, nothing was changed, and the update must be evaluated again. The other fields are
+    as in `ExchangeOutcome`."""
 
     number: int = msgspec.field(name="ask")
     rcode: int
-    reason: str
-    info: int
+    reason: str = ""
+    info: int = OTHER_ERROR
+    is_outdated: bool = False
+
+
+class UpdateResults(msgspec.Struct, frozen=True):
+    """The *results* that were ready at the same time."""
+
+    results: list[UpdateResult]
 
 
 class AddressesFound(msgspec.Struct, frozen=True):
@@ -90,7 +105,9 @@ class Resume(msgspec.Struct, frozen=True):
 ExchangeRequest = AskSerials | AddressesFound | SendNotify
 """The commands for which a process is started."""
 
-ExchangeCommand = ExchangeRequest | UpdateResult | AccessPart | ConfigureNotify | Resume
+ExchangeCommand = (
+    UpdateResults | ExchangeRequest | UpdateResult | AccessPart | ConfigureNotify | Resume
+)
 
 
 class Suspended(msgspec.Struct, frozen=True):
@@ -103,26 +120,36 @@ class Suspended(msgspec.Struct, frozen=True):
     wait_s: float | None
 
 
-class UpdatePart(msgspec.Struct, frozen=True):
-    """A part of the DNS UPDATE with this *number*, from the client at *address*. *account* is None
-    unless the update is signed with the key of an account. If it is signed with Kerberos, the
-    accounts *grantors* have rules for its *principal*."""
+class ForwardedUpdate(msgspec.Struct, frozen=True):
+    """The DNS UPDATE with this *number*, from the client at *address*. *account* is None unless the
+    update is signed with the key of an account. If it is signed with Kerberos, the accounts
+    *grantors* have rules for its *principal*. The encoded *reads* have admitted it."""
 
     number: int = msgspec.field(name="ask")
     octets: bytes
     address: str
     account: str | None
     view_name: str = msgspec.field(name="view")
-    is_last: bool = msgspec.field(name="last")
-    principal: str = ""
-    grantors: tuple[str, ...] = ()
+    principal: str
+    grantors: tuple[str, ...]
+    reads: bytes
+    is_last: bool = msgspec.field(name="last", default=True)
+    """Release 1.2 requires this field."""
+
+
+class UpdateBatch(msgspec.Struct, frozen=True):
+    """The *updates* that have arrived together."""
+
+    updates: list[ForwardedUpdate]
 
 
 class CatchUp(msgspec.Struct, frozen=True):
     """Asks the node for an `UpdateResult` with this *number* as soon as its store has all
-    acknowledged changes."""
+    acknowledged changes, and it has sent their keys. *is_limited*: the rate limit for
+    unauthenticated clients applies."""
 
     number: int = msgspec.field(name="catch_up")
+    is_limited: bool
 
 
 class KerberosReport(msgspec.Struct, frozen=True):
@@ -177,9 +204,9 @@ class SerialsFound(msgspec.Struct, frozen=True):
 
 
 ExchangeReport = (
-    FindAddresses
+    UpdateBatch
+    | FindAddresses
     | SerialsFound
-    | UpdatePart
     | CatchUp
     | KerberosReport
     | Notified

@@ -11,6 +11,7 @@ from twisted.internet.protocol import Factory, Protocol
 
 from dns_node.dns.answer.respond import Client
 from dns_node.features.transfers.processes.messages import (
+    CATCH_UP_SOCKET,
     END,
     SOCKET,
     RelayedRequest,
@@ -18,7 +19,7 @@ from dns_node.features.transfers.processes.messages import (
     has_one_message,
 )
 from dns_node.system.unix_socket import path_to_connect
-from dns_node.transports.relaying import Finish, RelayedReply, Take
+from dns_node.transports.relaying import CaughtUp, Finish, RelayedReply, Take
 
 REPLY_S_MAX: Final = 30.0
 """Timeout for more data from the exchange process, and for its startup, which can take ten seconds
@@ -98,7 +99,8 @@ class _SharedStream(Protocol):
 
     def __init__(self, reactor: Any):
         self._reactor = reactor
-        self._asked: dict[int, tuple[Take, Finish, Any]] = {}
+        self._asked: dict[int, tuple[Take, Finish, float]] = {}
+        """The callbacks and the deadline of each pending request."""
         self._received = bytearray()
         self._unsent: list[bytes] = []
         self._number = 0
@@ -107,8 +109,7 @@ class _SharedStream(Protocol):
     def ask(self, asked: RelayedRequest, take: Take, finish: Finish) -> "_NumberedReply":
         """Send a request, and return a handle with which it can be cancelled."""
         self._number = number = self._number % 0xFFFFFFFF + 1
-        timer = self._reactor.callLater(REPLY_S_MAX, self._end, number, b"")
-        self._asked[number] = take, finish, timer
+        self._asked[number] = take, finish, self._reactor.seconds() + REPLY_S_MAX
         request = compose_request(msgspec.structs.replace(asked, number=number))
         if self.transport is None:
             self._unsent.append(request)
@@ -120,11 +121,16 @@ class _SharedStream(Protocol):
         """Send the requests that were queued while connecting."""
         self.transport.writeSequence(self._unsent)
         self._unsent.clear()
-        self._reactor.callLater(IDLE_S, self._close_if_idle, self._number)
+        self._reactor.callLater(IDLE_S, self._check_timeouts, self._number)
 
-    def _close_if_idle(self, last_number: int) -> None:
+    def _check_timeouts(self, last_number: int) -> None:
+        """Fail the overdue requests, and close the connection if it is idle."""
+        now_s = self._reactor.seconds()
+        for number, (_, _, deadline_s) in list(self._asked.items()):
+            if now_s >= deadline_s:
+                self._end(number, b"")
         if self._asked or self._number != last_number:
-            self._reactor.callLater(IDLE_S, self._close_if_idle, self._number)
+            self._reactor.callLater(IDLE_S, self._check_timeouts, self._number)
         else:
             self.is_lost = True
             self.transport.loseConnection()
@@ -151,9 +157,7 @@ class _SharedStream(Protocol):
     def _end(self, number: int, framed: bytes) -> None:
         if (known := self._asked.pop(number, None)) is None:
             return
-        take, finish, timer = known
-        if timer.active():
-            timer.cancel()
+        take, finish, _ = known
         if len(framed) > len(END):
             take(framed)
         finish(len(framed) > len(END))
@@ -182,6 +186,15 @@ class ExchangeLink:
     def is_there(self) -> bool:
         """Return whether the exchange process runs or can be started, judging by its socket."""
         return (self._directory / SOCKET).exists()
+
+    def catch_up(self, done: CaughtUp) -> None:
+        """Have the node catch up; see `transports.relaying.RelayLink`."""
+        try:
+            self._connect(_Reply(self._reactor, b"", lambda _: None, done), CATCH_UP_SOCKET)
+        except FileNotFoundError:
+            done(True)  # The node process runs an older release, so the store has to do.
+        except OSError:
+            done(False)
 
     def begin(
         self, client: Client, octets: bytes, take: Take, finish: Finish, reply: bytes | None = None
@@ -217,13 +230,13 @@ class ExchangeLink:
             else:
                 protocol.connectionLost()
 
-    def _connect(self, protocol: Protocol) -> None:
+    def _connect(self, protocol: Protocol, name: str = SOCKET) -> None:
         factory = Factory.forProtocol(lambda: protocol)
         factory.noisy = False
         end = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         end.setblocking(False)
         try:
-            with path_to_connect(str(self._directory), SOCKET) as path:
+            with path_to_connect(str(self._directory), name) as path:
                 end.connect(path)
             self._reactor.adoptStreamConnection(end.fileno(), socket.AF_UNIX, factory)
         finally:

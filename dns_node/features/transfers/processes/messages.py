@@ -21,6 +21,8 @@ from dns_node.wire.edns_codes import OTHER_ERROR
 BACKLOG: Final = 200
 SOCKET: Final = "exchange.sock"
 """The name of the process's socket in the node's data directory."""
+CATCH_UP_SOCKET: Final = "catch-up.sock"
+"""The node catches up when a worker connects to this socket, and sends `END` if that succeeds."""
 
 END: Final = b"\0\0"
 """A zero-length message, which marks the end of the reply."""
@@ -69,15 +71,20 @@ def has_one_message(octets: bytes) -> bool:
     return octets[2] >> 3 & 15 in (UPDATE, NOTIFY)
 
 
+def take_requests(received: bytearray) -> list[RelayedRequest]:
+    """Remove the complete requests from the start of *received*, and return them."""
+    requests, at, size = [], 0, len(received)
+    while (end := at + 4 + min(int.from_bytes(received[at : at + 4]), REQUEST_OCTETS_MAX)) <= size:
+        requests.append(_decoder.decode(received[at + 4 : end]))
+        at = end
+    del received[:at]
+    return requests
+
+
 def compose_request(request: RelayedRequest) -> bytes:
     """Encode *request* with its size prefix."""
     octets = _encoder.encode(request)
     return len(octets).to_bytes(4, "big") + octets
-
-
-def parse_request(octets: bytes) -> RelayedRequest:
-    """Decode a request from *octets*, which exclude the size prefix."""
-    return _decoder.decode(octets)
 
 
 _encoder = msgspec.msgpack.Encoder()

@@ -18,6 +18,7 @@ from dns_node.config.secondary_servers import parse_secondary
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.views import NO_VIEWS
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
+from dns_node.features.transfers.processes.changed_zones import REVISIONS_MAX, find_changed
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import (
     NotifyOrders,
@@ -27,10 +28,7 @@ from dns_node.features.transfers.processes.exchange_control import (
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
 from dns_node.features.transfers.processes.notify_client import REPLY_S, NotifyClient
 from dns_node.service.access.zone_access import existing_keys, read_access
-from dns_node.store.history import parse_history, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.rows import compose_u64
-from dns_node.store.setting_entries import ACCESS_PREFIX, access_apex
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.local_addresses import is_local_address
 from dns_node.transfers.notify_schedule import NotifyScheduler, NotifyState, Secondary, Task
@@ -45,8 +43,6 @@ TICK_S: Final = 0.2
 REPORT_S: Final = 1.0
 FAULT_S: Final = 10.0
 ASKED_AT_ONCE: Final = 200
-REVISIONS_MAX: Final = 1000
-"""If the notifier is more than this many revisions behind, it checks the serials of all zones."""
 CHECKS_PER_S: Final = 200.0
 """Number of zones per second for which a new leader queries the secondaries' serials."""
 ZONES_AT_ONCE: Final = 500
@@ -176,10 +172,10 @@ class Notifier:
             notices = self._notices
             if revision == self._revision and not self._again:
                 return
-            self.worked_s = time.monotonic()
-            changed = _find_changed(snapshot, self._revision, revision)
+            changed = find_changed(snapshot, self._revision, revision)
             if changed is not None:
                 for apex in changed | self._again:
+                    self.worked_s = time.monotonic()
                     self._want(snapshot, apex)
         self._again = set()
         if changed is None:
@@ -217,7 +213,7 @@ class Notifier:
                     return  # The next loop iteration starts over.
                 if not number:
                     revision = snapshot.revision()
-                    recent = _find_changed(snapshot, max(revision - REVISIONS_MAX, 0), revision)
+                    recent = find_changed(snapshot, max(revision - REVISIONS_MAX, 0), revision)
                 part = list(islice(snapshot.search_zones(b"", after), ZONES_AT_ONCE))
                 for apex, header in filter(None, part):
                     number += apex not in (recent or ())
@@ -324,23 +320,3 @@ class Notifier:
     async def _run_task(self, notices: NotifyScheduler, task: Task) -> None:
         reply = await self._asker.ask(task, self._keys())
         notices.on_reply(task, reply, time.monotonic())
-
-
-def _find_changed(snapshot: LmdbSnapshot, since: int, revision: int) -> set[WireName] | None:
-    """Return the zones that changed after revision *since* up to *revision*, None if that is
-    unknown."""
-    if since == revision:
-        return set()
-    is_known = max(snapshot.meta().history_horizon - 1, 0) <= since < revision
-    if not is_known or revision - since > REVISIONS_MAX:
-        return None
-    rows = islice(snapshot.rows_of("history", compose_u64(since + 1)), revision - since)
-    return {apex for _, value in rows for apex in _changed_in(value)}
-
-
-def _changed_in(row: bytes) -> Iterator[WireName]:
-    """Yield the zones whose records or access lists the encoded history *row* changes."""
-    yield from (zone.apex for zone in parse_outline(row).zones)
-    for setting in parse_history(row).settings if ACCESS_PREFIX.encode() in row else ():
-        if setting.key.startswith(ACCESS_PREFIX):
-            yield access_apex(setting.key)

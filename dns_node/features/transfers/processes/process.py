@@ -22,24 +22,22 @@ import socket
 import sys
 import time
 from collections import Counter
-from collections.abc import AsyncGenerator, Callable, Iterable
-from itertools import count
+from collections.abc import AsyncGenerator, Callable
+from functools import partial
 from math import inf
 from pathlib import Path
 from typing import Final
 
-from msgspec import Struct
-
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.kerberos.negotiation import Negotiator
+from dns_node.features.transfers.processes.clients import KeysAndRules
 from dns_node.features.transfers.processes.copy_list import parse_keys
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import (
     AccessPart,
     AddressesFound,
     AskSerials,
-    CatchUp,
     ConfigureNotify,
     ExchangeCommand,
     FindAddresses,
@@ -50,8 +48,8 @@ from dns_node.features.transfers.processes.exchange_control import (
     SecondaryReport,
     SendNotify,
     SerialsFound,
-    UpdatePart,
     UpdateResult,
+    UpdateResults,
 )
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.incoming_notify import NotifyReceiver
@@ -62,17 +60,15 @@ from dns_node.features.transfers.processes.messages import (
     SOCKET,
     FramedPart,
     RelayedRequest,
-    parse_request,
+    take_requests,
 )
+from dns_node.features.transfers.processes.node_requests import NodeRequests
 from dns_node.features.transfers.processes.notifier import Notifier
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
 from dns_node.features.transfers.processes.responder import (
-    Asked,
-    ExchangeOutcome,
-    KerberosAccess,
-    KeysAndRules,
     Responder,
 )
+from dns_node.features.transfers.processes.updates import UpdateResponder
 from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
@@ -80,19 +76,44 @@ from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.system.unix_socket import bind_privately
 from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.transports.framing import frame
-from dns_node.wire.codes import SERVFAIL
+from dns_node.wire.codes import UPDATE
 from dns_node.wire.names import parse_name
-from dns_node.wire.tsig import signed_form
 
 NICENESS: Final = 5
 """Run at a lower priority than the workers that answer queries."""
-PART_OCTETS: Final = 30_000
 REQUEST_S: Final = 5.0
-OUTCOME_S: Final = 30.0
 COUNTS_S: Final = 2.0
 IDLE_CHECK_S: Final = 1.0
 
 _log = logging.getLogger("dns_node.exchange")
+
+
+class _WorkerStream:
+    """The connection of a worker. Requests and numbered replies cross it in batches."""
+
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter):
+        self._reader, self._writer = reader, writer
+        self._received, self._unsent = bytearray(), bytearray()
+
+    async def read(self) -> list[RelayedRequest]:
+        """Wait for the next requests. Return none if the worker has disconnected."""
+        with contextlib.suppress(ConnectionError):
+            while octets := await self._reader.read(REQUEST_OCTETS_MAX):
+                self._received += octets
+                if requests := take_requests(self._received):
+                    return requests
+        return []
+
+    def reply(self, number: int, message: bytes) -> None:
+        """Send *message* as the reply to the request *number*."""
+        if not self._unsent:
+            asyncio.get_running_loop().call_soon(self._flush)
+        self._unsent += number.to_bytes(4, "big") + frame(message)
+
+    def _flush(self) -> None:
+        unsent, self._unsent = self._unsent, bytearray()
+        if not self._writer.is_closing():
+            self._writer.write(unsent)
 
 
 class Exchange:
@@ -107,12 +128,11 @@ class Exchange:
         notices = NotifyReceiver(Path(data_directory), self._report_notifies)
         self._transfers = transfers
         self._negotiator = Negotiator(Path(data_directory))
-        kerberos = KerberosAccess(self._negotiator, self._catch_up)
-        self._responder = Responder(
-            store, transfers, self._forward_update, notices, expired, views, kerberos
-        )
-        self._channel, self._numbers = channel, count(1)
-        self._asked: dict[int, asyncio.Future[ExchangeOutcome]] = {}
+        self._responder = Responder(store, transfers, notices, expired, views, self._negotiator)
+        self._channel = channel
+        call_soon = asyncio.get_running_loop().call_soon
+        self._node = NodeRequests(partial(send_message, channel), call_soon)
+        self._updates = UpdateResponder(store, views, self._negotiator, self._node)
         self._coming = KeysAndRules()
         self._notifier = Notifier(
             store, node, views, lambda: self._responder.access.keys, self._report_states
@@ -150,6 +170,7 @@ class Exchange:
     async def _suspend_when_idle(self) -> None:
         while True:
             await asyncio.sleep(IDLE_CHECK_S)
+            self._node.expire(time.monotonic())
             idle_s = time.monotonic() - max(self._worked_s, self._notifier.worked_s)
             # The security contexts of Kerberos exist only in this process.
             if self._connections or self._has_keytab or idle_s < self._idle_s:
@@ -161,7 +182,7 @@ class Exchange:
                         signal.pause()
 
     def _counts(self) -> Counter[str]:
-        return self._responder.counts + self._transfers.counts
+        return self._responder.counts + self._updates.counts + self._transfers.counts
 
     async def _report_counts(self) -> None:
         """Send the request counters and the state of Kerberos to the node whenever they change."""
@@ -178,19 +199,20 @@ class Exchange:
 
     async def _serve(self, connection: socket.socket) -> None:
         reader, writer = await asyncio.open_unix_connection(sock=connection)
+        stream = _WorkerStream(reader, writer)
         try:
             async with asyncio.timeout(REQUEST_S):
-                request = await _read_request(reader)
-            if request.number:
-                await self._serve_many(request, reader, writer)
+                requests = await stream.read()
+            if not requests or requests[0].number:
+                await self._serve_many(requests, stream)
                 return
-            async with self._answer(request) as replies:
+            async with self._answer(requests[0]) as replies:
                 async for reply in replies:
                     writer.write(reply if isinstance(reply, FramedPart) else frame(reply))
                     await writer.drain()
             writer.write(END)
             await writer.drain()
-        except (ConnectionError, asyncio.IncompleteReadError, TimeoutError):
+        except (ConnectionError, TimeoutError):
             pass  # The client or the worker has disconnected.
         except Exception:
             _log.exception("internal error")
@@ -200,26 +222,26 @@ class Exchange:
                 await writer.wait_closed()  # The end of a transfer may still be in the buffer.
             self._worked_s = time.monotonic()
 
-    async def _serve_many(
-        self, request: RelayedRequest, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
-    ) -> None:
-        """Answer *request* and all later requests on a shared stream concurrently."""
+    async def _serve_many(self, requests: list[RelayedRequest], stream: _WorkerStream) -> None:
+        """Answer *requests* and all later ones on a shared *stream* concurrently."""
         async with asyncio.TaskGroup() as tasks:
-            while True:
-                tasks.create_task(self._answer_one(request, writer))
-                try:
-                    request = await _read_request(reader)
-                except (ConnectionError, asyncio.IncompleteReadError):
-                    return
+            while requests:
+                for request in requests:
+                    send = partial(stream.reply, request.number)
+                    if request.reply is None and request.octets[2] >> 3 & 15 == UPDATE:
+                        self._updates.answer(request, send)
+                    else:
+                        tasks.create_task(self._answer_one(request, send))
+                requests = await stream.read()
 
-    async def _answer_one(self, request: RelayedRequest, writer: asyncio.StreamWriter) -> None:
+    async def _answer_one(self, request: RelayedRequest, send: Callable[[bytes], None]) -> None:
         message = b""
         try:
             async with self._answer(request) as replies:
                 message = await anext(replies, b"")
         except Exception:
             _log.exception("internal error")
-        writer.write(request.number.to_bytes(4, "big") + frame(message))
+        send(message)
 
     def _answer(self, request: RelayedRequest) -> contextlib.aclosing[AsyncGenerator[bytes, None]]:
         return contextlib.aclosing(self._responder.answer(request))
@@ -229,10 +251,11 @@ class Exchange:
     def _on_node_message(self) -> None:
         while (message := pipe.receive(self._channel)) is not None:
             match parse_message(message, ExchangeCommand):
-                case UpdateResult(number, rcode, reason, info):
-                    future = self._asked.pop(number, None)
-                    if future is not None and not future.done():
-                        future.set_result(ExchangeOutcome(rcode, reason, info))
+                case UpdateResults(results):
+                    for result in results:
+                        self._node.take(result)
+                case UpdateResult() as result:
+                    self._node.take(result)
                 case AccessPart() as part:
                     self._receive_keys(part)
                 case AddressesFound(server, addresses):
@@ -241,7 +264,7 @@ class Exchange:
                     self._notifier.obey(orders)
                     self._is_configured.set()
                 case Resume(idle_s, counts, notifier):
-                    self._idle_s = idle_s
+                    self._idle_s, self._node.may_batch = idle_s, True
                     self._responder.counts.update(counts)
                     self._notifier.resume(notifier)
                 case AskSerials() as asked:
@@ -257,11 +280,12 @@ class Exchange:
 
     def _receive_keys(self, part: AccessPart) -> None:
         if part.is_first:
-            self._coming = KeysAndRules(rules=part.rules)
+            self._coming = KeysAndRules({}, part.rules, part.are_rules_stored, part.key_sources)
         for key in parse_keys(part.keys).values():
             self._coming.keys[key.name] = key
         if part.is_last:
             self._responder.access = self._coming
+            self._updates.configure(self._coming)
             self._negotiator.use_keytab(part.keytab)
             self._has_keytab = bool(part.keytab)
 
@@ -280,50 +304,6 @@ class Exchange:
             report = SecondaryReport(state, is_first=not number, is_last=number >= len(states) - 1)
             if not send_message(self._channel, report):
                 self._reported = None
-
-    async def _forward_update(self, asked: Asked, view_name: str) -> ExchangeOutcome:
-        """Forward an update for the view *view_name* to the node, and return the outcome."""
-        octets, actor, signature = asked.request.octets, asked.actor, asked.message.tsig
-        account = actor.name if actor.account is not None else None
-        principal = actor.name if actor.grantors else ""
-        if signature is not None and signature.is_gss:
-            # The node recognizes a repeated update by its octets.
-            octets = signed_form(octets, signature)
-
-        def compose_parts(number: int) -> Iterable[UpdatePart]:
-            for at in range(0, len(octets), PART_OCTETS):
-                end = at + PART_OCTETS
-                yield UpdatePart(
-                    number, octets[at:end], actor.address, account, view_name, end >= len(octets),
-                    principal, actor.grantors,
-                )  # fmt: skip
-
-        return await self._ask_node(compose_parts)
-
-    async def _catch_up(self) -> ExchangeOutcome:
-        """Wait until the store has all acknowledged changes; the rcode tells whether it has."""
-        return await self._ask_node(lambda number: [CatchUp(number)])
-
-    async def _ask_node(self, compose: Callable[[int], Iterable[Struct]]) -> ExchangeOutcome:
-        """Send the messages that *compose* makes for a new number, and return the outcome."""
-        number = next(self._numbers)
-        if not all(send_message(self._channel, message) for message in compose(number)):
-            return ExchangeOutcome(SERVFAIL, "too much to do; try again")
-        future: asyncio.Future[ExchangeOutcome] = asyncio.get_running_loop().create_future()
-        self._asked[number] = future
-        try:
-            async with asyncio.timeout(OUTCOME_S):
-                return await future
-        except TimeoutError:
-            why = "it is not known whether the update was made; send the same message again"
-            return ExchangeOutcome(SERVFAIL, why)
-        finally:
-            self._asked.pop(number, None)
-
-
-async def _read_request(reader: asyncio.StreamReader) -> RelayedRequest:
-    size = int.from_bytes(await reader.readexactly(4), "big")
-    return parse_request(await reader.readexactly(min(size, REQUEST_OCTETS_MAX)))
 
 
 def main() -> int:

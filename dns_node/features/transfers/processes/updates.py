@@ -1,0 +1,196 @@
+"""Answers DNS UPDATE in the exchange process, whose keys and store may be behind.
+
+An admitted update goes to the node with the reads that admitted it, and is evaluated again if the
+leader finds them outdated. A refusal is sent only if it still holds after a catch-up.
+"""
+
+import logging
+import time
+from collections import Counter
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+from dns_node.diagnostics.errors import StoreError, WireError
+from dns_node.dns.answer import query
+from dns_node.dns.answer.signatures import BadSignature, ReplySigner, check_signature
+from dns_node.features.kerberos.acceptor import Context
+from dns_node.features.kerberos.negotiation import Negotiator
+from dns_node.features.transfers.processes.admission import Admitted, NotAdmitted, Updater, admit
+from dns_node.features.transfers.processes.clients import KeysAndRules
+from dns_node.features.transfers.processes.current_views import CurrentViews
+from dns_node.features.transfers.processes.exchange_control import UpdateResult
+from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
+from dns_node.features.transfers.processes.node_requests import NodeRequests
+from dns_node.features.transfers.processes.replies import RefusalLog, compose_reply
+from dns_node.service.changes.read_set import OutdatedError
+from dns_node.store.shared_store import SharedStore
+from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
+from dns_node.transports.relaying import WAITING_MAX
+from dns_node.wire.codes import FORMERR, REFUSED, SERVFAIL
+from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import SOA
+from dns_node.wire.tsig import Tsig, find_tsig, signed_form
+
+ATTEMPTS_MAX: Final = 16
+ADMISSIONS_MAX: Final = 1000
+
+_UNCONFIRMED: Final = ExchangeOutcome(
+    SERVFAIL, "this node can't confirm that its keys and rules are current; try again"
+)
+_log = logging.getLogger("dns_node.exchange")
+
+
+@dataclass(slots=True)
+class _Update:
+    """An update in progress. *has_caught_up*: the keys and the store have all changes that were
+    acknowledged before it arrived."""
+
+    request: RelayedRequest
+    asked: query.Query
+    send: Callable[[bytes], None]
+    signature: Tsig | None = None
+    signer: ReplySigner | None = None
+    has_caught_up: bool = False
+    attempts: int = 0
+
+    @property
+    def key_name(self) -> WireName | None:
+        """The name of its key, if that belongs to an account."""
+        return None if self.signature is None else self.signature.account_key
+
+
+class UpdateResponder:
+    """Authenticates updates, and forwards to *node* those that some rule may allow."""
+
+    def __init__(
+        self, store: SharedStore, views: CurrentViews, negotiator: Negotiator, node: NodeRequests
+    ):
+        self.counts: Counter[str] = Counter()
+        self._store, self._views, self._negotiator, self._node = store, views, negotiator, node
+        self._access, self._refusals = KeysAndRules(), RefusalLog()
+        self._signed = CatchUpQueue(partial(node.catch_up, is_limited=False), WAITING_MAX)
+        self._unsigned = CatchUpQueue(partial(node.catch_up, is_limited=True), UNAUTHENTICATED_MAX)
+        self._admissions: dict[Updater, Admitted] = {}
+        """The admissions of the current second; rules can expire in the next. The leader verifies
+        the reads of an admission each time that it is used."""
+        self._admissions_s = 0
+
+    def configure(self, access: KeysAndRules) -> None:
+        """Use *access*, and the node's current configuration file, from now on."""
+        self._access = access
+        self._admissions.clear()
+
+    def answer(self, request: RelayedRequest, send: Callable[[bytes], None]) -> None:
+        """Call *send* once with the reply to *request*, which has passed the worker's checks."""
+        update = _Update(request, query.parse(request.octets), send)
+        if update.asked.has_tsig:
+            with suppress(WireError):  # `check_signature` reports it.
+                update.signature = find_tsig(request.octets)
+        self._attempt(update)
+
+    def _attempt(self, update: _Update, may_go_on: bool = True) -> None:
+        update.attempts += 1
+        try:
+            if may_go_on and update.attempts <= ATTEMPTS_MAX:
+                self._evaluate(update, int(time.time()))
+            else:
+                self._finish(update, _UNCONFIRMED)
+        except BadSignature as bad:
+            self._refuse_signature(update, bad)
+        except OutdatedError:
+            self._catch_up(update)
+        except StoreError as error:
+            self._finish(update, ExchangeOutcome(SERVFAIL, str(error)))
+        except Exception:
+            _log.exception("internal error")
+            update.send(b"")
+
+    def _evaluate(self, update: _Update, now_s: int) -> None:
+        """Forward or refuse *update*. Raises OutdatedError if that needs a catch-up."""
+        updater = self._authenticate(update, now_s)
+        if update.asked.qtype != SOA:
+            self._finish(update, ExchangeOutcome(FORMERR, "the zone section holds no SOA"))
+            return
+        if updater.principal and not update.has_caught_up:
+            raise OutdatedError  # All accounts count, and the leader should not read them all.
+        decision = self._admit(updater, now_s)
+        if isinstance(decision, Admitted):
+            octets = update.request.octets
+            if updater.principal and update.signature:
+                # The node recognizes a repeated update by its octets.
+                octets = signed_form(octets, update.signature)
+            self._node.forward(octets, decision, partial(self._take_result, update, decision))
+        elif update.has_caught_up:
+            self._refuse(update, decision)
+        else:
+            raise OutdatedError
+
+    def _authenticate(self, update: _Update, now_s: int) -> Updater:
+        """Return the sender of *update*, and set its signer. Raises BadSignature."""
+        request, apex, found = update.request, update.asked.qname, update.signature
+        if not update.asked.has_tsig:
+            return Updater(apex, request.address)
+        # A shared secret may have changed since the last attempt, but a context can't.
+        if update.signer is None or update.key_name is not None:
+            keys = self._access.keys_for(found, self._negotiator, now_s) if found else {}
+            update.signer = check_signature(request.octets, keys, now_s, found)
+        if isinstance(key := update.signer.key, Context):
+            return Updater(apex, request.address, principal=key.principal)
+        return Updater(apex, request.address, key.name)
+
+    def _admit(self, updater: Updater, now_s: int) -> Admitted | NotAdmitted:
+        if now_s != self._admissions_s or len(self._admissions) >= ADMISSIONS_MAX:
+            self._admissions, self._admissions_s = {}, now_s
+        if known := self._admissions.get(updater):
+            return known
+        with self._store.snapshot() as snapshot:
+            views = self._views.read(snapshot)
+            decision = admit(snapshot, views, self._access, updater, now_s * 1000)
+        if isinstance(decision, Admitted) and not updater.principal:
+            self._admissions[updater] = decision
+        return decision
+
+    def _catch_up(self, update: _Update) -> None:
+        def resume(is_current: bool) -> None:
+            update.has_caught_up = is_current
+            self._attempt(update, may_go_on=is_current)
+
+        (self._unsigned if update.signer is None else self._signed).hold(resume)
+
+    def _take_result(self, update: _Update, admitted: Admitted, result: UpdateResult) -> None:
+        if result.is_outdated:
+            self._admissions.clear()
+            self._attempt(update)
+            return
+        if result.rcode == REFUSED:
+            self._refusals.add(update.request, update.key_name, result.reason, admitted.view_name)
+        self._finish(update, ExchangeOutcome(result.rcode, result.reason, result.info))
+
+    def _refuse_signature(self, update: _Update, bad: BadSignature) -> None:
+        update.signer = None
+        if update.key_name is not None and not update.has_caught_up:
+            self._catch_up(update)
+            return
+        self.counts["bad_signatures"] += 1
+        self._refusals.add(update.request, bad.key_name, bad.reason)
+        update.send(bad.reply)
+
+    def _refuse(self, update: _Update, refusal: NotAdmitted) -> None:
+        if refusal.outcome.rcode == REFUSED:
+            self.counts["updates_refused"] += 1
+        if reason := refusal.logged_reason:
+            self._refusals.add(update.request, update.key_name, reason, refusal.view_name)
+        self._finish(update, refusal.outcome)
+
+    def _finish(self, update: _Update, outcome: ExchangeOutcome) -> None:
+        self.counts["updates"] += 1
+        reply = compose_reply(update.asked, outcome)
+        try:
+            signed = update.signer.sign(reply, int(time.time())) if update.signer else reply
+        except Exception:  # The other updates of the batch still need their replies.
+            _log.exception("internal error")
+            signed = b""
+        update.send(signed)
