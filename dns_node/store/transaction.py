@@ -7,6 +7,7 @@ every row of `zones` (whose header holds the digest of the zone's own rows), `kv
 """
 
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from itertools import islice
 from typing import Any, Final, Self
 
@@ -25,7 +26,7 @@ from dns_node.store.lifted_blocks import drop_lifted_blocks
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, with_entry
 from dns_node.store.tallies import TallyBuilder
-from dns_node.store.write_buffer import Summary, WriteBuffer
+from dns_node.store.write_buffer import Summary, TableRows, WriteBuffer
 from dns_node.store.zone_totals import KEY as TOTALS
 from dns_node.store.zone_totals import compose_totals, parse_totals
 from dns_node.wire.rrset import Node, WireName
@@ -33,6 +34,15 @@ from dns_node.wire.rrtypes import NSEC3
 
 _NOTES_PER_BATCH: Final = 256
 """Number of notes that are held in memory at a time while they move to another table."""
+
+
+@dataclass(frozen=True, slots=True)
+class Writes:
+    """The *rows* that a transaction has written, and its *summary* afterwards."""
+
+    rows: TableRows
+    summary: Summary
+    concerns_cluster: bool
 
 
 class WriteTransaction(LmdbSnapshot):
@@ -58,13 +68,19 @@ class WriteTransaction(LmdbSnapshot):
             except BaseException:
                 buffer.abort()
                 raise
-        before = self._summary = buffer.summary
-        self._meta, self._totals, self._key_history = before.meta, before.totals, before.key_history
-        self._recorded, self._is_swept = before.recorded, before.is_swept
-        self._digest_added = 0
-        """The amount that has yet to be added to the digest in `_meta`."""
+        self._summary = buffer.summary
+        self._continue_from(buffer.summary)
         self.concerns_cluster = False
         """Whether this transaction has written members, settings, secrets or accounts."""
+
+    def _continue_from(self, state: Summary) -> None:
+        self._meta, self._totals, self._key_history = state.meta, state.totals, state.key_history
+        self._recorded, self._is_swept = state.recorded, state.is_swept
+        self._digest_added = 0
+        """The amount that has yet to be added to the digest in `_meta`."""
+
+    def _summarize(self) -> Summary:
+        return Summary(self.meta(), self._totals, self._key_history, self._recorded, self._is_swept)
 
     def __enter__(self) -> Self:
         return self
@@ -102,7 +118,7 @@ class WriteTransaction(LmdbSnapshot):
         except StoreError:
             self.abort()
             raise
-        buffer.summary = Summary(meta, totals, key_history, self._recorded, self._is_swept)
+        buffer.summary = self._summarize()
         self._end()
 
     def abort(self) -> None:
@@ -116,6 +132,19 @@ class WriteTransaction(LmdbSnapshot):
         if self._transaction is not None:
             self._transaction.roll_back()
             self._end()
+
+    def captured_writes(self) -> Writes | None:
+        """Return the writes since `WriteBuffer.start_capture`; None if they can't be repeated."""
+        if (captured := self.buffer.captured) is None:
+            return None
+        return Writes(list(captured.items()), self._summarize(), self.concerns_cluster)
+
+    def repeat(self, writes: Writes) -> None:
+        """Make *writes* again. The store must be exactly as it was when their capture started."""
+        octets = sum(sum(map(len, filter(None, found.values()))) for _, found in writes.rows)
+        self.buffer.put_all(writes.rows, octets)
+        self._continue_from(writes.summary)
+        self.concerns_cluster |= writes.concerns_cluster
 
     def _end(self) -> None:
         self._transaction = None

@@ -66,6 +66,10 @@ class WriteBuffer(RowCache):
         self._written: set[Any] = set()
         """The tables that this transaction has changed in LMDB."""
         self._statistics: dict[Any, dict[str, int]] = {}
+        self.version = object()
+        """Replaced at each commit."""
+        self.captured: defaultdict[Any, dict[bytes, bytes | None]] | None = None
+        """The rows written since `start_capture`; None if a write has bypassed the buffer."""
         super().__init__()
 
     def begin(self) -> None:
@@ -75,6 +79,10 @@ class WriteBuffer(RowCache):
             self._transaction = self.tables.begin_verified(self.tables.map.write)
         except lmdb.Error as error:
             raise failure(self.tables, error) from error
+
+    def start_capture(self) -> None:
+        """Collect the further writes of this transaction in `captured`."""
+        self.captured = defaultdict(dict)
 
     def get(self, key: bytes, default: None, table: Any) -> bytes | None:
         """Return the value of a row, or None if there is none."""
@@ -90,6 +98,8 @@ class WriteBuffer(RowCache):
     def put(self, key: bytes, value: bytes | None, table: Any) -> None:
         """Write a row, or delete it (None)."""
         self._changed[table][key] = value
+        if self.captured is not None:
+            self.captured[table][key] = value
         self._octets += ROW_OCTETS + len(value or b"")
         if self._octets > CACHE_OCTETS_MAX:
             self._flush()
@@ -98,6 +108,8 @@ class WriteBuffer(RowCache):
         """Write or delete rows of several *tables*; *octets* is the size of their values."""
         for table, rows in tables:
             self._changed[table] |= rows
+            if self.captured is not None:
+                self.captured[table] |= rows
             octets += ROW_OCTETS * len(rows)
         self._octets += octets
         if self._octets > CACHE_OCTETS_MAX:
@@ -105,6 +117,7 @@ class WriteBuffer(RowCache):
 
     def put_new(self, rows: list[tuple[bytes, bytes]], table: Any) -> None:
         """Bulk-insert *rows* into *table*. The keys must be sorted and must not exist yet."""
+        self.captured = None
         self._write(table)
         self._written.add(table)
         self._known.pop(table, None)
@@ -116,6 +129,7 @@ class WriteBuffer(RowCache):
     def add_checksums(self, doubtful: Set[bytes]) -> None:
         """Give every row a checksum, and verify rows from now on. The records whose zone id prefix
         is *doubtful* get none that matches."""
+        self.captured = None
         self._flush()
         self._forget()
         verified = self._transaction = self.tables.verified(self._transaction)
@@ -133,6 +147,7 @@ class WriteBuffer(RowCache):
 
     def commit(self) -> None:
         """Flush the buffered rows and commit the LMDB transaction."""
+        self.version, self.captured = object(), None
         self._flush()
         try:
             self._transaction.commit()
@@ -147,6 +162,7 @@ class WriteBuffer(RowCache):
 
     def roll_back(self) -> None:
         """Discard everything since `begin`, but keep the cached rows that are still current."""
+        self.captured = None
         self._changed.clear()
         for table in self._written:
             self._known.pop(table, None)

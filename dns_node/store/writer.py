@@ -114,6 +114,11 @@ class StoreWriter:
         """The tables of the current generation."""
         return self._tables
 
+    @property
+    def version(self) -> object:
+        """An object that is replaced whenever the contents of the store may have changed."""
+        return self._buffer.version
+
     def begin(self) -> WriteTransaction:
         """Return a write transaction; raises StoreError when LMDB fails."""
         assert not self._is_writing, "one transaction at a time"

@@ -1,7 +1,5 @@
 """Apply log entries to a store: each command exactly once, in log order."""
 
-from collections.abc import Sequence
-
 import msgspec
 
 from dns_node.cluster.operations.command import (
@@ -50,27 +48,19 @@ def apply_entry(
         what = f"a log entry of schema {payload[0]} in a cluster at schema {meta.schema}"
         raise UnknownSchemaError(f"{what}: the log can't be trusted here.")
     recorded: list[bytes] = []
-    answers = apply_commands(transaction, index, commands, recorded)
+    answers: list[OperationOutcome] = []
+    for command in commands:
+        answers += apply_once(transaction, index, command, recorded)
     record(transaction, index, recorded)
     transaction.put_applied(index, term)
     return answers
 
 
-def apply_commands(
-    transaction: WriteTransaction, index: int, commands: Sequence[Command], recorded: list[bytes]
-) -> list[OperationOutcome]:
-    """Apply the *commands* of the entry at *index*, skipping any that were applied before, and
-    return the outcomes of all of them.  The ids of newly applied commands are appended to
-    *recorded*."""
-    answers: list[OperationOutcome] = []
-    for command in commands:
-        answers += _apply_once(transaction, index, command, recorded)
-    return answers
-
-
-def _apply_once(
+def apply_once(
     transaction: WriteTransaction, index: int, command: Command, recorded: list[bytes]
 ) -> list[OperationOutcome]:
+    """Like `apply_command` for a command of the entry at *index*, but if it was applied before,
+    only return its outcome. The ids of new outcomes are appended to *recorded*."""
     if len(command.operation_id) != OPERATION_ID_OCTETS:
         return apply_command(transaction, command)
     if (known := transaction.operation(command.operation_id)) is not None:

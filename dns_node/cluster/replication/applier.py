@@ -16,8 +16,8 @@ from dns_node.cluster.replication.executor import Executor
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.journal_disk import JournalDamageError
 from dns_node.cluster.replication.raft_messages import LogEntry
+from dns_node.cluster.replication.trial import Trial
 from dns_node.diagnostics.errors import DamageError
-from dns_node.store.transaction import WriteTransaction
 
 GROUP_OCTETS = 1 << 20
 SYNC_EVERY_S = 0.2
@@ -55,8 +55,8 @@ class StateMachine(Protocol):
         command.  A payload of None only advances the applied index."""
         ...
 
-    def run_and_roll_back(self, work: Callable[[WriteTransaction], _Result]) -> _Result:
-        """Return the result of *work* on a transaction that is rolled back afterwards."""
+    def run_trial(self, work: Callable[[Trial], _Result]) -> _Result:
+        """Return the result of *work* on a trial, which leaves the store unchanged."""
         ...
 
     def digests(self) -> list[tuple[int, bytes]]:
@@ -234,12 +234,12 @@ class Applier:
 
         self._executor.submit(guarded)
 
-    def run_and_roll_back(
-        self, work: Callable[[WriteTransaction], _Result], on_end: Callable[[_Result], None]
+    def run_trial(
+        self, work: Callable[[Trial], _Result], on_end: Callable[[_Result], None]
     ) -> None:
-        """Run *work* in the executor on a transaction that is rolled back afterwards, then call
-        *on_end* with its result in the reactor. If *work* raises, replication stops."""
-        self.run(lambda: self._call_from_thread(on_end, self._machine.run_and_roll_back(work)))
+        """Run *work* in the executor on a trial, then call *on_end* with its result in the reactor.
+        If *work* raises, replication stops."""
+        self.run(lambda: self._call_from_thread(on_end, self._machine.run_trial(work)))
 
     def close(self) -> None:
         """Finish the submitted jobs, stop the executor and close the store."""

@@ -3,9 +3,10 @@
 A batch begins when the store has applied the whole log. The store thread opens a transaction,
 evaluates a request, applies its command, and evaluates the next request against the result. Then it
 rolls the transaction back: the commands take effect only through the log, as on every other node.
+The store thread keeps what they wrote, so that it need not evaluate them again (`trial`).
 
 If the majority is far away, a batch may also begin while earlier batches are still on their way.
-Its transaction then applies their commands first.
+Its transaction then repeats their writes first.
 
 A decision is reported when the entry of its batch is applied. If the batch has no entry, it is
 reported when the earlier batches are applied and a majority has confirmed the leader. So a refusal
@@ -23,20 +24,21 @@ import msgspec
 from twisted.internet.defer import Deferred
 from twisted.python.failure import Failure
 
-from dns_node.cluster.operations.apply_entry import apply_commands
 from dns_node.cluster.operations.command import (
     ENTRY_SIZE_OCTETS_MAX,
     Command,
     Outcome,
     compose_command,
     compose_entry,
+    parse_command,
 )
 from dns_node.cluster.replication.applier import Applier, Outcomes
 from dns_node.cluster.replication.fair_queue import FairQueue
 from dns_node.cluster.replication.leader_calls import NotServedError, Route
+from dns_node.cluster.replication.trial import Trial
 from dns_node.diagnostics.errors import DamageError
+from dns_node.store.checksums import BAD_PAGE
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.transaction import WriteTransaction
 
 REQUEST_OCTETS_MIN: Final = 2048
 """Minimum cost that a step is charged in the `FairQueue`, however small it is."""
@@ -49,7 +51,7 @@ BATCHES_IN_FLIGHT: Final = 4
 """Maximum number of batches under way, and so the number that begin in one round trip."""
 FAR_S: Final = 0.01
 """If the round trip to a majority is shorter than this, only one batch is under way at a time.
-Waiting then costs less than applying commands twice."""
+Waiting then costs less than having more and smaller batches."""
 
 _Other = TypeVar("_Other")
 
@@ -75,7 +77,7 @@ class _Request:
 
 @dataclass(slots=True, eq=False)
 class _Batch:
-    """A batch of requests. *payload* holds its log entry until the entry is appended."""
+    """A batch of requests. *payload* is its log entry, if it has commands."""
 
     requests: list[_Request]
     began_s: float
@@ -83,6 +85,11 @@ class _Batch:
     is_decided: bool = False
     payload: bytes | None = None
     is_appended: bool = False
+
+    @property
+    def is_in_log(self) -> bool:
+        """Whether the batch is decided, and has nothing left to append."""
+        return self.is_decided and (self.is_appended or self.payload is None)
 
 
 class Sequencer:
@@ -190,16 +197,16 @@ class Sequencer:
                 requests.append(request)
                 octets += request.load_octets
         if requests:
-            earlier = [command for batch in self._under_way for command in batch.commands]
+            earlier = [batch.payload for batch in self._under_way if batch.payload]
             self._under_way.append(batch := _Batch(requests, self._seconds()))
             work = partial(_decide_or_fail, requests, earlier, self._seconds)
-            applier.run_and_roll_back(work, partial(self._decided, batch))
+            applier.run_trial(work, partial(self._decided, batch))
 
     def _is_due(self, round_trip_s: float) -> bool:
         if not self._under_way:
             return True
         last = self._under_way[-1]
-        if round_trip_s < FAR_S or not last.is_decided or last.payload is not None:
+        if round_trip_s < FAR_S or not last.is_in_log:
             return False
         has_waited = self._seconds() - last.began_s >= round_trip_s / BATCHES_IN_FLIGHT
         return has_waited and len(self._under_way) < BATCHES_IN_FLIGHT
@@ -220,10 +227,11 @@ class Sequencer:
     def take_entry(self) -> bytes | None:
         """Return the log entry for the batch that has been evaluated, or None if there is none. The
         caller must append it."""
-        if not self._under_way or (batch := self._under_way[-1]).payload is None:
+        batch = self._under_way[-1] if self._under_way else None
+        if batch is None or batch.payload is None or batch.is_appended:
             return None
-        payload, batch.payload, batch.is_appended = batch.payload, None, True
-        return payload
+        batch.is_appended = True
+        return batch.payload
 
     def on_outcomes(self, outcomes: Outcomes) -> None:
         """Complete the oldest batches, as far as they have no entry or *outcomes* shows that their
@@ -231,7 +239,7 @@ class Sequencer:
         known = dict(outcomes) if self._under_way else {}
         while self._under_way:
             batch = self._under_way[0]
-            if not batch.is_decided or batch.payload is not None:
+            if not batch.is_in_log:
                 return
             if any(command.operation_id not in known for command in batch.commands):
                 return
@@ -272,46 +280,56 @@ class Sequencer:
 
 def _decide_or_fail(
     requests: Sequence[_Request],
-    earlier: Sequence[Command],
+    earlier: Sequence[bytes],
     seconds: Callable[[], float],
-    transaction: WriteTransaction,
+    trial: Trial,
 ) -> tuple[int, bytes | None]:
     """Like `_decide`, but if a command needs a damaged row, only this batch fails."""
     try:
-        return _decide(requests, earlier, seconds, transaction)
+        return _decide(requests, earlier, seconds, trial)
     except DamageError as error:
-        for request in requests:
-            request.decisions = [error]
-        return len(requests), None
+        damage = error
+    except BAD_PAGE as error:  # In a store without checksums.
+        damage = trial.transaction.damage.report(str(error))
+    for request in requests:
+        request.decisions = [damage]
+    return len(requests), None
 
 
 def _decide(
     requests: Sequence[_Request],
-    earlier: Sequence[Command],
+    earlier: Sequence[bytes],
     seconds: Callable[[], float],
-    transaction: WriteTransaction,
+    trial: Trial,
 ) -> tuple[int, bytes | None]:
-    """Evaluate *requests* in order, after the *earlier* commands, until the batch is full. Return
+    """Evaluate *requests* in order, after the *earlier* entries, until the batch is full. Return
     the number evaluated, and the entry (None if there are no commands)."""
-    meta = transaction.meta()
+    schema = trial.transaction.meta().schema
     commands: list[msgspec.Raw] = []
-    size_octets, end_s, unapplied = 0, seconds() + BATCH_S_MAX, earlier
+    size_octets, end_s = 0, seconds() + BATCH_S_MAX
+    for payload in earlier:
+        trial.apply_earlier(payload)
     for request, step in _due_steps(requests):
-        apply_commands(transaction, meta.applied_index + 1, unapplied, [])
-        unapplied = ()
         try:
-            if isinstance(decision := step(transaction), Command):
+            if isinstance(decision := step(trial.transaction), Command):
                 if len(octets := compose_command(decision)) > COMMAND_OCTETS_MAX:
                     raise TooLargeError
+                decision = parse_command(octets)
                 commands.append(msgspec.Raw(octets))
-                size_octets, unapplied = size_octets + len(octets), (decision,)
+                size_octets += len(octets)
         except Exception as error:
             decision = error
         request.decisions.append(decision)
+        if isinstance(decision, Command):
+            trial.apply_command(decision)
         if size_octets >= COMMAND_OCTETS_MAX or seconds() >= end_s:
             break
     count = sum(bool(request.decisions) for request in requests)
-    return count, compose_entry(commands, meta.schema) if commands else None
+    if not commands:
+        return count, None
+    payload = compose_entry(commands, schema)
+    trial.end_entry(payload)
+    return count, payload
 
 
 def _due_steps(

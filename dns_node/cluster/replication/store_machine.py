@@ -1,5 +1,6 @@
 """The store as the state machine of the replica."""
 
+from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
@@ -10,6 +11,7 @@ from dns_node.cluster.operations.codec import parse_payload
 from dns_node.cluster.operations.command import Outcome, parse_outcome
 from dns_node.cluster.replication.applier import Outcomes
 from dns_node.cluster.replication.journal import Journal
+from dns_node.cluster.replication.trial import EvaluatedEntry, Trial, take_evaluated
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store.checksums import BAD_PAGE
 from dns_node.store.history import parse_outline
@@ -54,6 +56,8 @@ class StoreMachine:
         """The store's current schema (format version)."""
         self._reader.reset()
         self.concerns_cluster = False
+        self._expected: tuple[object, deque[EvaluatedEntry]] = None, deque()
+        """A version of the store, and the evaluated entries that are expected to follow it."""
         self._call_soon = call_soon
         self._shared: tuple[int, SharedReader] | None = None
         """The applied index and the snapshot that is shared during the current reactor
@@ -71,9 +75,14 @@ class StoreMachine:
         """Apply the entries in one transaction."""
         outcomes: Outcomes = []
         digests = []
+        expected = self._take_expected()
         with self._noting_bad_pages(), self.writer.begin() as transaction:
             for index, term, payload in entries:
-                if payload is None:
+                if entry := take_evaluated(expected, index, payload):
+                    transaction.repeat(entry.writes)
+                    transaction.put_applied(index, term)
+                    outcomes += entry.outcomes
+                elif payload is None:
                     transaction.put_applied(index, term)
                 else:
                     outcomes += apply_entry(transaction, index, term, payload)
@@ -82,7 +91,14 @@ class StoreMachine:
         self.concerns_cluster, self.schema = transaction.concerns_cluster, meta.schema
         self._index, self._term = entries[-1][0], entries[-1][1]
         self._revision, self._digests = meta.revision, digests
+        self._expected = self.writer.version, expected
         return outcomes
+
+    def _take_expected(self) -> deque[EvaluatedEntry]:
+        """Remove and return the evaluated entries; none if anything else has changed the store."""
+        version, entries = self._expected
+        self._expected = None, deque()
+        return entries if version is self.writer.version else deque()
 
     @contextmanager
     def _noting_bad_pages(self) -> Iterator[None]:
@@ -107,6 +123,17 @@ class StoreMachine:
             return work(transaction)
         finally:
             transaction.roll_back()
+
+    def run_trial(self, work: Callable[[Trial], _Result]) -> _Result:
+        """Return the result of *work* on a trial, and keep the trial's entries for `apply`."""
+
+        def run(transaction: WriteTransaction) -> _Result:
+            trial = Trial(transaction, self._take_expected())
+            result = work(trial)
+            self._expected = self.writer.version, trial.entries
+            return result
+
+        return self.run_and_roll_back(run)
 
     def digests(self) -> list[tuple[int, bytes]]:
         """Return (index, digest of the store after it) for the entries applied last."""
