@@ -285,8 +285,7 @@ class LmdbSnapshot:
     def successor(self, zone_id: int, owner: WireName) -> WireName | None:
         """Return the first owner name with records after *owner* in canonical order."""
         cursor = self._cursor(self._tables.names)
-        key = layout.compose_name_key(zone_id, owner)
-        if not cursor.set_range(key) or (cursor.key() == key and not cursor.next()):
+        if not cursor.set_range(layout.compose_name_key(zone_id, owner) + b"\0"):
             return None
         return self._owner_in(zone_id, cursor.key())
 

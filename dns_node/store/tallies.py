@@ -1,7 +1,17 @@
 """Incrementally update a zone's `Tally` (its counts and digest) as rows change."""
 
+from functools import lru_cache
+
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader
+
+
+@lru_cache(maxsize=8)
+def _measure(key: bytes, row: bytes) -> tuple[int, int, int]:
+    """Return the flags, the number of records and the hash of *row*. Cached, because each change of
+    a zone replaces the apex that the previous change wrote."""
+    flags, _, records = node_row.parse_node_header(row)
+    return flags, records, node_row.name_row_hash(key, row)
 
 
 class TallyBuilder:
@@ -19,16 +29,15 @@ class TallyBuilder:
 
     def take(self, key: bytes, row: bytes) -> None:
         """Subtract *row*, which is being removed from a zone, from the counts and the digest."""
-        self._count(row, -1)
-        self._digest -= node_row.name_row_hash(key, row)
+        self._count(key, row, -1)
 
     def put(self, key: bytes, row: bytes) -> None:
         """Add *row*, which is being written to a zone, to the counts and the digest."""
-        self._count(row, 1)
-        self._digest += node_row.name_row_hash(key, row)
+        self._count(key, row, 1)
 
-    def _count(self, row: bytes, sign: int) -> None:
-        flags, _, records = node_row.parse_node_header(row)
+    def _count(self, key: bytes, row: bytes, sign: int) -> None:
+        flags, records, row_hash = _measure(key, row)
+        self._digest += sign * row_hash
         self._names += sign
         self._records += sign * records
         if flags & ~node_row.FLAG_APEX:

@@ -8,6 +8,7 @@ every row of `zones` (whose header holds the digest of the zone's own rows), `kv
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 from itertools import islice
 from typing import Any, Final, Self
 
@@ -19,21 +20,24 @@ from dns_node.dns.zone import node_row
 from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, ZoneHeader
 from dns_node.store import layout, rows
 from dns_node.store.audit import Audit, zone_ids
+from dns_node.store.buffered_snapshot import BufferedSnapshot
 from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, Rows, is_row, remember, setting_of
 from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
 from dns_node.store.lifted_blocks import drop_lifted_blocks
-from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, with_entry
 from dns_node.store.tallies import TallyBuilder
 from dns_node.store.write_buffer import Summary, TableRows, WriteBuffer
 from dns_node.store.zone_totals import KEY as TOTALS
 from dns_node.store.zone_totals import compose_totals, parse_totals
 from dns_node.wire.rrset import Node, WireName
-from dns_node.wire.rrtypes import NSEC3
+from dns_node.wire.rrtypes import NSEC3, SOA
 
 _NOTES_PER_BATCH: Final = 256
 """Number of notes that are held in memory at a time while they move to another table."""
+
+_header_hash = lru_cache(maxsize=16)(layout.store_row_hash)
+"""Cached, because each change of a zone replaces the header that the previous change wrote."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +49,7 @@ class Writes:
     concerns_cluster: bool
 
 
-class WriteTransaction(LmdbSnapshot):
+class WriteTransaction(BufferedSnapshot):
     """An atomic write transaction on the store.
 
     Every write raises StoreError when LMDB fails (disk full, map full); after that, only `abort` is
@@ -143,6 +147,7 @@ class WriteTransaction(LmdbSnapshot):
         """Make *writes* again. The store must be exactly as it was when their capture started."""
         octets = sum(sum(map(len, filter(None, found.values()))) for _, found in writes.rows)
         self.buffer.put_all(writes.rows, octets)
+        self.buffer.forget_decoded()  # The schema may have changed.
         self._continue_from(writes.summary)
         self.concerns_cluster |= writes.concerns_cluster
 
@@ -206,6 +211,7 @@ class WriteTransaction(LmdbSnapshot):
             lists = {name: value for name, value in self.settings() if name in LISTS}
         self.put_settings(dict.fromkeys(lists))
         self._meta = replace(self._meta, schema=schema)
+        self.buffer.forget_decoded()
         self.put_settings(lists)
         if schema >= layout.CHECKSUMS_SINCE and not self.has_checksums:
             self._add_checksums()
@@ -263,6 +269,9 @@ class WriteTransaction(LmdbSnapshot):
             elif old is not None:
                 self._delete(key, names)
             self._list_hashes(zone_id, owner, old, node)
+        for owner, node in changed.items():
+            if node and SOA in node:  # Every change of the zone reads its apex.
+                self._remember_node(zone_id, owner, node)
         return tallying.result()
 
     def put_overlay(
@@ -349,6 +358,8 @@ class WriteTransaction(LmdbSnapshot):
         *header* is None, remove the zone."""
         value = None if header is None else layout.compose_zone(header)
         old = self._set("zones", layout.compose_zone_key(apex), value)
+        if old != value:
+            self._remember_zone(apex, header)
         if self._totals is not None:
             self._totals = self._totals.after(old, value)
 
@@ -504,12 +515,13 @@ class WriteTransaction(LmdbSnapshot):
         old = self._get(key, handle)
         if old == value:
             return old
+        row_hash = _header_hash if table == "zones" else layout.store_row_hash
         if old is not None:
-            self._digest_added -= layout.store_row_hash(table.encode(), key, old)
+            self._digest_added -= row_hash(table.encode(), key, old)
         if value is None:
             self._delete(key, handle)
         else:
-            self._digest_added += layout.store_row_hash(table.encode(), key, value)
+            self._digest_added += row_hash(table.encode(), key, value)
             self._put(key, value, handle)
         return old
 

@@ -62,7 +62,7 @@ class WriteBuffer(RowCache):
         self.summary: Summary | None = None
         """The `Summary` of the last commit, which the next transaction starts from."""
         self._changed: defaultdict[Any, dict[bytes, bytes | None]] = defaultdict(dict)
-        """The rows that have not been written to LMDB yet. They hide those in the cache."""
+        """The rows that have not been written to LMDB yet. The cache has them too."""
         self._written: set[Any] = set()
         """The tables that this transaction has changed in LMDB."""
         self._statistics: dict[Any, dict[str, int]] = {}
@@ -70,7 +70,14 @@ class WriteBuffer(RowCache):
         """Replaced at each commit."""
         self.captured: defaultdict[Any, dict[bytes, bytes | None]] | None = None
         """The rows written since `start_capture`; None if a write has bypassed the buffer."""
+        self.forget_decoded()
         super().__init__()
+
+    def forget_decoded(self) -> None:
+        """Empty `decoded`."""
+        self.decoded: defaultdict[Any, dict[object, Any]] = defaultdict(dict)
+        """Values that this transaction has read from each table since it last wrote to it."""
+        self.decoded[self.tables.notes] = self.decoded[self.tables.kv]  # Notes can be in either.
 
     def begin(self) -> None:
         """Begin a transaction."""
@@ -84,11 +91,6 @@ class WriteBuffer(RowCache):
         """Collect the further writes of this transaction in `captured`."""
         self.captured = defaultdict(dict)
 
-    def get(self, key: bytes, default: None, table: Any) -> bytes | None:
-        """Return the value of a row, or None if there is none."""
-        changed = self._changed.get(table, _NO_ROWS)
-        return changed[key] if key in changed else RowCache.get(self, key, None, table)
-
     def stat(self, table: Any) -> dict[str, int]:
         """Return LMDB's statistics of *table*, which leave out the buffered rows."""
         if table in self._written or table not in self._statistics:
@@ -97,7 +99,9 @@ class WriteBuffer(RowCache):
 
     def put(self, key: bytes, value: bytes | None, table: Any) -> None:
         """Write a row, or delete it (None)."""
-        self._changed[table][key] = value
+        self._changed[table][key] = self._known[table][key] = value
+        if outdated := self.decoded[table]:
+            outdated.clear()
         if self.captured is not None:
             self.captured[table][key] = value
         self._octets += ROW_OCTETS + len(value or b"")
@@ -108,6 +112,8 @@ class WriteBuffer(RowCache):
         """Write or delete rows of several *tables*; *octets* is the size of their values."""
         for table, rows in tables:
             self._changed[table] |= rows
+            self._known[table] |= rows
+            self.decoded[table].clear()
             if self.captured is not None:
                 self.captured[table] |= rows
             octets += ROW_OCTETS * len(rows)
@@ -121,6 +127,7 @@ class WriteBuffer(RowCache):
         self._write(table)
         self._written.add(table)
         self._known.pop(table, None)
+        self.decoded[table].clear()
         try:
             self._transaction.cursor(table).putmulti(rows)
         except lmdb.Error as error:
@@ -132,6 +139,7 @@ class WriteBuffer(RowCache):
         self.captured = None
         self._flush()
         self._forget()
+        self.forget_decoded()
         verified = self._transaction = self.tables.verified(self._transaction)
         try:
             for table in CHECKSUM_TAGS:
@@ -148,6 +156,7 @@ class WriteBuffer(RowCache):
     def commit(self) -> None:
         """Flush the buffered rows and commit the LMDB transaction."""
         self.version, self.captured = object(), None
+        self.forget_decoded()
         self._flush()
         try:
             self._transaction.commit()
@@ -163,6 +172,11 @@ class WriteBuffer(RowCache):
     def roll_back(self) -> None:
         """Discard everything since `begin`, but keep the cached rows that are still current."""
         self.captured = None
+        self.forget_decoded()
+        for table, rows in self._changed.items():
+            known = self._known[table]
+            for key in rows.keys() & known.keys():
+                del known[key]
         self._changed.clear()
         for table in self._written:
             self._known.pop(table, None)
@@ -184,7 +198,6 @@ class WriteBuffer(RowCache):
             for table in tables:
                 if rows := take(table, _NO_ROWS):
                     self._written.add(table)
-                    self._known[table] |= rows
                 for key, value in sorted(rows.items()):
                     if value is None:
                         self._transaction.delete(key, db=table)

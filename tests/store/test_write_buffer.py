@@ -6,10 +6,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.dns.zone.snapshot import Tally
 from dns_node.store import write_buffer
+from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.lmdb_snapshot import Tables
+from dns_node.store.rows import NOTE_PREFIX
 from dns_node.store.write_buffer import WriteBuffer
 from dns_node.store.writer import StoreWriter
+from dns_node.wire.rrset import RRset
+from dns_node.wire.rrtypes import NS, SOA
 from tests.examples import examples
 
 KEYS = st.sampled_from([b"a", b"b", b"c", b"d"])
@@ -78,6 +83,27 @@ def test_a_trial_leaves_nothing_behind(tmp_path, reaches_lmdb):
     assert buffer.stat(tables.kv)["entries"] == 0
     buffer.abort()
     tables.close()
+
+
+def test_decoded_values_follow_writes_and_end_with_a_rollback(tmp_path):
+    def read(snapshot):
+        node = snapshot.node(1, b"\0") or {}
+        return snapshot.value(NOTE_PREFIX), snapshot.secret("s"), list(node.values())
+
+    writer = StoreWriter(tmp_path)
+    with writer.begin() as transaction:
+        transaction.put_schema(STORE_SCHEMA)
+    for _ in range(2):
+        transaction, tally = writer.begin(), Tally()
+        assert read(transaction) == (None, None, [])
+        for text in "ab":
+            ns, soa = (RRset(each, 60, (text.encode(),)) for each in (NS, SOA))
+            transaction.put_value(NOTE_PREFIX, text)
+            transaction.put_secret("s", text)
+            tally = transaction.put_rows(1, tally, {b"\0": {SOA: soa, NS: ns}})
+            assert read(transaction) == (text, text, [ns, soa])
+        transaction.roll_back()
+    writer.close()
 
 
 def test_what_a_transaction_has_read_or_written_is_forgotten_when_it_is_aborted(tmp_path):

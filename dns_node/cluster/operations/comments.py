@@ -57,6 +57,8 @@ DISABLED_SINCE: Final = 4
 """From this schema on, disabled records can have a comment and are deleted with their zone."""
 AT_ONCE_MAX: Final = 10_000
 """Maximum number of comments imported with one zone file or deleted with one zone."""
+_LOOKUPS_MAX: Final = 4
+"""Looking up this many notes costs less than finding out whether a zone has any."""
 
 
 class PutComments(LogOperation, frozen=True, tag="comments"):
@@ -158,8 +160,11 @@ def remove_orphans(draft: Draft, diffs: Iterable[ZoneDiff]) -> None:
             _remove_acknowledgements(draft, diff.apex)
             continue
         is_replaced = diff.zone_id_before not in (0, diff.zone_id_after)
-        has_loss = is_replaced or any(each.after is None for each in diff.diff)
-        if diff.zone_id_before and has_loss and has_notes(draft.snapshot, diff.apex):
+        losses = [each for each in diff.diff if each.after is None]
+        if not diff.zone_id_before or not (is_replaced or losses):
+            continue
+        is_small = not is_replaced and len(losses) <= _LOOKUPS_MAX
+        if is_small or has_notes(draft.snapshot, diff.apex):
             for key in list(islice(_find_orphans(draft, diff), AT_ONCE_MAX)):
                 new = value = draft.value(key)
                 if not _is_written(draft, key) and not _keeps(draft, value):
@@ -182,6 +187,8 @@ def _without_mark(draft: Draft, value: str | None) -> str | None:
 
 def _needs_records(draft: Draft, value: str | None) -> bool:
     """Return whether the note *value* has a comment or a mark."""
+    if value is None:
+        return False
     return bool(text_of(value) or (draft.meta.schema >= FIELD_SINCE and derived_in(value)))
 
 

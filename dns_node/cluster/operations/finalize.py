@@ -68,11 +68,14 @@ def finalize(draft: Draft, command: Command, store: ZoneSnapshot) -> tuple[Outco
         remove_orphans(draft, diffs)
     if draft.meta.schema >= ENTRIES_SINCE:
         remove_access_lists(draft)
-    keys, settings = _key_diffs(draft.keys), _key_diffs(draft.settings)
     effects = draft.effects
-    effects.keys = {diff.key: diff.after for diff in keys}
-    effects.settings = {diff.key: diff.after for diff in settings}
-    settings = settings and tuple(as_history(draft, settings))
+    keys: tuple[KeyDiff, ...] = ()
+    settings: tuple[KeyDiff, ...] = ()
+    if draft.keys or draft.settings:
+        keys, settings = _key_diffs(draft.keys), _key_diffs(draft.settings)
+        effects.keys = {diff.key: diff.after for diff in keys}
+        effects.settings = {diff.key: diff.after for diff in settings}
+        settings = tuple(as_history(draft, settings))
     notes = tuple(draft.notes)
     if not diffs and not keys and not settings and not draft.others:
         return Applied(draft.meta.revision, False, (), notes), effects

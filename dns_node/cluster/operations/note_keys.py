@@ -7,6 +7,7 @@ same transaction as the records, and an account that may change a record may cha
 """
 
 import re
+from functools import lru_cache
 from typing import Final
 
 from dns_node.cluster.operations.needs import SIGNING, Need, plain
@@ -56,6 +57,7 @@ def is_view(name: str) -> bool:
     return re.fullmatch(VIEW_NAME, name) is not None
 
 
+@lru_cache(maxsize=64)
 def zone_key(apex: WireName, view_name: str = "") -> str:
     """Return the key of the note about the zone at *apex*, or about its variant for a view.  The
     keys of its RRset notes begin with this key and a space."""

@@ -28,9 +28,9 @@ def find_bad_row(
 ) -> str:
     """Describe the first malformed row in *rows*, or return ''.  Record data is validated only for
     the rows in *written*, so that a command can always refer to existing rows."""
-    if any(not is_name(owner) or is_bad_rrset(rrset) for owner, rrset in rows):
+    if any(not is_name(owner) or _is_bad_rrset(rrset) for owner, rrset in rows):
         return "a record is malformed"
-    bad = next((row for row in written if has_bad_data(*row)), None)
+    bad = next((row for row in written if _has_bad_data(*row)), None)
     return "" if bad is None else describe_bad_data(bad[0], bad[1].rrtype)
 
 
@@ -53,6 +53,11 @@ def is_bad_rrset(rrset: RRset) -> bool:
     if len(rrset.rdatas) > U16_MAX or len(rrset.signatures) > U16_MAX:
         return True
     return not is_record(rrset.rrtype, rrset.ttl_s, rrset.rdatas)
+
+
+# Each change of a signed zone repeats the unchanged RRsets of its apex.
+_has_bad_data = lru_cache(maxsize=16)(has_bad_data)
+_is_bad_rrset = lru_cache(maxsize=16)(is_bad_rrset)
 
 
 def is_record(rrtype: int, ttl_s: int, rdatas: tuple[bytes, ...]) -> bool:

@@ -94,14 +94,12 @@ def compose_node(owner: WireName, node: Node) -> bytes:
         flags |= FLAG_NSEC3
     parts = [b""]
     records = 0
+    compose = _compose_apex_rrset if flags & FLAG_APEX else _compose_rrset
     for rrtype in sorted(node):
         rrset = node[rrtype]
-        rdatas, signatures = rrset.rdatas, rrset.signatures
-        assert rrset.rrtype == rrtype and rdatas, "a node holds no empty RRset"
-        body = b"".join([_U16.pack(len(rdata)) + rdata for rdata in rdatas + signatures])
-        parts.append(_RRSET.pack(rrtype, rrset.ttl_s, len(rdatas), len(signatures), len(body)))
-        parts.append(body)
-        records += len(rdatas)
+        assert rrset.rrtype == rrtype and rrset.rdatas, "a node holds no empty RRset"
+        parts.append(compose(rrset))
+        records += len(rrset.rdatas)
         if rrset.spelled_owner or rrset.spelled_rdatas:
             flags |= FLAG_SPELLED
     assert records, "an owner without records has no row"
@@ -111,6 +109,16 @@ def compose_node(owner: WireName, node: Node) -> bytes:
         return row
     spelling = [_compose_spelling(node[rrtype]) for rrtype in sorted(node)]
     return b"".join((row, *spelling, _U32.pack(len(row))))
+
+
+def _compose_rrset(rrset: RRset) -> bytes:
+    rdatas, signatures = rrset.rdatas, rrset.signatures
+    body = b"".join([_U16.pack(len(rdata)) + rdata for rdata in rdatas + signatures])
+    return _RRSET.pack(rrset.rrtype, rrset.ttl_s, len(rdatas), len(signatures), len(body)) + body
+
+
+_compose_apex_rrset = lru_cache(maxsize=16)(_compose_rrset)
+"""Cached, because each change of a zone rewrites its apex, where only the SOA differs."""
 
 
 def _compose_spelling(rrset: RRset) -> bytes:

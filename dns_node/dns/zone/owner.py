@@ -15,6 +15,7 @@ Only `parse_owner`, `compose_owner` and `owner_prefix` know its format::
 """
 
 from contextlib import suppress
+from functools import lru_cache
 from hashlib import sha256
 from typing import Final, Protocol, TypeAlias
 
@@ -95,6 +96,7 @@ class _Zone(Protocol):
     def origin(self) -> str: ...
 
 
+@lru_cache(maxsize=64)
 def parse_owner(stored: str) -> Owner:
     """Return the owner that `compose_owner` encoded as *stored*.  Never raises."""
     if stored.startswith("/"):
