@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from dns_node.cluster.operations.command import Operation, Outcome, Rejected
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.operation import RECORDS_MIN
-from dns_node.cluster.operations.records import Remove, Replace
+from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.zones import ZONES_MIN
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Hint
@@ -24,7 +24,7 @@ from dns_node.store.history import RRsetDiff
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.store.zone_totals import count_zones
-from dns_node.wire.names import name_text
+from dns_node.wire.names import labels, name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, ANY, CNAME, NS, NSEC, NSEC3, PTR, A
 
@@ -139,15 +139,21 @@ def may_remove_much(operations: Sequence[Operation]) -> bool:
 
 
 def removes_little(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> bool:
-    """Return whether *operations* only replace or remove one small RRset, so that the check for
+    """Return whether *operations* only edit a few small RRsets of one zone, so that the check for
     mass deletion can be skipped."""
-    if len(operations) != 1 or not isinstance(edit := operations[0], Remove | Replace):
-        return False
-    if edit.rrtype in (ANY, NS):  # In a signed zone, a delegation removes the denials below it.
-        return False
-    found = edit.find_edited_zone(snapshot, set())
-    rrset = ((found and snapshot.node(found[1].zone_id, edit.owner)) or {}).get(edit.rrtype)
-    return rrset is None or len(rrset.rdatas) < RECORDS_MIN // 2
+    records, apexes = 0, set()
+    for edit in operations:
+        if not isinstance(edit, Add | Remove | Replace):
+            return False
+        if found := edit.find_edited_zone(snapshot, set()):
+            node = snapshot.node(found[1].zone_id, edit.owner) or {}
+            types = node.keys() if edit.rrtype == ANY else {edit.rrtype}
+            if NS in types:  # In a signed zone, a delegation removes the denials below it.
+                return False
+            apexes.add(found[0])
+            records += sum(len(node[each].rdatas) for each in types if each in node)
+            records += len(labels(edit.owner))  # Each label may have an NSEC3 record.
+    return len(apexes) <= 1 and records < RECORDS_MIN // 2
 
 
 def _losses(snapshot: StoreSnapshot, effects: Effects) -> Iterator[tuple[WireName, int, int]]:
