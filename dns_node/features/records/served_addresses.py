@@ -73,12 +73,22 @@ class _EditedZone:
 
     def find_obstacle(self, owner: WireName) -> str:
         """Return why an address that is added at *owner* would not be served, or else ''."""
+        if not self._may_have_obstacle(owner):
+            return ""
         for added in _apply({}, self._edits[owner]).values():
             if added.rrtype not in (A, AAAA):
                 continue
             if why := self._find_replacement(owner, added) or self._find_hiding(owner, added):
                 return why
         return ""
+
+    def _may_have_obstacle(self, owner: WireName) -> bool:
+        """Return False in the common case: no view, pool, ALIAS record or zone is in the way."""
+        if self._header.overlays or self._change.options.must_be_served:
+            return True
+        if ALIAS in self._before(owner) or ALIAS in [each.rrtype for each in self._edits[owner]]:
+            return True
+        return find_hiding_zone(self._snapshot, self._apex, owner) is not None
 
     def _before(self, owner: WireName) -> Node:
         if self._view_name == PUBLIC:
