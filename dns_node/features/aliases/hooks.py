@@ -35,7 +35,7 @@ from dns_node.features.aliases.addresses import (
 from dns_node.features.reverse.store_after import StoreAfter
 from dns_node.service.changes.derivation import DerivedEdits, Inputs
 from dns_node.service.changes.request import Edits
-from dns_node.service.changes.validation import PendingChange, derivation, rewrite
+from dns_node.service.changes.validation import PendingChange, derivation, only_for, rewrite
 from dns_node.service.changes.zone_signing import find_keys, is_signed_by
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text, parse_name
@@ -223,6 +223,7 @@ def _find_private(change: PendingChange, effects: Effects) -> set[ZoneName]:
 
 
 @rewrite
+@only_for(ALIAS, Import)
 def make_room_for_cnames(change: PendingChange) -> Edits:
     """Return the edits, with the addresses removed first where a CNAME record replaces an ALIAS
     record. Otherwise the change would be refused before anything is derived from it."""

@@ -16,7 +16,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.stored_messages import StoredWarning
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.restored_zones import would_go_back
-from dns_node.service.changes.validation import PendingChange, rewrite
+from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.changes.zone_signing import is_ours
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
@@ -26,6 +26,7 @@ from dns_node.wire.soa import SOA_OCTETS_MIN, soa_serial, without_serial
 
 
 @rewrite
+@only_for(SOA, Import, PublishRows)
 def ignore_earlier_serials(change: PendingChange) -> Edits:
     """Return the edits without the serials that `would_go_back`. Their zones count on from their
     own serials instead, and the reply warns of that."""

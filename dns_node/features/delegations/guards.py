@@ -32,6 +32,7 @@ from dns_node.service.changes.validation import (
     PendingChange,
     Stage,
     guard,
+    only_for,
     rewrite,
     warning,
 )
@@ -42,6 +43,7 @@ from dns_node.wire.rrtypes import AAAA, ANY, DS, NS, A
 
 
 @rewrite
+@only_for(DropZone)
 def remove_with_zone(change: PendingChange) -> Edits:
     """Return the edits, extended so that a deleted zone takes its managed delegation along.
 
@@ -131,6 +133,7 @@ def warn_of_lame_delegation(change: AcceptedChange) -> Iterator[Message]:
 
 
 @guard(Stage.EVERY_CHANGE)
+@only_for(DS)
 def check_managed_ds(change: PendingChange) -> None:
     """Raise InputError if *change* removes a DS record that the cluster would put back at once."""
     snapshot, keys = change.snapshot, change.keys

@@ -21,7 +21,7 @@ from dns_node.features.dnssec.hosted_parent import (
     find_obstacle,
 )
 from dns_node.service.changes.request import Edits
-from dns_node.service.changes.validation import PendingChange, rewrite
+from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.signing.zone_keys import KEY_TTL_S
 from dns_node.store.history import HistoryRow
 from dns_node.store.past_zone import search_deleted_zones
@@ -31,6 +31,7 @@ from dns_node.wire.rrtypes import AAAA, CNAME, DS, NS, A
 
 
 @rewrite
+@only_for(RestoreZone)
 def restore_with_zone(change: PendingChange) -> Edits:
     """Return the edits, extended so that a restored zone gets back the managed delegations that
     were deleted with it. The reply warns if its own delegation can't be restored."""
@@ -91,6 +92,7 @@ def _restore_records(
 
 
 @rewrite
+@only_for(Replace)
 def keep_managed_ds(change: PendingChange) -> Edits:
     """Return the edits of a rollback with the managed DS records left as they are, because the
     child's keys don't go back with the parent."""

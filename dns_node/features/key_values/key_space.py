@@ -38,6 +38,7 @@ from dns_node.service.changes.validation import (
     PendingChange,
     Stage,
     guard,
+    only_for,
 )
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX, compose_key
@@ -90,6 +91,7 @@ _NO_SHARE: Final = Share("these keys", (), 0)
 
 
 @guard(Stage.EVERY_CHANGE, order=40)
+@only_for(PutKey, PutComments)
 def check_quota(change: PendingChange) -> None:
     """Raise InputError if the keys and comments that *change* sets would exceed their quota. A
     change that does not increase the total size is always allowed."""

@@ -31,7 +31,14 @@ from dns_node.features.reverse.remarks import compose_remarks, offer_adoption
 from dns_node.features.reverse.switches import SETTING, switches_are
 from dns_node.service.changes.derivation import DerivedEdits, Inputs, NotQuickError
 from dns_node.service.changes.request import Edits
-from dns_node.service.changes.validation import PendingChange, Stage, derivation, guard, rewrite
+from dns_node.service.changes.validation import (
+    PendingChange,
+    Stage,
+    derivation,
+    guard,
+    only_for,
+    rewrite,
+)
 from dns_node.service.changes.zone_signing import unseal_keys
 from dns_node.store.rows import StoreSnapshot
 from dns_node.store.setting_entries import ENTRY_PREFIX
@@ -189,6 +196,7 @@ def _operations_for(steps: Sequence[Step], schema: int) -> Iterator[Operation]:
 
 
 @rewrite
+@only_for(CNAME)
 def make_room_for_aliases(change: PendingChange) -> Edits:
     """Return the edits, with a followed PTR record removed before a CNAME record takes its place
     (RFC 2317). The address then gets its PTR record at the target."""

@@ -22,13 +22,14 @@ from dns_node.features.reverse.hooks import find_inputs
 from dns_node.features.reverse.marks import marked_name
 from dns_node.features.reverse.places import Place
 from dns_node.service.changes.request import Edits
-from dns_node.service.changes.validation import PendingChange, rewrite
+from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, PTR, A
 
 
 @rewrite
+@only_for(RRsetIs)
 def leave_followers_out_of_undo(change: PendingChange) -> Edits:
     """Return the edits of an UNDO without those followed PTR records that the actor may not change,
     or that have changed since. They follow the restored addresses anyway."""
@@ -80,6 +81,7 @@ def _find_left_out(change: PendingChange, checked: dict[Place, RRsetIs]) -> Iter
 
 
 @rewrite
+@only_for(OverlayHas)
 def leave_hiding_out_of_undo(change: PendingChange) -> Edits:
     """Return the edits of an UNDO without the derived hiding of PTR records from views, which is
     computed again."""

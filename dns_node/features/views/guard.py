@@ -9,7 +9,7 @@ from itertools import islice
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition, SettingIs
-from dns_node.cluster.operations.overlays import InView, find_filled_views
+from dns_node.cluster.operations.overlays import Hide, InView, find_filled_views
 from dns_node.cluster.operations.settings import changed_settings
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
@@ -40,6 +40,7 @@ from dns_node.service.changes.validation import (
     PendingChange,
     Stage,
     guard,
+    only_for,
     warning,
 )
 from dns_node.service.known_views import find_renamed, find_visibility, unknown_view
@@ -56,6 +57,7 @@ _UPDATING = frozenset(("update", "apex", "all"))
 
 @guard(Stage.NO_EFFECT)
 @guard(Stage.EVERY_CHANGE, order=10)
+@only_for(InView, Hide)
 def check_views_exist(change: PendingChange) -> None:
     """Raise InputError if *change* has records for a view that does not exist."""
     snapshot, operations, settings = change.snapshot, change.edits.operations, change.settings

@@ -25,7 +25,7 @@ from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.service.changes.mass_removal import NO_LOSS
 from dns_node.service.changes.request import Edits
-from dns_node.service.changes.validation import PendingChange, rewrite
+from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.known_views import find_renamed
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text
@@ -33,6 +33,7 @@ from dns_node.wire.rrset import WireName
 
 
 @rewrite
+@only_for(PutSetting)
 def move_renamed_views(change: PendingChange) -> Edits:
     """If *change* renames views, return its edits plus the operations that move those views' data
     to the new names. Raises InputError if the data can't be moved."""

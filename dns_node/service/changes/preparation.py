@@ -147,9 +147,8 @@ def prepare(
         snapshot, actor, edits, options, given.settings, given.now, given.host, given.keys,
         given.must_be_quick,
     )  # fmt: skip
-    for rewrite in validation.rewrites:
-        if (edits := rewrite(change)) is not change.edits:
-            change = structs.replace(change, edits=edits)
+    change = validation.rewrite(change)
+    edits = change.edits
     if not edits.operations and (asked.operations or isinstance(request, BringBack)):
         return Done(snapshot.revision(), has_changed=False)
 
@@ -161,7 +160,7 @@ def prepare(
         return Refused(Code.FORBIDDEN, rights.problems)
     if edits.operations and not rights.operations:
         return _answer_without_effect(change, validation)
-    if rights.operations is not edits.operations:
+    if rights.operations != edits.operations:
         change = structs.replace(change, edits=replace(edits, operations=rights.operations))
 
     if not all(each.is_small for each in rights.operations):

@@ -18,6 +18,7 @@ import msgspec
 from dns_node.cluster.operations.command import Command
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.effects import Effects
+from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.messages import Hint
 from dns_node.dns.dnssec.validity import SigningTime
@@ -27,7 +28,7 @@ from dns_node.service.changes.derivation import DERIVED_LOCK, DerivedEdits, Inpu
 from dns_node.service.changes.host import Host
 from dns_node.service.changes.request import Actor, Edits, Options, Request
 from dns_node.service.changes.resources import Resource
-from dns_node.service.features import Feature, declarations, declare
+from dns_node.service.features import Feature, Function, declarations, declare
 from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
@@ -124,6 +125,22 @@ class _Step:
     edits_same_zone: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class _Filter:
+    subjects: frozenset[type | int]
+
+
+def only_for(*subjects: type | int) -> Callable[[Function], Function]:
+    """Declare that a rewrite or a guard is skipped unless the change has one of the *subjects*: an
+    operation or a precondition of that class, or an edit of that record type outside views."""
+    return declare(_Filter(frozenset(subjects)))
+
+
+def _subjects_of(edits: Edits) -> set[type | int]:
+    rrtypes = [each.rrtype for each in edits.operations if isinstance(each, Add | Remove | Replace)]
+    return {*map(type, edits.operations), *map(type, edits.preconditions), *rrtypes}
+
+
 def rewrite(function: Rewrite) -> Rewrite:
     """Declare a hook that returns replacement edits for a change, or raises InputError. It runs
     before authorization, so the actor needs permission for any edits that it adds."""
@@ -179,7 +196,8 @@ class Validation:
         def of_kind(kind: Stage | Occasion | str) -> tuple[Callable[..., Any], ...]:
             return tuple(function for step, function, _ in steps if step.kind == kind)
 
-        self.rewrites: Sequence[Rewrite] = of_kind("rewrite")
+        self._filters = {hook: each.subjects for each, hook, _ in declarations(features, _Filter)}
+        self._rewrites: Sequence[Rewrite] = of_kind("rewrite")
         self.command_guards: Sequence[CommandGuard] = of_kind("command")
         self._reviews: Sequence[Review] = of_kind("review")
         self._derivations: Sequence[tuple[FindInputs, Derivation]] = [
@@ -189,11 +207,24 @@ class Validation:
         self._guards: dict[Stage, Sequence[Guard]] = {each: of_kind(each) for each in Stage}
         self._warners: dict[Occasion, Sequence[Warner]] = {each: of_kind(each) for each in Occasion}
 
+    def rewrite(self, change: PendingChange) -> PendingChange:
+        """Return *change* after all rewrites. Raises InputError if one of them does."""
+        subjects = _subjects_of(change.edits)
+        for each in self._rewrites:
+            if each in self._filters and not self._filters[each] & subjects:
+                continue
+            if (edits := each(change)) is not change.edits:
+                change, subjects = msgspec.structs.replace(change, edits=edits), _subjects_of(edits)
+        return change
+
     def check(self, stage: Stage, change: PendingChange) -> Refused | tuple[Precondition, ...]:
         """Return the first refusal by a guard of *stage*, or else the preconditions under which
         they all accept *change*.  Raises InputError if a guard does."""
         assumed: tuple[Precondition, ...] = ()
+        subjects = _subjects_of(change.edits)
         for each in self._guards[stage]:
+            if each in self._filters and not self._filters[each] & subjects:
+                continue
             if (verdict := each(change)) is None:
                 continue
             if isinstance(verdict, Refused):
