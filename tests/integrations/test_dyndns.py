@@ -68,6 +68,14 @@ def test_addresses_are_set_and_a_repetition_makes_no_revision(router, query, sho
     assert router.revision() == revision
 
 
+def test_a_repetition_writes_nothing_but_needs_the_right(router):
+    router.prepare(f"ADD: www.example.com A {OLD}")
+    applied = router.node.machine.applied()
+    reply = router.send(f"{HOME},www.example.com&myip={OLD}")
+    assert reply.splitlines() == [f"nochg {OLD}", "nohost"]
+    assert router.node.machine.applied() == applied
+
+
 def test_each_name_has_its_own_result_and_no_zone_is_created(router):
     hosts = "www.example.com,a.example.org,home,alias.example.com,Home.example.com.,*.a.example.com"
     lines = router.send(f"hostname={hosts}&myip={OLD}").splitlines()

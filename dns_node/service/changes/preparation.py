@@ -188,7 +188,7 @@ def prepare(
         return command
     for guard in validation.command_guards:
         guard(change, command)
-    if (answer := _simulate(change, command, validation)) is not None:
+    if answer := _simulate(change, command, validation) or _answer_repetition(change, command):
         return answer
     if snapshot.damage.first:
         # Fail here if the command needs a damaged row. In the log, it would block all later ones.
@@ -345,6 +345,22 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
         ),
         replaced=find_replaced(snapshot, history, shown, options),
     )
+
+
+def _answer_repetition(change: PendingChange, command: Command) -> Done | None:
+    """Return the answer to a dyndns2 request that only repeats the stored addresses. Routers send
+    these all the time, and have no operation id whose outcome would have to be recorded."""
+    snapshot = change.snapshot
+    if not change.options.must_be_served:  # Only dyndns2 sets this.
+        return None
+    for each in command.operations:
+        if not isinstance(each, Replace) or not (zone := each.find_edited_zone(snapshot, set())):
+            return None
+        stored = (snapshot.node(zone[1].zone_id, each.owner) or {}).get(each.rrtype)
+        if stored is None or set(stored.rdatas) != set(each.rdatas):
+            return None
+    answer = answer_to(evaluate(snapshot, command)[0])
+    return answer if isinstance(answer, Done) and not answer.has_changed else None
 
 
 def _refuse_mass_removal(change: PendingChange, loss: Loss) -> Refused | None:
