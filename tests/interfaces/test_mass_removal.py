@@ -89,6 +89,18 @@ def test_one_zone_is_dropped_as_it_is_said_and_most_of_all_zones_are_not(console
     assert ask(console, "COMMIT force").exit_status == 0
 
 
+@pytest.mark.parametrize("rrtype", [A, ANY])
+@pytest.mark.parametrize(
+    ("owners", "records"),
+    [([owner(n) for n in range(3)], 40), ([owner(0, f"zone{n}.com") for n in range(3)], 1)],
+    ids=["records", "zones"],
+)
+def test_a_few_small_removals_count_together(console, rrtype, owners, records):
+    fill(console, 4)  # One of these names keeps the zone from vanishing.
+    change(console, *(Add(each, A, 60, addresses(records)) for each in owners))
+    assert change(console, *(Remove(each, rrtype) for each in owners)).code is Code.NEEDS_FORCE
+
+
 def test_undo_of_a_large_change_needs_force_too(console: Session) -> None:
     assert ask(console, "ADD: www.example.com A 192.0.2.1").exit_status == 0
     fill(console, 150)
