@@ -307,6 +307,8 @@ def _decide(
     schema = trial.transaction.meta().schema
     commands: list[msgspec.Raw] = []
     size_octets, end_s = 0, seconds() + BATCH_S_MAX
+    # A lone command is evaluated only from the log, at the same time as on the followers.
+    is_alone = len(requests) == len(requests[0].steps) == 1
     for payload in earlier:
         trial.apply_earlier(payload)
     for request, step in _due_steps(requests):
@@ -320,7 +322,7 @@ def _decide(
         except Exception as error:
             decision = error
         request.decisions.append(decision)
-        if isinstance(decision, Command):
+        if isinstance(decision, Command) and not is_alone:
             trial.apply_command(decision)
         if size_octets >= COMMAND_OCTETS_MAX or seconds() >= end_s:
             break
@@ -328,7 +330,8 @@ def _decide(
     if not commands:
         return count, None
     payload = compose_entry(commands, schema)
-    trial.end_entry(payload)
+    if not is_alone:
+        trial.end_entry(payload)
     return count, payload
 
 

@@ -114,6 +114,13 @@ def test_a_trial_does_not_count_for_another_store_at_the_same_index(pair, tmp_pa
     apply_to_both(pair, [entry])
 
 
+@pytest.mark.parametrize("order", [(2, 1), (2, 0), (0, 2, 1)])
+def test_a_trial_does_not_count_after_an_unexpected_entry(pair, order):
+    entries = [compose_entry([command(PutKey("key", str(number)))]) for number in range(3)]
+    pair[0].run_trial(partial(decide, entries[:1], entries[1]))
+    apply_to_both(pair, [entries[at] for at in order])
+
+
 def test_the_leader_does_not_evaluate_entries_under_way_again(pair):
     leader, follower = pair
     commands = [command(add(f"h{n}.example.com A 192.0.2.1"), candidates=ZONES) for n in range(60)]
