@@ -1,6 +1,6 @@
 """Result types of a change request: applied, definitely not applied, or outcome unknown."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TypeAlias
 
 import msgspec
@@ -86,6 +86,8 @@ class Refused:
     problems: tuple[Problem, ...]
     ways: tuple[OverrideHint, ...] = ()
     rcode: int = 0
+    revision: int | None = field(default=None, compare=False)
+    """The revision at which the leader refused the change, if it has said so."""
 
     @classmethod
     def because(cls, code: Code, *reasons: str | Message) -> "Refused":

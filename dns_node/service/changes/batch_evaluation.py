@@ -50,6 +50,8 @@ class BatchEvaluation:
 
     def __init__(self, node: str, batch: Batch, given: ChangeContext, locks: LockTable):
         self._node, self._batch, self._given, self._locks = node, batch, given, locks
+        self.revisions: dict[int, int] = {}
+        """The revision at which each submission was evaluated, by its position."""
         self._last_applied = -1
         """The position of the last submission that an earlier call has put into the log."""
 
@@ -73,6 +75,7 @@ class BatchEvaluation:
     def _step(self, at: int, snapshot: LmdbSnapshot) -> Command | Verdict:
         if not at:
             self._begin(snapshot)
+        self.revisions[at] = snapshot.revision()
         try:
             found = self._evaluate(self._batch.submissions[at], snapshot)
         except InputError as error:

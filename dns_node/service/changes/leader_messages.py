@@ -120,6 +120,7 @@ class _Refusal(msgspec.Struct, frozen=True):
     rcode: int = 0
     code: str = ""
     values: tuple[Problem, ...] = ()
+    revision: int | msgspec.UnsetType = msgspec.UNSET
 
     def to_code(self) -> Code:
         """Return the code, or derive it from the flags if it is absent or unknown."""
@@ -138,7 +139,7 @@ class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
     refusal: _Refusal
 
     @classmethod
-    def of(cls, refused: Refused) -> "Denied":
+    def of(cls, refused: Refused, revision: int | None = None) -> "Denied":
         """Convert *refused* to the reply that the leader sends to the requesting node."""
         refusal = _Refusal(
             tuple(map(_as_text, refused.problems)),
@@ -149,6 +150,7 @@ class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
             rcode=refused.rcode,
             code=refused.code.name,
             values=refused.problems,
+            revision=revision or msgspec.UNSET,
         )
         return cls(refusal)
 
@@ -156,7 +158,7 @@ class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
         """Convert this message from the leader to a `Refused`."""
         refusal, code = self.refusal, self.refusal.to_code()
         problems = refusal.values or tuple(_from_text(each, code) for each in refusal.problems)
-        return Refused(code, problems, refusal.ways, refusal.rcode)
+        return Refused(code, problems, refusal.ways, refusal.rcode, refusal.revision or None)
 
 
 def _as_text(problem: Problem) -> Problem:

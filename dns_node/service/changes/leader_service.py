@@ -119,7 +119,7 @@ class LeaderService:
                     given.settings.cluster.command_timeout_s, evaluation.is_last,
                 )  # fmt: skip
                 if not batch.is_ordered or not isinstance(found[0], Blocked):
-                    return _to_decisions(batch, found)
+                    return _to_decisions(batch, found, evaluation.revisions)
                 if not await self._locks.acquire(key, actor, found[0].resources, is_shared=True):
                     return {first.operation_id: Denied.of(messages.LOCKED)}
                 if not are_current(self._snapshot(), first.reads):
@@ -154,28 +154,34 @@ class LeaderService:
         return b""
 
 
-def _to_decisions(batch: Batch, results: Sequence[Verdict | Exception]) -> _Decided:
+def _to_decisions(
+    batch: Batch, results: Sequence[Verdict | Exception], revisions: dict[int, int]
+) -> _Decided:
     """Return the decisions among *results*. A request that has raised an error stays undecided
     until it comes alone, so that only its own call fails."""
     decided: _Decided = {}
-    for submission, found in zip(batch.submissions, results, strict=False):
+    for at, (submission, found) in enumerate(zip(batch.submissions, results, strict=False)):
         if isinstance(found, TooLargeError):
             decided[submission.operation_id] = Delegated(is_in_order=True)
         elif not isinstance(found, Blocked | Exception):
-            decided[submission.operation_id] = _to_decision(found, submission.operation_id)
+            decided[submission.operation_id] = _to_decision(
+                found, submission.operation_id, revisions.get(at)
+            )
         elif isinstance(found, Exception) and len(batch.submissions) == 1:
             raise found
     return decided
 
 
-def _to_decision(found: Outcome | Answer | Delegated, operation_id: bytes) -> Decision:
+def _to_decision(
+    found: Outcome | Answer | Delegated, operation_id: bytes, revision: int | None
+) -> Decision:
     if isinstance(found, Delegated):
         return Delegated(is_in_order=True)
     if isinstance(found, Rejected):
         found = answer_to(answer_of(found, operation_id))
     if isinstance(found, Done):
         return Applied(found.revision, found.has_changed, found.zones, tuple(map(str, found.notes)))
-    return Denied.of(found) if isinstance(found, Refused) else found
+    return Denied.of(found, revision) if isinstance(found, Refused) else found
 
 
 def _is_open_to_all(snapshot: LmdbSnapshot, resource: Resource) -> bool:
