@@ -64,6 +64,8 @@ class RRsetDiff(msgspec.Struct, frozen=True, array_like=True):
     @property
     def is_signer_generated(self) -> bool:
         """Whether this difference consists only of DNSSEC signing data or a new serial."""
+        if (self.before is None) != (self.after is None):
+            return self.rrtype in OF_SIGNER
         return self.rrtype in OF_SIGNER or _unsigned(self.before) == _unsigned(self.after)
 
     @property
