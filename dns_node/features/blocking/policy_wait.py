@@ -15,6 +15,7 @@ from twisted.internet.task import deferLater
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.members.side_channel import ChannelClosedError
+from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.service.node import NodeApi
@@ -45,6 +46,8 @@ class PolicyWait:
         self._exchange = member.serve_questions("policy", self._answer)
         self._locks: dict[str, DeferredLock] = defaultdict(DeferredLock)
         """By member, since each accepts only a few side connections at once."""
+        self._known: tuple[Settings | None, frozenset[WireName]] = None, frozenset()
+        """The last result of `_stored_zones`, after the settings that it is based on."""
         api.store.add_serving_wait(self.wait)
 
     async def wait(self, revision: int, nodes: Sequence[str], timeout_s: float) -> list[str]:
@@ -59,14 +62,17 @@ class PolicyWait:
         results = await gatherResults(waits, consumeErrors=True)
         return [node for node, is_loaded in zip(nodes, results, strict=True) if not is_loaded]
 
-    def _stored_zones(self) -> set[WireName]:
+    def _stored_zones(self) -> frozenset[WireName]:
         """Return the policy zones that this node takes from the store."""
         settings = self._api.settings
-        return {
-            parse_name(feed["name"])
-            for feed in feed_zones(settings.recursion, groups=settings.groups)
-            if feed.get("primaries") == [] and not feed.get("file")
-        }
+        if self._known[0] is not settings:
+            apexes = frozenset(
+                parse_name(feed["name"])
+                for feed in feed_zones(settings.recursion, groups=settings.groups)
+                if feed.get("primaries") == [] and not feed.get("file")
+            )
+            self._known = settings, apexes
+        return self._known[1]
 
     def _affected_zones(self, revision: int) -> Serials:
         """Return the policy zones that *revision* has changed, or may have put in force."""
