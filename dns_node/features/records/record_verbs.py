@@ -5,8 +5,9 @@ from dataclasses import dataclass
 from itertools import chain
 from typing import Annotated, Final
 
+from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import in_force
+from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.nsec_chain import without_signing
@@ -48,7 +49,7 @@ from dns_node.service.changes.zone_signing import is_ours
 from dns_node.service.known_views import check_view, find_sections, view_overlays
 from dns_node.service.reading import rrsets_of
 from dns_node.service.slices import Slices
-from dns_node.store.reader import LmdbReader
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text, reverse_name
 from dns_node.wire.rdata import type_text
@@ -102,7 +103,7 @@ EXPORT: Final = Verb(
 )
 
 
-def find_shown(snapshot: LmdbReader, settings: Settings, wanted: Show) -> ZoneRecords | None:
+def find_shown(snapshot: LmdbSnapshot, settings: Settings, wanted: Show) -> ZoneRecords | None:
     """Return the zone that holds the *wanted* records, or None. Raises InputError if the view does
     not exist or cannot see the zone."""
     name = wanted.view_name
@@ -140,8 +141,8 @@ def note_local_name(call: Call, snapshot: StoreSnapshot, owner: WireName) -> Ite
     """Yield a note if *owner* is a local name, which the verbs for records don't reach."""
     if call.read_filter().may_read_all:
         name = name_text(owner)
-        settings = in_force(call.api.settings, dict(snapshot.settings()))
-        if any(each.name == name for each in settings.local_names):
+        entries = effective_value(call.api.settings, LOCAL_NAMES, snapshot.setting(LOCAL_NAMES))
+        if any(each.name == name for each in entries):
             yield Detail(f"note: this is a local name; see LOCAL show {name[:-1]} and HELP LOCAL")
 
 
