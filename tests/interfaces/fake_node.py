@@ -123,6 +123,7 @@ class FakeReplica:
     def __init__(self, machine: StoreMachine, schema: int = STORE_SCHEMA):
         self.machine, self.schema = machine, schema
         self.progress = SimpleNamespace(own_applied=0, now_ms=lambda: NOW_MS)
+        self.progress.find_entry = lambda revision: machine.applied()[0]
         self.progress.read_time = lambda: SigningTime.at(self.progress.now_ms())
         self.storage = SimpleNamespace(unfit_nodes=dict)
         self.visible: tuple[tuple[str, ...], ...] = (("0", "1", "2"), (), ())
