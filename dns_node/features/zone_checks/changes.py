@@ -1,26 +1,27 @@
 """Warns the author of a change about the mistakes that CHECK would newly find inside the zone.
 
 The rules of CHECK run on the changed names and on the records that refer to them, before and after
-the change. The store has no index of targets, so those records are sought among a limited number
-of names: the ones above a changed name, the service names, and the first ones of the zone.
+the change. Those records are sought among a limited number of names: the ones above a changed
+name, the service names, and the first ones of the zone.
 """
 
 from collections.abc import Coroutine, Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import chain, islice, takewhile
+from itertools import chain, islice, product
 from typing import Final
 
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.find import names_below
-from dns_node.dns.zone.node_row import parse_owner_key
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.features.zone_checks.checker import has_host_names
 from dns_node.features.zone_checks.contents import is_followed
-from dns_node.features.zone_checks.findings import Finding, UncheckedError, host_text
+from dns_node.features.zone_checks.findings import Finding, UncheckedError
 from dns_node.features.zone_checks.lookups import zones_around
 from dns_node.features.zone_checks.name_servers import check_server_name
 from dns_node.features.zone_checks.records import check_rrset
+from dns_node.features.zone_checks.references import Part, index_of
 from dns_node.features.zone_checks.spelling import is_misspelled, targets_of
 from dns_node.features.zone_checks.versions import Rows, ZoneVersion
 from dns_node.service.changes.consequences import NewMistake
@@ -28,7 +29,7 @@ from dns_node.service.changes.extent import ZoneContents
 from dns_node.service.changes.validation import RecordChange, review
 from dns_node.service.known_views import find_visibility
 from dns_node.store.history import OverlayDiff, RRsetDiff, ZoneDiff
-from dns_node.wire.names import NAME_OCTETS_MAX, is_wildcard, parent
+from dns_node.wire.names import is_wildcard, parent
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CNAME, DNAME, NS, TXT
 
@@ -39,8 +40,6 @@ SEARCHED_MAX: Final = 250
 SEARCHED_THOROUGHLY_MAX: Final = 20_000
 """Maximum number of a zone's first names that are searched for references to the changed names."""
 PATTERNS_MAX: Final = 50
-
-_BEFORE_SERVICES: Final = b"\1_"
 
 
 @review
@@ -71,13 +70,14 @@ def _find_in_zone(
     targets = [each.owner for each in diffs if _may_break_references(apex, each, has_wildcards)]
     if not owners and not targets:
         return
-    before, after = (_version(change, zone, view, is_after=side) for side in (False, True))
+    before, after = None, _version(change, zone, view, is_after=True)
     referring = _search_references(change, after, targets) if targets else ()
     # The name servers that a new zone gets from the settings have a warning of their own.
     skipped = (apex, NS) if zone.diff and not zone.zone_id_before else None
     for owner in dict.fromkeys(chain(owners, targets, islice(referring, RRSETS_MAX))):
         for rrtype in after.node_at(apex, owner):
             if (owner, rrtype) != skipped and (found := _mistakes(after, owner, rrtype)):
+                before = before or _version(change, zone, view, is_after=False)
                 known = set(_mistakes(before, owner, rrtype))
                 yield from (((owner, rrtype), each) for each in found if each not in known)
 
@@ -116,7 +116,10 @@ def _version(
     else:
         base = Rows(snapshot, zone_id, ZoneContents(snapshot, change.effects).pending(zone_id))
     own = Rows(snapshot, view.zone_id, {}).apply(view.edited, is_after=is_after) if view else None
-    zones = zones_around(snapshot, zone.apex, find_visibility(snapshot, change.settings))
+
+    def zones() -> ZoneSnapshot:
+        return zones_around(snapshot, zone.apex, find_visibility(snapshot, change.settings))
+
     return ZoneVersion(zones, zone.apex, base, own)
 
 
@@ -127,17 +130,16 @@ def _search_references(
     apex, snapshot = zone.apex, change.snapshot
     names = {parent(each) if is_wildcard(each) else each for each in targets}
     names = names if len(names) <= PATTERNS_MAX else {apex}
-    patterns = [*names, *(host_text(name).encode() for name in names)]  # SPF has names as text.
+    most = SEARCHED_THOROUGHLY_MAX if change.is_thorough else SEARCHED_MAX
     for rows in zone.rows:
-        most = SEARCHED_THOROUGHLY_MAX if change.is_thorough else SEARCHED_MAX
-        batches = snapshot.stored_rows(rows.zone_id, SEARCHED_MAX)
-        stored = [(key[4:], value) for key, value in islice(chain.from_iterable(batches), most)]
-        if len(stored) == most and len(start := _BEFORE_SERVICES + apex) <= NAME_OCTETS_MAX:
-            following = islice(snapshot.rows_after(rows.zone_id, start), SEARCHED_MAX)
-            stored += takewhile(lambda row: b"\0_" in row[0], following)
-        everything = b"".join([value for _, value in stored])
-        for pattern in sorted(each for each in patterns if each in everything):
-            yield from (parse_owner_key(key) for key, value in stored if pattern in value)
+        first, services = index_of(Part(apex, rows.zone_id, most), snapshot, change.recent), None
+        if first.is_full:
+            part = Part(apex, rows.zone_id, SEARCHED_MAX, b"_")
+            services = index_of(part, snapshot, change.recent)
+        for is_text, name in product((False, True), sorted(names)):
+            yield from first.find(name, is_text=is_text)
+            if services is not None:
+                yield from services.find(name, is_text=is_text)
         yield from rows.changed
     for target in targets:
         yield from names_below(apex, target)

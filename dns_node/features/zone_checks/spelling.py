@@ -20,7 +20,7 @@ from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, HTTPS, MX, NS, PTR, SOA, SRV, SVCB, A
 
-_TARGET_AT: Final = {
+TARGET_AT: Final = {
     NS: 0, CNAME: 0, SOA: 0, PTR: 0, DNAME: 0, ALIAS: 0, MX: 2, SVCB: 2, HTTPS: 2, SRV: 6,
 }  # fmt: skip
 _HOST_LABEL: Final = re.compile(rb"(?!-)[a-z0-9-]+(?<!-)")
@@ -33,13 +33,14 @@ _REVERSE: Final = (parse_name("in-addr.arpa."), parse_name("ip6.arpa."))
 
 def targets_of(rrset: RRset) -> list[WireName]:
     """Return the different names that the records of *rrset* point to."""
-    if rrset.rrtype not in _TARGET_AT:
+    if rrset.rrtype not in TARGET_AT:
         return []
-    return list(dict.fromkeys(_target_in(rrset.rrtype, rdata) for rdata in rrset.rdatas))
+    return list(dict.fromkeys(target_in(rrset.rrtype, rdata) for rdata in rrset.rdatas))
 
 
-def _target_in(rrtype: int, rdata: bytes) -> WireName:
-    start = _TARGET_AT[rrtype]
+def target_in(rrtype: int, rdata: bytes) -> WireName:
+    """Return the name that a record points to; *rrtype* must be in `TARGET_AT`."""
+    start = TARGET_AT[rrtype]
     return lower(rdata[start : end_of_name(rdata, start)])
 
 
@@ -92,7 +93,7 @@ def _host_targets(owner: WireName, rrset: RRset) -> list[WireName]:
     """Return those targets of *rrset* that must be host names."""
     rrtype = rrset.rrtype
     if rrtype in (SVCB, HTTPS):  # Priority 0 makes the record an alias (RFC 9460 section 2.4.2).
-        return [_target_in(rrtype, rdata) for rdata in rrset.rdatas if any(rdata[:2])]
+        return [target_in(rrtype, rdata) for rdata in rrset.rdatas if any(rdata[:2])]
     is_host = rrtype in (NS, MX, SRV, SOA) or (rrtype == PTR and _is_address(owner))
     return targets_of(rrset) if is_host else []
 

@@ -39,10 +39,12 @@ class Rows:
 
 class ZoneVersion(BaseLookups):
     """Looks up names in the zone at *apex*, which has the rows *base* and perhaps those of a
-    *view*. *zones* are the zones that its clients see. No lookup ever waits."""
+    *view*. *zones()* returns the zones that its clients see. No lookup ever waits."""
 
-    def __init__(self, zones: ZoneSnapshot, apex: WireName, base: Rows, view: Rows | None):
-        self.apex, self._zones, self._base, self._view = apex, zones, base, view
+    def __init__(
+        self, zones: Callable[[], ZoneSnapshot], apex: WireName, base: Rows, view: Rows | None
+    ):
+        self.apex, self._read_zones, self._base, self._view = apex, zones, base, view
         self.rows = (base, view) if view else (base,)
 
     async def step(self, name: WireName, rrtype: int, *, validates: bool) -> Found:
@@ -55,6 +57,10 @@ class ZoneVersion(BaseLookups):
     def is_served(self, owner: WireName) -> bool:
         """Return whether neither a delegation nor another zone hides *owner*."""
         return self._has(owner) and find.find_cut(self, self.apex, _ANY_ZONE, owner) is None
+
+    @cached_property
+    def _zones(self) -> ZoneSnapshot:
+        return self._read_zones()
 
     def _has(self, name: WireName) -> bool:
         if not is_subdomain(name, self.apex):

@@ -31,6 +31,7 @@ from dns_node.service.changes.resources import Resource
 from dns_node.service.features import Feature, Function, declarations, declare
 from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.recent_history import RecentHistory
 from dns_node.wire.names import name_text
 
 MISTAKES_MAX: Final = 10
@@ -74,13 +75,15 @@ class AcceptedChange(msgspec.Struct, frozen=True):
 
 class RecordChange(msgspec.Struct, frozen=True):
     """The argument of a review. *snapshot* is the store after the change in *history* or, in a dry
-    run, before its pending *effects*. *is_thorough* allows some milliseconds more."""
+    run, before its pending *effects*. *is_thorough* allows some milliseconds more. *recent* is
+    the cache that a series of small changes shares."""
 
     snapshot: LmdbSnapshot
     history: HistoryRow
     settings: Settings
     is_thorough: bool
     effects: Effects | None = None
+    recent: RecentHistory | None = None
 
 
 class Stage(Enum):
