@@ -205,7 +205,7 @@ def _legacy(name: str, record: ParsedRecord) -> str:
 
 def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -> VerbReply:
     options = options_of(call)
-    if isinstance(answer, Done):  # One line needs no numbers for its parts.
+    if isinstance(answer, Done) and answer.notes:  # One line needs no numbers for its parts.
         notes = (note.replace(change=0) for note in answer.notes)
         answer = structs.replace(answer, notes=tuple(notes))
     reply = reply_to(answer, call.body.subject, options)
@@ -215,23 +215,24 @@ def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -
     if is_addition and isinstance(call.body.edit, Replace):
         note = Detail("note: found no record of this type to replace; check the name")
         reply = VerbReply((*reply.lines[:-1], note, reply.lines[-1]))
-    if isinstance(call.body.edit, Add | Replace):
+    if answer.notes and isinstance(call.body.edit, Add | Replace):
         doubts = map(Detail, warn_of_mistyped_zone(call, answer, call.body.edit.owner))
         reply = VerbReply((*reply.lines[:-1], *doubts, reply.lines[-1]), reply.exit_status)
     if not answer.has_changed and isinstance(call.body.edit, Remove):
         reply = VerbReply(
-            (*reply.lines[:-1], *_look_elsewhere(call, call.body.edit), reply.lines[-1])
+            (*reply.lines[:-1], *_look_elsewhere(call, call.body.edit, answer), reply.lines[-1])
         )
-    return VerbReply((*_remind_of_parent(verb_name, call), *reply.lines), reply.exit_status)
+    return VerbReply((*_remind_of_parent(verb_name, call, answer), *reply.lines), reply.exit_status)
 
 
-def _look_elsewhere(call: Call[object, Change], edit: Remove) -> Iterator[Detail]:
+def _look_elsewhere(call: Call[object, Change], edit: Remove, answer: Done) -> Iterator[Detail]:
     """Yield notes about what may have been meant by *edit*, which removed nothing."""
     if not call.read_filter().may_read_all:
         return
     name = name_text(edit.owner).removesuffix(".")
     rrtype = None if edit.rrtype == ANY else edit.rrtype
-    with suppress(StoreError, InputError), call.api.store.snapshot() as snapshot:
+    with suppress(StoreError, InputError):
+        snapshot = call.api.store.snapshot_at(answer.revision)
         blocked = effective_value(call.api.settings, _BLOCKED, snapshot.setting(_BLOCKED))
         if any(each.rstrip(".") == name for each in blocked):
             yield Detail(f"note: this name is blocked; BLOCK remove {name} ends that")
@@ -243,7 +244,7 @@ def _look_elsewhere(call: Call[object, Change], edit: Remove) -> Iterator[Detail
             yield Detail(f"note: the view {view} differs here; for its records, add view={view}")
 
 
-def _remind_of_parent(verb_name: str, call: Call[object, Change]) -> tuple[str, ...]:
+def _remind_of_parent(verb_name: str, call: Call[object, Change], answer: Done) -> tuple[str, ...]:
     """Return a warning if, after *call*, a zone's NS records differ from its parent's
     delegation."""
     change = call.body
@@ -252,8 +253,8 @@ def _remind_of_parent(verb_name: str, call: Call[object, Change]) -> tuple[str, 
         return ()
     above = None
     # The change is already committed, so a read error here must not fail the command.
-    with suppress(StoreError), store.snapshot() as snapshot:
-        above = find_other_delegation(snapshot, edit.owner)
+    with suppress(StoreError):
+        above = find_other_delegation(store.snapshot_at(answer.revision), edit.owner)
     if above is None or not call.read_filter().may_read_zone(above):
         return ()
     return (

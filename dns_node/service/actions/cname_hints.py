@@ -33,11 +33,13 @@ def with_cname_hints(api: NodeApi, request: Request, answer: Answer) -> Answer:
     last_types = {
         name_text(each.owner): each.rrtype for each in edits if isinstance(each, Add | Replace)
     }
-    problems = tuple(_with_hint(api, each, last_types) for each in answer.problems)
+    problems = tuple(_with_hint(api, each, last_types, answer.revision) for each in answer.problems)
     return replace(answer, problems=problems)
 
 
-def _with_hint(api: NodeApi, problem: Problem, last_types: dict[str, int]) -> Problem:
+def _with_hint(
+    api: NodeApi, problem: Problem, last_types: dict[str, int], revision: int | None
+) -> Problem:
     if not isinstance(problem.what, Message) or problem.code != Reason.CNAME_CONFLICT.code:
         return problem
     values = problem.what.values
@@ -47,7 +49,7 @@ def _with_hint(api: NodeApi, problem: Problem, last_types: dict[str, int]) -> Pr
     hint: str | Hint = "A zone's apex always has other records, so write ALIAS in place of CNAME."
     if last_types[name] != CNAME:
         hint = _removal_hint("the CNAME", f"{name} CNAME", view_name)
-    elif api.store.shared_snapshot().zone(parse_name(name)) is None:
+    elif api.store.snapshot_at(revision).zone(parse_name(name)) is None:
         hint = _removal_hint("the latter", f"{name} {values['other']}", view_name)
     elif view_name:
         hint = "A zone's apex always has other records, so give the view addresses instead."

@@ -86,6 +86,8 @@ def reply_to(answer: Answer, subject: str, options: Options = NO_OPTIONS) -> Ver
         case Done():
             more = " (dry run: nothing was changed)" if options.is_dry_run else ""
             ok = OkLine(_done_text(answer), answer.revision, _visibility(answer.visibility) + more)
+            if not (answer.extent or answer.replaced or answer.notes or answer.consequences):
+                return VerbReply((ok,))
             extent = describe_extent(answer.extent) if options.is_dry_run else ()
             details = (
                 *describe_replaced(answer),

@@ -2,20 +2,18 @@
 
 from dns_node.dns.zone.differences import HIDDEN, hidden_types
 from dns_node.dns.zone.pool_choices import POOLS
-from dns_node.store.history import OverlayDiff, RRsetDiff, ZoneDiff
+from dns_node.store.history import HistoryRow, OverlayDiff, RRsetDiff, ZoneDiff
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.rrtypes import ANY
 
 
-def has_changed_answers(snapshot: StoreSnapshot, revision: int) -> bool:
-    """Return whether *revision* changed any served records, in a zone or a view, or how a pool
-    selects its members. *snapshot* is at that revision or shortly after it.
+def has_changed_answers(snapshot: StoreSnapshot, row: HistoryRow) -> bool:
+    """Return whether *row* changed any served records, in a zone or a view, or how a pool selects
+    its members. *snapshot* is at its revision.
 
-    Comments, disabled records, settings, serials and signatures don't count. Returns False if the
-    history no longer has the revision.
+    Comments, disabled records, settings, serials and signatures don't count.
     """
-    row = snapshot.history(revision)
-    return row is not None and any(_changes_zone(snapshot, zone) for zone in row.zones)
+    return any(_changes_zone(snapshot, zone) for zone in row.zones)
 
 
 def _changes_zone(snapshot: StoreSnapshot, zone: ZoneDiff) -> bool:

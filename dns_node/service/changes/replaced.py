@@ -56,6 +56,9 @@ def find_replaced(
     records = None
     if any(map(_loses_records, compared)):
         records = compute_extent(snapshot, compared, shown)
+    has_soa = any(each.rrtype == SOA for zone in zones for each in zone.diff)
+    if not (large or has_soa or row.keys or row.settings):
+        return Replaced(records, ()) if records else None
     lines = chain(
         (f"{name_text(apex)} has a new version, which is too large to compare" for apex in large),
         chain.from_iterable(map(_describe_soa, zones)),

@@ -5,47 +5,33 @@ it grants this node a lock (`locked_changes`). No answer is based on a possibly 
 Arguments and results are structured values; only the interfaces format them as text.
 """
 
-import logging
 import os
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
-from operator import itemgetter
 from typing import Any, Final, Protocol, TypeVar
 
 from msgspec import structs
 from twisted.internet import reactor as _reactor
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations import command as log
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, new_operation_id
-from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.undo import is_undone
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.dnssec.validity import SigningTime
-from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.service.access.message_filter import MessageFilter
-from dns_node.service.changes.answer import Answer, Done, Refused, Visibility
-from dns_node.service.changes.changed_answers import has_changed_answers
+from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, Visibility
 from dns_node.service.changes.consequences import (
     Consequence,
-    Hiding,
     NamesHidden,
-    NewMistake,
     RecordsHidden,
-    check_default_servers,
-    find_inheriting_zones,
-    find_items_gone,
-    find_missing_upstreams,
-    find_unseen,
 )
 from dns_node.service.changes.deciding import Decider
 from dns_node.service.changes.domain_guard import (
@@ -54,11 +40,9 @@ from dns_node.service.changes.domain_guard import (
     may_make_zones,
     refuse_hiding,
 )
-from dns_node.service.changes.extent import Extent, compute_extent
 from dns_node.service.changes.hidden_records import find_hidden_records, may_hide_records
-from dns_node.service.changes.hiding_warnings import describe_hiding
 from dns_node.service.changes.host import Host
-from dns_node.service.changes.large_signing import SIGNER, LargeSigning
+from dns_node.service.changes.large_signing import LargeSigning
 from dns_node.service.changes.large_work import LargeWork
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.leader_service import LeaderService
@@ -69,7 +53,7 @@ from dns_node.service.changes.pipeline import Pipeline, Turn
 from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext
 from dns_node.service.changes.read_set import OutdatedError
 from dns_node.service.changes.readable_answer import filter_answer
-from dns_node.service.changes.replaced import find_replaced
+from dns_node.service.changes.reports import Reports
 from dns_node.service.changes.request import (
     NO_OPTIONS,
     Actor,
@@ -79,15 +63,12 @@ from dns_node.service.changes.request import (
     Undo,
 )
 from dns_node.service.changes.resources import Resource
-from dns_node.service.changes.unanswered import find_hiding, is_harmless, is_quick
 from dns_node.service.changes.validation import (
-    AcceptedChange,
-    Occasion,
-    RecordChange,
     Validation,
 )
+from dns_node.service.changes.visibility_waits import ServingWait, VisibilityWaits
 from dns_node.service.jobs import ProgressCallback, ignore_progress
-from dns_node.store.history import HistoryRow, parse_history
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName
 
@@ -99,24 +80,8 @@ nodes are running."""
 POLL_S: Final = 0.05
 
 IDS_AT_ONCE: Final = 64
-QUICK_ROW_OCTETS: Final = 16_384
-"""Maximum size of a history row that is checked for hidden records on the reactor's thread."""
-_UNEXAMINED_INTERFACES: Final = frozenset({SIGNER.interface, POOL_INTERFACE, "alias", "kv"})
-"""Interfaces whose changes are not checked for hidden records, because they only maintain existing
-records or don't touch records at all."""
-_CONSOLES: Final = frozenset({"console", "ctl"})
-_DETAILED_INTERFACES: Final = _CONSOLES | {"http"}
-"""Interfaces whose replies say what a change removed or replaced."""
-
-_log = logging.getLogger("dns_node.changes")
-
-_serial_of: Final = itemgetter(1)
 
 Planned = TypeVar("Planned")
-
-ServingWait = Callable[[int, list[str], float], Awaitable[list[str]]]
-"""Takes a revision, the members that have stored it, and a timeout in seconds. Returns the members
-on which the revision has not taken effect by then."""
 
 
 class FindKnown(Protocol):
@@ -155,10 +120,13 @@ class ReplicatedStore:
         host: Host = Host(),  # noqa: B008 - It is immutable.
     ):
         self.keys, self.host = keys, host
-        self._awaits_keys, self._find_known, self._is_mute = awaits_keys, find_known, is_mute
+        self._awaits_keys, self._find_known = awaits_keys, find_known
         self._replica, self._machine, self._settings = replica, machine, settings
         self._validation = validation
-        self._serving_waits: list[ServingWait] = []
+        self._reports = Reports(self.open_machine, settings, self.now_ms, validation)
+        self._visibility = VisibilityWaits(
+            replica, is_mute, lambda: settings().cluster.command_timeout_s, reactor.seconds
+        )
         self._large_work = LargeWork()
         locks = LockTable(reactor)
         self._service = LeaderService(replica, locks, self.change_context, self.shared_snapshot)
@@ -193,6 +161,16 @@ class ReplicatedStore:
         """Return a snapshot of the latest revision that is valid until the next ``await``
         (`StoreMachine.shared_snapshot`). Raises StoreError while the store is closed."""
         return self.open_machine().shared_snapshot()
+
+    def snapshot_at(self, revision: int | None) -> LmdbSnapshot:
+        """Return a snapshot with the zones as of the *revision* of an answer, if it has one; see
+        `RecentHistory.snapshot_at`. It is valid until the next call or ``await``. Raises
+        StoreError."""
+        return self.shared_snapshot() if revision is None else self._reports.snapshot_at(revision)
+
+    def clear_idle_caches(self) -> None:
+        """Free the memory that speeds up a series of changes, once it has ended. Call regularly."""
+        self._reports.recent.clear_if_unused()
 
     def is_formed(self) -> bool:
         """Return whether the cluster has formed, according to this node's store."""
@@ -309,17 +287,19 @@ class ReplicatedStore:
 
     def readable(self, actor: Actor, answer: Answer) -> Answer:
         """Return the part of *answer* that *actor* may see."""
-        if actor.rules is None or (shown := actor.read_filter(self.now_ms())).may_read_all:
+        if actor.rules is None or isinstance(answer, Unknown):
             return answer
-        return filter_answer(answer, shown, self._snapshot_if_open())
+        if (shown := actor.read_filter(self.now_ms())).may_read_all:
+            return answer
+        return filter_answer(answer, shown, self._snapshot_if_open(answer.revision))
 
     def message_filter(self, actor: Actor) -> MessageFilter:
         """Return the filter for messages to *actor*. It is valid until the next ``await``."""
         return MessageFilter(actor.read_filter(self.now_ms()), self._snapshot_if_open())
 
-    def _snapshot_if_open(self) -> LmdbReader | None:
+    def _snapshot_if_open(self, revision: int | None = None) -> LmdbSnapshot | None:
         with suppress(StoreError):
-            return self.shared_snapshot()
+            return self.snapshot_at(revision)
         return None
 
     async def _decide(
@@ -351,7 +331,7 @@ class ReplicatedStore:
         note_progress: ProgressCallback,
     ) -> Answer:
         """Await the result of a change (*deciding*), then finish without a lock: sign large zones,
-        add warnings, wait for other nodes, and count the affected records."""
+        add warnings and details, and wait for other nodes."""
         try:
             answer = await deciding
         except (StoreError, BadSignatureError) as error:
@@ -367,12 +347,9 @@ class ReplicatedStore:
             return await self.large_signing.change(actor, answer, options, note_progress)
         if not isinstance(answer, Done) or options.is_dry_run:
             return answer
-        answer = await self._report(actor, answer, options)
+        answer = await self._reports.complete(actor, answer, options)
         if visibility := await self.wait_visible(answer.revision, options.wait):
-            has_effect = self._has_changed_answers(answer)
-            answer = structs.replace(answer, visibility=visibility, has_changed_answers=has_effect)
-        if options.is_measured and answer.has_changed:
-            return await self._measure(actor, answer)
+            return structs.replace(answer, visibility=visibility)
         return answer
 
     def _name_members(self, problems: tuple[Problem, ...]) -> tuple[Problem, ...]:
@@ -381,61 +358,6 @@ class ReplicatedStore:
             schema = self.shared_snapshot().meta().schema
             return name_members(problems, schema, self._replica.status())
         return problems
-
-    def _has_changed_answers(self, answer: Done) -> bool:
-        if not answer.zones:
-            return False
-        try:
-            return has_changed_answers(self.shared_snapshot(), answer.revision)
-        except StoreError:
-            return False  # The change is made, even if the store was closed during the wait.
-
-    async def _report(self, actor: Actor, answer: Done, options: Options) -> Done:
-        """Return *answer* with what its change replaced, and with warnings about the records that
-        it hides or breaks. The warnings are also logged, because many clients don't show them."""
-        if not answer.has_changed or actor.interface in _UNEXAMINED_INTERFACES:
-            return answer
-        with suppress(StoreError):  # The change is already applied.
-            answer = await self._examine(actor, answer, options)
-        if actor.interface == "console":
-            return answer  # The reply goes to the same screen as the log.
-        for each in answer.consequences:
-            for warning in describe_hiding(each) if isinstance(each, Hiding) else ():
-                _log.warning("revision %d by %s: %s", answer.revision, actor, warning.text)
-            if isinstance(each, NewMistake) and actor.interface not in _CONSOLES:
-                _log.warning("revision %d by %s: %s", answer.revision, actor, each.message.text)
-        return answer
-
-    async def _examine(self, actor: Actor, answer: Done, options: Options) -> Done:
-        """Add to *answer* what follows from its history row, in another thread if that is slow."""
-        shared = self.shared_snapshot()
-        if (stored := shared.stored_history(answer.revision)) is None:
-            return answer
-        settings, now_ms = self._settings(), self.now_ms()
-
-        def examine(snapshot: LmdbReader, row: HistoryRow, may_hide: bool) -> Done:
-            found, replaced = list(answer.consequences), None
-            if may_hide:
-                hidden = (each.zones for each in found if isinstance(each, RecordsHidden))
-                found += find_hiding(
-                    snapshot, row, settings,
-                    is_name_only=options.is_name_only,
-                    reported={zone.apex for zones in hidden for zone in zones},
-                )  # fmt: skip
-            is_thorough = actor.interface in _CONSOLES
-            found += self._validation.mistakes(RecordChange(snapshot, row, settings, is_thorough))
-            if actor.interface in _DETAILED_INTERFACES:
-                replaced = find_replaced(snapshot, row, actor.read_filter(now_ms), options)
-            return structs.replace(answer, consequences=tuple(found), replaced=replaced)
-
-        if len(stored) <= QUICK_ROW_OCTETS and is_quick(small := parse_history(stored)):
-            return examine(shared, small, may_hide=not is_harmless(shared, small, settings))
-
-        def look() -> Done:
-            with self.open_machine().writer.lend() as snapshot:
-                return examine(snapshot, parse_history(stored), may_hide=True)
-
-        return await deferToThread(look) if reactor.running else look()
 
     async def _explain_undo(self, actor: Actor, revision: int, answer: Refused) -> Refused:
         """Improve the refusal *answer* of an UNDO: if *revision* is already undone, say so."""
@@ -446,41 +368,14 @@ class ReplicatedStore:
                 return Refused.because(Code.CONFLICT, f"revision {revision} is undone already.")
         return answer
 
-    async def _measure(self, actor: Actor, answer: Done) -> Done:
-        """Add the counts of affected zones and records to *answer*, if the history still has
-        them."""
-
-        shown = actor.read_filter(self.now_ms())
-
-        def look() -> Extent | None:
-            with self.open_machine().writer.lend() as snapshot:
-                row = snapshot.history(answer.revision)
-                return None if row is None else compute_extent(snapshot, row.zones, shown)
-
-        with suppress(StoreError):  # The change is already applied.
-            extent = await deferToThread(look) if reactor.running else look()
-            return structs.replace(answer, extent=extent)
-        return answer
-
     def add_serving_wait(self, wait: ServingWait) -> None:
         """Make `wait_visible` also *wait* for data that takes effect after it is stored."""
-        self._serving_waits.append(wait)
+        self._visibility.serving_waits.append(wait)
 
     async def wait_visible(self, revision: int, wait: str) -> Visibility | None:
         """Wait for *revision* according to *wait* (see `Options.wait`) and return which members
         serve it. Returns None if *wait* is ``node``."""
-        if wait == "node":
-            return None
-        deadline_s = float(self._settings().cluster.command_timeout_s)
-        end_s = reactor.seconds() + deadline_s
-        stored, late, silent = await self._replica.wait_visible(revision, wait, deadline_s)
-        mute = [node for node in stored if self._is_mute(node)]
-        served = [node for node in stored if node not in mute]
-        for serving_wait in self._serving_waits:
-            behind = await serving_wait(revision, served, end_s - reactor.seconds())
-            served = [node for node in served if node not in behind]
-            late = tuple(sorted((*late, *behind)))
-        return Visibility(tuple(served), late, tuple(sorted((*silent, *mute))))
+        return None if wait == "node" else await self._visibility.wait(revision, wait)
 
     async def find_hidden(
         self, actor: Actor, request: Request, prepared: Command | Answer | Edits, options: Options
@@ -541,28 +436,4 @@ class ReplicatedStore:
         self, command: Command, done: log.Applied, options: Options
     ) -> tuple[Consequence, ...]:
         """Return the side effects of *command* to report to the user; *done* is its outcome."""
-        has_settings = PutSetting in map(type, command.operations)
-        has_dropped = done.zones and min(map(_serial_of, done.zones)) < 0
-        has_zones = has_dropped or may_make_zones(command)
-        settings = self._settings()
-        has_private = settings.views and any(each.zones for each in settings.views)
-        if not has_settings and not has_zones and not has_private:
-            return ()
-        with suppress(StoreError), self.snapshot() as snapshot:  # The change is already applied.
-            if has_settings:
-                recursion = in_force(settings, dict(snapshot.settings())).recursion
-                row = snapshot.history(done.revision) if done.changed else None
-                gone = find_items_gone(row.setting_changes() if row else ())
-                whole = row and snapshot.with_whole_settings(row)
-                accepted = AcceptedChange(snapshot, command, whole, settings)
-                declared = self._validation.warnings(Occasion.SETTINGS_CHANGED, accepted)
-                return (*gone, *declared, *find_missing_upstreams(command, recursion))
-            found = list(find_inheriting_zones(snapshot, done, is_resolving=settings.is_resolving))
-            # Single-name zones only serve clients of the resolver, so their name servers don't
-            # matter.
-            if not options.is_name_only:
-                found += check_default_servers(snapshot, command, done, settings)
-            found += find_unseen(snapshot, command, settings)
-            accepted = AcceptedChange(snapshot, command, None, settings)
-            return (*found, *self._validation.warnings(Occasion.ZONES_CHANGED, accepted))
-        return ()
+        return self._reports.find_consequences(command, done, options)

@@ -7,7 +7,7 @@ cost is proportional to the size of the change.
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import islice, takewhile
+from itertools import chain, islice, takewhile
 from typing import Final
 
 from dns_node.config.cluster_settings import VIEWS
@@ -46,6 +46,8 @@ from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, DS, NS, A
 NAMES_MAX: Final = 20_000
 """Maximum number of stored names that are examined for one change."""
 WARNINGS_MAX: Final = 20
+QUICK_RECORDS_MAX: Final = 8
+"""Maximum size of a deleted zone for `is_quick`, such as one that has lost its last record."""
 
 _NOT_DATA: Final = OF_SIGNER | {HIDDEN}
 _ADDRESSED: Final = frozenset({A, AAAA, CNAME, ALIAS})
@@ -53,29 +55,38 @@ _ADDRESSED: Final = frozenset({A, AAAA, CNAME, ALIAS})
 _Records = Iterable[tuple[WireName, RRset]]
 
 
-def is_quick(row: HistoryRow) -> bool:
-    """Return whether `find_hiding` is cheap for the history entry *row*: it only has to check the
-    names that the change edited, and need not scan other names in the store."""
-    return not row.settings and all(
-        zone.zone_id_before == zone.zone_id_after
-        and not any(map(_is_new_obstacle, zone.diff))
-        and not any(_is_new_obstacle(each) for overlay in zone.overlays for each in overlay.edited)
-        for zone in row.zones
-    )
-
-
-def is_harmless(snapshot: LmdbSnapshot, row: HistoryRow, settings: Settings) -> bool:
-    """Return whether a cheap check proves that the change in *row* hides nothing, as is true of
-    nearly all changes. *row* must satisfy `is_quick`."""
+def is_harmless(snapshot: LmdbSnapshot, row: HistoryRow, routed: Routes) -> bool:
+    """Return whether a cheap check proves that the change in *row* only edits records and hides
+    nothing, as is true of nearly all changes. *routed* are the domains that any view forwards."""
     for zone in row.zones:
-        header = snapshot.zone(zone.apex)
-        if header is None or header.cuts or header.dnames or header.wildcards or zone.overlays:
+        if zone.overlays or zone.zone_id_before != zone.zone_id_after:
             return False
         for each in zone.diff:
-            closest = each.after and snapshot.enclosing_zone(each.owner)
-            if closest and closest[0] != zone.apex:
+            if each.after is None:
+                continue
+            closest = snapshot.enclosing_zone(each.owner)
+            if closest is None or closest[0] != zone.apex or _is_new_obstacle(each):
                 return False
-    return not read_routes(settings, snapshot.setting(ROUTES), snapshot.setting(VIEWS))
+            header = closest[1]
+            if header.cuts or header.dnames or header.wildcards:
+                return False
+            if routed and closest_route(each.owner, routed):
+                return False
+    return not row.settings
+
+
+def is_quick(snapshot: LmdbSnapshot, row: HistoryRow) -> bool:
+    """Return whether the change in *row* affects only a few names besides those that it edits."""
+    return not row.settings and all(_affects_few_names(snapshot, zone) for zone in row.zones)
+
+
+def _affects_few_names(snapshot: LmdbSnapshot, zone: ZoneDiff) -> bool:
+    if zone.zone_id_before != zone.zone_id_after:
+        dead = None if zone.zone_id_after else snapshot.dead_zone(zone.zone_id_before)
+        header = dead.header if dead else None
+        return header is not None and header.records <= QUICK_RECORDS_MAX and not header.overlays
+    changes = chain(zone.diff, *(each.edited for each in zone.overlays))
+    return not any(map(_is_new_obstacle, changes))
 
 
 def find_hiding(
