@@ -189,6 +189,7 @@ class NodeProcess:
         )
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
             self._scheduler.add(partial(sd_notify.notify, "WATCHDOG=1"), interval_s)
+        self._scheduler.add(self._api.store.clear_idle_caches, unused_memory.INTERVAL_MIN_S)
         memory = unused_memory.MemoryReclaimer(reactor.seconds)
         self._scheduler.add(memory.assist_collector, unused_memory.INTERVAL_MIN_S)
         self._listener = ControlListener(reactor, self._api, self._features, node.data_dir)
