@@ -129,6 +129,17 @@ def test_a_small_home_passes_its_checks_and_has_its_memory_measured(options, row
     assert number(rows_of(done.stdout, row)[0][1]) > 0
 
 
+@pytest.mark.slow
+def test_calls_of_updates_and_piped_lines_are_counted_in_every_place():
+    options = "calls --at alone --clients 4 --seconds 1 --lines 6"
+    words = [sys.executable, "-m", "scripts.benchmarks", "updates", *options.split()]
+    done = subprocess.run(words, cwd=HOME, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    *places, total = map(number, rows_of(done.stdout, "updates")[0][2:])
+    assert all(places) and sum(places) == pytest.approx(total, abs=len(places))
+    assert number(rows_of(done.stdout, "lines")[0][-1]) > 0
+
+
 def reply_with(rrtype, *addresses, rcode=dns.rcode.NOERROR):
     reply = dns.message.make_response(dns.message.make_query("site.", rrtype))
     reply.set_rcode(rcode)

@@ -27,7 +27,7 @@ BENCHMARKS = {
     "start": "how steadily a node answers while it starts",
     "statistics": "instructions per answer, with and without top lists",
     "transfers": "transfers of a large zone, beside Knot DNS",
-    "updates": "dynamic updates per second, beside BIND and Knot DNS",
+    "updates": "dynamic updates and piped lines, beside BIND and Knot DNS",
     "year": "memory and disk in a simulated year at home",
     "zones": "loading one large zone file and many small ones",
 }

@@ -13,6 +13,7 @@ import statistics
 import subprocess
 import sys
 import time
+from argparse import ArgumentTypeError
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
@@ -30,6 +31,8 @@ class BenchCluster:
 
     python = sys.executable
     """The interpreter that runs the nodes."""
+    stdin = subprocess.DEVNULL
+    """The standard input of the nodes; `pipe` needs ``subprocess.PIPE``."""
 
     def __init__(
         self,
@@ -51,6 +54,8 @@ class BenchCluster:
             for i, node in enumerate(nodes)
         }, **(settings or {})}))  # fmt: skip
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.variables: dict[str, str] = {}
+        """Additional environment variables of the nodes."""
         self.away = ""
 
     def raft_address(self, node: str) -> str:
@@ -85,10 +90,10 @@ class BenchCluster:
             self.processes[node] = subprocess.Popen(
                 words,
                 cwd=HOME,
-                stdin=subprocess.DEVNULL,
+                stdin=self.stdin,
                 stdout=log,
                 stderr=log,
-                env={**os.environ, "DNS_NODE_JOIN_TOKEN": token},
+                env={**os.environ, **self.variables, "DNS_NODE_JOIN_TOKEN": token},
             )
 
     def kill(self, node: str) -> None:
@@ -107,6 +112,26 @@ class BenchCluster:
     def control(self, node: str) -> NodeControl:
         """Return a conversation with *node*, once it listens."""
         return until(lambda: NodeControl(node, self.data_dir(node)))
+
+    def pipe(self, node: str, text: str, timeout_s: float = WAIT_S) -> None:
+        """Write *text* to the console of *node*, and wait for the replies. Raises ValueError unless
+        each line gets OK within *timeout_s*."""
+        console, missing = self.processes[node].stdin, text.count("\n")
+        assert console is not None
+        deadline_s, unfinished = time.monotonic() + timeout_s, b""
+        with open(self.directory / f"log-{node}", "rb") as log:
+            log.seek(0, os.SEEK_END)
+            console.write(text.encode())
+            console.flush()
+            while missing:
+                if time.monotonic() > deadline_s:
+                    raise ValueError(f"{missing} lines have no reply after {timeout_s:g} s")
+                time.sleep(0.005)
+                *replies, unfinished = (unfinished + log.read()).split(b"\n")
+                for reply in replies:
+                    if reply.startswith((b"REFUSED", b"UNKNOWN", b"ERROR", b"NOT ")):
+                        raise ValueError(reply.decode())
+                    missing -= reply.startswith(b"OK ")
 
     def status(self, node: str) -> dict[str, str]:
         """Return STATUS of *node* as a mapping."""
@@ -129,6 +154,14 @@ class BenchCluster:
             return text.split()[0]
 
         return until(attempt)
+
+
+def checkout_python(checkout: str) -> str:
+    """Return the interpreter of a prepared *checkout*. This is an argument type for argparse."""
+    python = Path(checkout).resolve() / ".venv" / "bin" / "python"
+    if not python.exists():
+        raise ArgumentTypeError(f"{python} is missing; run ./dns-node --help in that checkout")
+    return str(python)
 
 
 def _named(leader: str) -> str:

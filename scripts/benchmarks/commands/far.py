@@ -4,9 +4,10 @@ Each node has its own network namespace, without a route to the outside.  A rela
 packets between them, with delay, loss and a rate limit.  Node 0 leads, and node 2 is the far
 follower.  Clients run beside their node.  The nodes have default settings.
 
-The parts are: rate (changes per second), rounds (round trips of one change), cuts (elections after
-short cuts of a follower), failover (after the leader is killed), bulk (signing and loading a zone,
-with small changes meanwhile) and join (a new node).  Sizes count the IP packets on all links.
+The parts are: rate (changes per second), lines (piped into the console of the far follower), rounds
+(round trips of one change), cuts (elections after short cuts of a follower), failover (after the
+leader is killed), bulk (signing and loading a zone, with small changes meanwhile) and join (a new
+node).  Sizes count the IP packets on all links.
 """
 
 import argparse
@@ -15,15 +16,16 @@ import shutil
 import sys
 import time
 from collections.abc import Callable, Iterator
-from pathlib import Path
 
 from scripts.benchmarks import machine, report
 from scripts.benchmarks.far import bulk_data, faults, small_changes
 from scripts.benchmarks.far.clusters import FAILURES
 from scripts.benchmarks.far.testbed import Row
+from scripts.benchmarks.real_cluster import checkout_python
 
 PARTS: dict[str, Callable[[argparse.Namespace], Iterator[Row]]] = {
     "rate": small_changes.rate,
+    "lines": small_changes.lines,
     "rounds": small_changes.rounds,
     "cuts": faults.cuts,
     "failover": faults.failover,
@@ -58,11 +60,14 @@ def _add_options(parser: argparse.ArgumentParser) -> None:
     add("--congestion-control", default="cubic", help="the algorithm of TCP")
     add("--seed", type=int, default=1, help="of the loss, and of the names in zones")
     add("--seconds", type=float, default=10.0, help="for each rate")
+    add("--lines", type=int, default=1000, help="the number of lines to pipe")
     add("--sign", type=int, default=4000, metavar="NAMES", help="the size of the zone to sign")
     add("--load", type=int, default=50_000, metavar="NAMES", help="the size of the zone to load")
     add("--join", type=int, default=96_000, metavar="RECORDS", help="the size of the store to join")
-    add("--timeout-s", type=float, help="for signing, loading and joining, instead of their own")
-    add("--checkout", type=Path, help="run the nodes of another checkout, with its .venv")
+    add("--timeout-s", type=float, help="for the parts lines, bulk and join, instead of their own")
+    add(
+        "--checkout", type=checkout_python, help="run the nodes of another checkout, with its .venv"
+    )
     add("--directory", default="", help="keep the data and the logs here")
 
 
@@ -72,11 +77,7 @@ def main(parser: argparse.ArgumentParser, arguments: list[str]) -> None:
     options = parser.parse_args(arguments)
     if unknown := set(options.parts) - set(PARTS):
         parser.error(f"unknown part {min(unknown)}; choose from {', '.join(PARTS)}")
-    options.python = sys.executable
-    if options.checkout:
-        options.python = str(options.checkout.resolve() / ".venv" / "bin" / "python")
-        if not os.path.exists(options.python):
-            parser.error(f"{options.python} is missing; run ./dns-node --help in that checkout")
+    options.python = options.checkout or sys.executable
     if os.geteuid():
         sys.exit("bench far: cannot create network namespaces. Run it as root.")
     if not shutil.which("etcd"):

@@ -1,171 +1,116 @@
-"""Dynamic updates per second of dns-node, BIND and Knot DNS.
+"""Dynamic updates and piped console lines of dns-node, beside BIND and Knot DNS.
 
-dnsperf sends the updates, each of which adds a record with a name of its own.  The servers run in
-turn, new ones in each round, and the figures are the medians of the rounds.  The processor time is
-that of all processes of a server, and of all three nodes.  Three nodes are measured twice: with the
-updates sent to the leader, and to a follower.
+Each update adds a record with a new name.  Piped lines add and remove records; the other servers
+get them from nsupdate.  The changes go to the leader of three nodes, to a follower, and to a node
+that is alone.  Costs are for one change, in all processes of all nodes.
+
+The part "time" measures rates and processor time.  The servers take turns, with new ones in each
+round, and the figures are the medians of the rounds.  The part "calls" counts the calls of Python
+and built-in functions, which hardly depend on the machine's speed.  Both split the cost by place.
+Applying includes flushing the store, and the rest is mainly the log's thread and the console's.
 
 With ``--signed``, dns-node and Knot DNS sign the zone: one ECDSA P-256 key, and NSEC.
 """
 
 import argparse
-import re
 import shutil
-import statistics
-import subprocess
 import sys
-from collections import defaultdict
-from collections.abc import Iterator
-from pathlib import Path
-from typing import NamedTuple
 
-import dns.message
-import dns.query
-
-from dns_node.diagnostics.printable import say
 from scripts.benchmarks import machine
-from tests.end_to_end.cluster import Cluster
-from tests.end_to_end.ports import free_ports
-from tests.end_to_end.waiting import eventually
-from tests.integrations.backends.servers import Server
+from scripts.benchmarks.real_cluster import checkout_python
+from scripts.benchmarks.updates import loads, tables
+from scripts.benchmarks.updates.servers import ALONE, PEERS, ROLES, Nodes, Peer, Target
+from scripts.benchmarks.updates.tables import OTHER, THIS, Key, Results
 
-ZONE = "bench.example."
-CLIENTS = (1, 16, 64)
-RATE_MAX = 20_000
-"""So many names there are for each second: none is added twice."""
+PARTS = ("time", "calls")
 
 
-class Run(NamedTuple):
-    """The figures of one server with one number of clients, in one round."""
+class _Measurement:
+    """Collects the `results` of one part."""
 
-    server: str
-    clients: int
-    rate: float
-    mean_ms: float
-    spent_ms: float
+    def __init__(self, options: argparse.Namespace, *, is_counting: bool):
+        self._options, self._is_counting = options, is_counting
+        self.results: Results = {}
 
+    def run_nodes(self) -> None:
+        """Measure new nodes of each checkout in turn."""
+        options = self._options
+        for count in (3, 1):
+            if roles := [role for role in options.at if (role == ALONE) == (count == 1)]:
+                self._run_cluster(THIS, sys.executable, count, roles)
+                if options.checkout:
+                    self._run_cluster(OTHER, options.checkout, count, roles)
 
-class Peer(Server):
-    """A nameserver that lets 127.0.0.1 update the zone."""
+    def run_peers(self) -> None:
+        """Measure the other nameservers in turn."""
+        for program in self._options.peers:
+            with (
+                machine.workplace() as folder,
+                Peer(folder / program, program, is_signed=self._options.signed).running() as target,
+            ):
+                self._run_loads(target, "")
 
-    def __init__(self, folder: Path, program: str, *, is_signed: bool):
-        super().__init__(folder)
-        self.program = program
-        (self.port,) = free_ports(1)
-        path = folder / "zone"
-        path.write_text(
-            f"$ORIGIN {ZONE}\n$TTL 300\n@ SOA ns h 1 3600 600 86400 300\n@ NS ns\nns A 192.0.2.1\n"
-        )
-        (folder / "conf").write_text({
-            "knotd": f"server:\n    listen: 127.0.0.1@{self.port}\n    rundir: {folder}\n"
-            f"database:\n    storage: {folder}\n"
-            "acl:\n  - id: all\n    address: 127.0.0.1\n    action: update\n"
-            "policy:\n  - id: one\n    single-type-signing: on\n"
-            f"zone:\n  - domain: {ZONE}\n    file: {path}\n    acl: all\n"
-            + "    dnssec-signing: on\n    dnssec-policy: one\n" * is_signed,
-            "named": f'options {{ directory "{folder}"; notify no;'
-            f" listen-on port {self.port} {{ 127.0.0.1; }};"
-            " listen-on-v6 { none; }; recursion no; dnssec-validation no;"
-            f' pid-file "{folder}/pid"; }};\n'
-            f'controls {{ }}; zone "{ZONE}" {{ type primary; file "{path}";'
-            " allow-update { 127.0.0.1; }; };\n",
-        }[program])  # fmt: skip
+    def _run_cluster(self, checkout: str, python: str, count: int, roles: list[str]) -> None:
+        with machine.workplace() as folder:
+            nodes = Nodes(folder, python, count, is_counting=self._is_counting)
+            with nodes.running(is_signed=self._options.signed):
+                for role in roles:
+                    self._run_loads(nodes.target(role), checkout)
 
-    def command(self) -> list[str]:
-        return [self.program, "-c", str(self.folder / "conf")] + ["-g"] * (self.program == "named")
-
-    def is_up(self) -> bool:
-        return _has_zone(self.port)
-
-    def measure(self, options: argparse.Namespace) -> Iterator[Run]:
-        """Start the server, and yield its figures."""
-        self.start()
-        try:
-            assert self._process is not None
-            yield from _measure(self.program, self.port, [self._process.pid], self.folder, options)
-        finally:
-            self.stop()
+    def _run_loads(self, target: Target, checkout: str) -> None:
+        options = self._options
+        send_updates = loads.count_updates if self._is_counting else loads.time_updates
+        send_lines = loads.count_lines if self._is_counting else loads.time_lines
+        loads.warm_up(target)
+        found = {
+            f"updates, {clients} in flight": send_updates(target, clients, options.seconds)
+            for clients in options.clients
+        }
+        if options.lines:
+            found["piped lines"] = send_lines(target, options.lines)
+        for load, figures in found.items():
+            self.results.setdefault(Key(load, target.name, checkout), []).append(figures)
 
 
-def _has_zone(port: int) -> bool:
-    try:
-        query = dns.message.make_query(ZONE, "SOA")
-        return bool(dns.query.udp(query, "127.0.0.1", 1, port).answer)
-    except (dns.exception.DNSException, OSError):
-        return False
+def _print_times(options: argparse.Namespace) -> None:
+    for program in ("dnsperf", "nsupdate", *options.peers) if options.peers else ("dnsperf",):
+        if not shutil.which(program):
+            sys.exit(f"bench updates: needs {program} (apt install dnsperf dnsutils bind9 knot).")
+    measurement = _Measurement(options, is_counting=False)
+    for _ in range(options.rounds):
+        measurement.run_nodes()
+        measurement.run_peers()
+    print(f"\n{tables.speed(measurement.results)}")
+    print(f"\nProcessor time per change, in ms:\n\n{tables.places(measurement.results, '.2f')}")
 
 
-def _measure(
-    name: str, port: int, processes: list[int], folder: Path, options: argparse.Namespace
-) -> Iterator[Run]:
-    for clients in options.clients:
-        path = folder / f"updates-{clients}"
-        with path.open("w") as file:
-            for number in range(RATE_MAX * options.seconds):
-                address = f"10.{number >> 16 & 255}.{number >> 8 & 255}.{number & 255}"
-                file.write(f"{ZONE}\nadd p{port}-c{clients}-{number} 300 A {address}\nsend\n")
-        before_s = machine.spent_s(processes)
-        words = ["dnsperf", "-u", "-s", "127.0.0.1", "-p", str(port), "-d", str(path), "-n", "1",
-                 "-c", str(clients), "-q", str(clients), "-l", str(options.seconds)]  # fmt: skip
-        text = subprocess.run(words, capture_output=True, text=True, check=True).stdout
-        done, rate, mean_s = (
-            float(match[1]) if (match := re.search(rf"{what}:\s+([\d.]+)", text)) else 0.0
-            for what in ("Updates completed", "Updates per second", r"Average Latency \(s\)")
-        )
-        if not re.search(rf"Response codes:\s+NOERROR {done:.0f} ", text):
-            sys.exit(f"bench updates: {name} did not accept every update:\n{text}")
-        spent_ms = (machine.spent_s(processes) - before_s) * 1000 / done
-        yield Run(name, clients, rate, mean_s * 1000, spent_ms)
-
-
-def measure_own(folder: Path, nodes: int, options: argparse.Namespace) -> Iterator[Run]:
-    """Start *nodes* nodes, and yield the figures of the leader and of a follower."""
-    rules = [f"allow update on {ZONE} from 127.0.0.1"]
-    cluster = Cluster(folder, nodes, settings={"transfers": {"rules": rules}})
-    try:
-        cluster.start_all(zones=False)
-        eventually(lambda: cluster.ctl(0, f"ADD: ns.{ZONE} A 192.0.2.1").status == 0, 60, "a zone")
-        if options.signed:
-            eventually(lambda: cluster.ctl(0, f"DNSSEC {ZONE} on").status == 0, 60, "signatures")
-        eventually(lambda: all(map(_has_zone, cluster.ports.values())), 60, "the zone")
-        processes = [process.pid for process in cluster.processes.values()]
-        leader = int(cluster.status(0)["leader"])
-        targets = {"1 node": leader}
-        if nodes > 1:
-            targets = {
-                f"{nodes} nodes, leader": leader,
-                f"{nodes} nodes, follower": (leader + 1) % nodes,
-            }
-        for name, node in targets.items():
-            yield from _measure(name, cluster.ports[node], processes, folder, options)
-    finally:
-        cluster.stop()
+def _print_calls(options: argparse.Namespace) -> None:
+    measurement = _Measurement(options, is_counting=True)
+    measurement.run_nodes()
+    print(f"\nCalls per change:\n\n{tables.places(measurement.results, ',.0f')}")
 
 
 def main(parser: argparse.ArgumentParser, arguments: list[str]) -> None:
     """Run the command line."""
-    parser.add_argument("--seconds", type=int, default=5, help="for each number of clients")
-    parser.add_argument("--clients", type=int, nargs="+", default=CLIENTS, help="how many")
-    parser.add_argument("--rounds", type=int, default=3, help="how often to measure everything")
-    parser.add_argument("--own", action="store_true", help="leave out BIND and Knot DNS")
-    parser.add_argument("--signed", action="store_true", help="in a signed zone; without BIND")
+    add = parser.add_argument
+    add("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; by default both")
+    add("--checkout", type=checkout_python, help="also measure another checkout, with its .venv")
+    add("--at", nargs="+", choices=ROLES, default=ROLES, help="the nodes that get the changes")
+    add("--clients", type=int, nargs="*", default=(1, 64), help="how many; none skips the updates")
+    add("--seconds", type=int, default=5, help="for each number of clients")
+    add("--lines", type=int, default=1500, help="the number of lines to pipe; 0 skips them")
+    add("--rounds", type=int, default=3, help="how often to measure the times")
+    add("--peers", nargs="*", choices=PEERS, default=list(PEERS), help="the other nameservers")
+    add("--own", dest="peers", action="store_const", const=[], help="leave out BIND and Knot DNS")
+    add("--signed", action="store_true", help="in a signed zone; without BIND")
     options = parser.parse_args(arguments)
-    if not shutil.which("dnsperf"):
-        sys.exit("bench updates: needs dnsperf (apt install dnsperf).")
-    peers = ("knotd",) if options.signed else ("named", "knotd")
-    runs: dict[tuple[str, int], list[Run]] = defaultdict(list)
-    for _ in range(options.rounds):
-        with machine.workplace() as folder:
-            found = [*measure_own(folder / "three", 3, options)]
-            found += measure_own(folder / "one", 1, options)
-            for program in () if options.own else peers:
-                found += Peer(folder / program, program, is_signed=options.signed).measure(options)
-        for run in found:
-            runs[run.server, run.clients].append(run)
-    for (server, clients), rounds in runs.items():
-        say(
-            f"{server:17} {clients:3} clients"
-            f" {statistics.median(run.rate for run in rounds):7,.0f}/s"
-            f"  mean {statistics.median(run.mean_ms for run in rounds):6.1f} ms"
-            f"  processor time {statistics.median(run.spent_ms for run in rounds):.2f} ms each"
-        )
+    parts = options.parts or PARTS
+    if unknown := set(parts) - set(PARTS):
+        parser.error(f"unknown part {min(unknown)}; choose from {', '.join(PARTS)}")
+    if options.signed:
+        options.peers = [program for program in options.peers if program != "named"]
+    print(machine.describe())
+    if "time" in parts:
+        _print_times(options)
+    if "calls" in parts:
+        _print_calls(options)

@@ -64,6 +64,7 @@ class Nodes(BenchCluster):
     """A cluster of dns-node, run by the interpreter *python*."""
 
     name = "dns-node"
+    stdin = subprocess.PIPE
 
     def __init__(self, directory: Path, network: Network, python: str):
         with network.at(LEADER):

@@ -7,13 +7,15 @@ from collections.abc import Iterator
 from functools import partial
 
 from scripts.benchmarks.far.clients import writing
-from scripts.benchmarks.far.clusters import FAR_FOLLOWER, LEADER, Change, Cluster
+from scripts.benchmarks.far.clusters import FAR_FOLLOWER, LEADER, SMALL_ZONE, Change, Cluster
 from scripts.benchmarks.far.testbed import Row, Testbed
+from scripts.benchmarks.updates.lines import console_text, make_lines
 
 CLIENT_COUNTS = (1, 32)
 WARM_UP_S = 1.0
 ROUND_TRIP_MS = 200.0
 SAMPLE_COUNT = 5
+LINES_TIMEOUT_S = 60.0
 
 
 def rate(options: argparse.Namespace) -> Iterator[Row]:
@@ -42,6 +44,18 @@ def _rate(cluster: Cluster, node: str, count: int, seconds: float) -> tuple[floa
     failures = len(outcomes.failed_s)
     new_terms = cluster.term() - term
     return per_s, f" ({failures} failed, {new_terms} new terms)" if failures or new_terms else ""
+
+
+def lines(options: argparse.Namespace) -> Iterator[Row]:
+    """Yield the time until the far follower has acknowledged all lines of a script."""
+    with Testbed(options, "lines") as testbed:
+        testbed.start()
+        testbed.nodes.pipe(FAR_FOLLOWER, console_text(make_lines(SMALL_ZONE, 1)))
+        text = console_text(make_lines(SMALL_ZONE, options.lines))
+        began_s = time.perf_counter()
+        testbed.nodes.pipe(FAR_FOLLOWER, text, options.timeout_s or LINES_TIMEOUT_S)
+        elapsed_s = time.perf_counter() - began_s
+        yield [f"{options.lines:,} piped lines at the far follower", f"done in {elapsed_s:.1f} s"]
 
 
 def rounds(options: argparse.Namespace) -> Iterator[Row]:

@@ -1,0 +1,1 @@
+"""The servers, clients and measurements of ``scripts/bench updates``."""
