@@ -29,6 +29,7 @@ from dns_node.store.history import HistoryRow, parse_history
 from dns_node.store.key_history import KeyHistory, parse_key_history
 from dns_node.store.lmdb_pages import has_damaged_header
 from dns_node.store.private_files import FILE_MODE
+from dns_node.store.recent_changes import RecentChanges, ZoneFilter
 from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, find_entry
 from dns_node.wire.rrset import Node, WireName
 
@@ -103,6 +104,7 @@ class Tables:
         to and that therefore needs no lock.  Raises StoreError."""
         self.path = path
         self.damage = DamageReport(path)
+        self.recent_changes = RecentChanges()
         self.has_all_tables = self._is_verified = False
         self._checksums: Checksums | None = None
         self._opening = threading.Lock()
@@ -239,6 +241,11 @@ class LmdbSnapshot:
     def revision(self) -> int:
         """Return the number of the last change."""
         return self.meta().revision
+
+    def last_change(self, is_watched: ZoneFilter | None = None) -> int:
+        """Return the revision of the last change that is structural (see `recent_changes`) or edits
+        a zone whose apex *is_watched*. In doubt, the result is a later revision."""
+        return self._tables.recent_changes.last(self.revision(), is_watched)
 
     def applied(self) -> tuple[int, int]:
         """Return (index, term) of the last applied log entry; (0, 0) in a new store."""

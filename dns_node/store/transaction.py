@@ -442,6 +442,7 @@ class WriteTransaction(BufferedSnapshot):
 
     def put_history(self, row: HistoryRow) -> None:
         """Write the history row of one revision."""
+        self._tables.recent_changes.note(row)
         value = compose_history(row)
         self._put(rows.compose_u64(row.revision), value, self._tables.history)
         if is_key_change(row):
