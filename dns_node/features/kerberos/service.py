@@ -67,9 +67,9 @@ class KerberosService:
 
     def _are_rules_stored(self) -> bool:
         with suppress(StoreError), self._api.store.snapshot() as snapshot:
-            if snapshot.revision() != self._revision:
+            if (revision := snapshot.last_change()) != self._revision:
                 self._has_rules = any(principal_accounts(snapshot))
-                self._revision = snapshot.revision()
+                self._revision = revision
         return self._has_rules
 
     @alarm_check(may_begin=lambda self: self.keytab)

@@ -167,8 +167,10 @@ async def _read_listed(
 
 
 def has_same_zones(snapshot: LmdbReader, before: int, now: int) -> bool:
-    """Return whether no zone was created or deleted between two revisions. False if they are more
-    than `REVISIONS_MAX` apart."""
+    """Return whether no zone was created or deleted between two revisions. False if that takes
+    reading more than `REVISIONS_MAX` revisions."""
+    if snapshot.last_change() <= before:
+        return True
     if now - before > REVISIONS_MAX:
         return False
     rows = (snapshot.history(revision) for revision in range(before + 1, now + 1))
