@@ -3,7 +3,9 @@
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from inspect import isawaitable
+from math import inf
 from types import MethodType
 from typing import Any, Final
 
@@ -33,6 +35,7 @@ class Task:
 
     interval_s: float
     has_work: Callable[[Any], object] | None
+    follows_log: bool
     follows_settings: bool
     is_leader_only: bool
     on_step_down: Callable[[Any], object] | None
@@ -45,6 +48,7 @@ def task(
     *,
     interval_s: float,
     has_work: Callable[[Any], object] | None = None,
+    follows_log: bool = False,
     follows_settings: bool = False,
     is_leader_only: bool = False,
     on_step_down: Callable[[Any], object] | None = None,
@@ -60,6 +64,8 @@ def task(
     is shown to *audience* until it succeeds.
 
     While the cluster is idle, a task for which *has_work(self)* is false runs only every `SPARE_S`.
+    Plain changes of records (`store.recent_changes`) leave the cluster idle. Pass *follows_log* if
+    the task depends on them, or on the progress of replication.
     With *follows_settings*, the task is also started before a change of settings is acknowledged.
 
     With *is_leader_only*, only the leader runs the task, and all nodes show its alarm. When the
@@ -69,7 +75,14 @@ def task(
     alarm = failure_of(name, Audience.CLUSTER if is_leader_only else audience, place).about()
     return declare(
         Task(
-            interval_s, has_work, follows_settings, is_leader_only, on_step_down, retry_s_max, alarm
+            interval_s,
+            has_work,
+            follows_log,
+            follows_settings,
+            is_leader_only,
+            on_step_down,
+            retry_s_max,
+            alarm,
         )
     )
 
@@ -160,15 +173,19 @@ class TaskRunner:
         self._alarms, self._is_leading, self._is_explained = alarms, is_leading, is_explained
         self._is_running = self._is_stopped = self._has_stepped_down = False
         self._delay_s = self._retry_at_s = 0.0
+        self._started_s = -inf
         self._was_skipped = False
         """Whether a run was due during the last one, which may then have missed a change."""
 
-    def has_work(self) -> bool:
-        """Return whether the task must run although the cluster is idle."""
+    def has_work(self, changed_s: float = -inf) -> bool:
+        """Return whether the task must run although the cluster is idle. *changed_s* is when its
+        input last changed; it then runs for `AWAKE_S`, as it would after a wake-up."""
         if not self._may_run():
             return not self._has_stepped_down
         has_work = self.declared.has_work
         if self._delay_s or self._was_skipped or has_work is None:
+            return True
+        if self._started_s < changed_s + AWAKE_S:
             return True
         try:
             return bool(has_work(self._method.__self__))
@@ -182,7 +199,7 @@ class TaskRunner:
             return
         if self._delay_s and self._clock.seconds() < self._retry_at_s and self._may_run():
             return
-        self._is_running = True
+        self._is_running, self._started_s = True, self._clock.seconds()
         ensureDeferred(self._run_and_continue())
 
     def stop(self) -> None:
@@ -237,7 +254,7 @@ class TaskRunner:
 
 
 class BackgroundTasks:
-    """Runs the tasks of *features* with *scheduler*, which every change in *replica* wakes."""
+    """Runs the tasks of *features* with *scheduler*, which the activity of *replica* wakes."""
 
     def __init__(
         self,
@@ -258,7 +275,10 @@ class BackgroundTasks:
         replica.followers.append(scheduler.ticker)
         scheduler.add(self._wake_if_busy, RESTING_S)
         for runner in self._runners:
-            scheduler.add(runner.start, runner.declared.interval_s, runner.has_work)
+            has_work: Callable[[], bool] = runner.has_work
+            if runner.declared.follows_log:
+                has_work = partial(self._has_work_from_log, runner)
+            scheduler.add(runner.start, runner.declared.interval_s, has_work)
 
     def follow_settings(self) -> None:
         """Start the tasks declared with `follows_settings` now, unless the scheduler is stopped.
@@ -274,6 +294,9 @@ class BackgroundTasks:
         self._scheduler.ticker.stop()
         for runner in self._runners:
             runner.stop()
+
+    def _has_work_from_log(self, runner: TaskRunner) -> bool:
+        return runner.has_work(changed_s=self._replica.activity.busy_s)
 
     def _wake_if_busy(self) -> None:
         """Wake the scheduler during startup and on new settings, which the replica does not

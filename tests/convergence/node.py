@@ -14,6 +14,7 @@ import dns.rrset
 from dns_node.cluster.event import Event
 from dns_node.cluster.members.key_exchange import read_keys
 from dns_node.cluster.members.side_channel import ChannelClosedError
+from dns_node.cluster.replication.activity import Activity
 from dns_node.cluster.replication.member_progress import ProgressTracker
 from dns_node.cluster.replication.status import MemberProgress, MemberRelease, ReplicaStatus
 from dns_node.config.launch import Arguments, Launch, with_shared
@@ -57,6 +58,7 @@ class Replica(FakeReplica):
     def __init__(self, cluster, node):
         super().__init__(cluster.machine)
         self._cluster, self.node, self.followers = cluster, node, []
+        self.activity = Activity(cluster.clock.seconds, self.followers)
         self.members = {each.node: (each.raft_loc, each.role) for each in MEMBERS}
         self.failure_changed = Event()
         self.permissions = SimpleNamespace(last_seen=lambda node: True)
@@ -203,10 +205,11 @@ class Node(NodeApi):
         """Put the stored settings in force, and wake the tasks."""
         with self.store.snapshot() as snapshot:
             shared = {name: value for name, value in snapshot.settings() if name in LIVE}
+            structure = snapshot.last_change()
         if shared != self._shared:
             self._shared, self.launch = shared, with_shared(self.launch, shared)
             self._tasks.follow_settings()
-        self.scheduler.ticker.wake()
+        self.replica.activity.note_applied(structure)
 
     def stop(self):
         """Run no more tasks."""

@@ -261,6 +261,15 @@ def reminder(node, watch=None):
     return watch.reminder
 
 
+def test_a_zone_for_a_single_name_is_named_once_it_has_a_second_name(make_node):
+    node = make_node()
+    watch = NameServerWatch(node)
+    say(node, "ADD: printer.example.com A 10.0.0.9 name-only")
+    assert not reminder(node, watch)
+    say(node, "ADD: scan.printer.example.com A 10.0.0.9")
+    assert reminder(node, watch)
+
+
 def test_zones_with_localhost_are_named_until_the_printed_cure_is_made(make_node):
     node = make_node()
     watch = NameServerWatch(node)

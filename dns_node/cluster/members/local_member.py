@@ -154,6 +154,7 @@ class LocalMember:
             last_index=lambda: self.replica.journal.last_index,
         )
         self.replica.followers.append(self.members.ticker)
+        self.replica.applied.add_listener(self._note_applied)
         self.replica.storage.changed.add_listener(self._check_membership)
         self._sender, self._receiver = self._transfers(snapshot_rate_octets_s)
         self.leading = self._leader_exchange()
@@ -221,6 +222,11 @@ class LocalMember:
         with self._store().writer.reader() as snapshot:
             for read in (snapshot.meta, snapshot.members, snapshot.tokens, snapshot.keyring):
                 read()
+
+    def _note_applied(self, index: int, revision: int) -> None:
+        if self.machine is not None:
+            changes = self.machine.writer.tables.recent_changes
+            self.replica.activity.note_applied(changes.last(revision))
 
     def _check_membership(self) -> None:
         try:

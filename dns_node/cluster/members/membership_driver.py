@@ -47,7 +47,7 @@ from dns_node.store.rows import Member
 
 STEP_S = 0.25
 AWAKE_S = 3.0
-"""After the log or a connection changes, steps run every `STEP_S` for this duration."""
+"""After the cluster or a connection changes, steps run every `STEP_S` for this duration."""
 RESTING_S = 10.0
 WELCOME_EVERY_S = 1.0
 FOUNDER_S = 2.0
@@ -138,7 +138,7 @@ class MembershipDriver:
         self.locations: dict[str, tuple[str, ...]] = {}
         """The addresses of the members that this node should be connected to."""
         self.ticker = Ticker(reactor, self.step, self._idle_delay_s, STEP_S, AWAKE_S)
-        """Runs `step`. Wake it when the log, the leader or a connection has changed."""
+        """Runs `step`. Wake it when the members, the leader or a connection has changed."""
 
     def start(self) -> None:
         """Start to maintain the membership."""

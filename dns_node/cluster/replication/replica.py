@@ -18,6 +18,8 @@ from twisted.logger import Logger
 
 from dns_node.cluster.event import Event
 from dns_node.cluster.operations.command import Command, Outcome, ProposalOutcome
+from dns_node.cluster.operations.members import LEAVING
+from dns_node.cluster.replication.activity import Activity
 from dns_node.cluster.replication.applier import (
     AppliedProgress,
     Applier,
@@ -132,13 +134,15 @@ class Replica:
         """Emitted with the reason when replication has failed, and with '' when it has resumed."""
         self._on_behind, self._on_frame, self._on_expel = on_behind, on_frame, on_expel
         self.followers: list[Ticker] = []
-        """Other tickers that are kept awake while the replica is active."""
+        """Other tickers that `activity` wakes."""
+        self.activity = Activity(self._seconds, self.followers)
         self.failure = ""
         self.losses: tuple[LostRevisions, ...] = ()
         """Changes that this node had applied and the cluster has lost; see `set_losses`."""
         self.permissions = PeerPermissions(node)
         self.progress = ProgressTracker(node, self._seconds, lambda: time.time_ns() // 1_000_000)
         self.storage = self.progress.storage
+        self.storage.changed.add_listener(self.activity.wake)
         self.store_unusable: Event[[DamageError]] = Event()
         """Emitted when damage to the store keeps replication from running at all."""
         self.journal_damage: JournalDamageError | None = None
@@ -476,6 +480,7 @@ class Replica:
             self._begin()
             self.proposer.look_up()
             self.progress.revisions.append((applier.revision, applier.applied_index))
+            self.activity.wake()
             self.settings_changed.emit()
             self.applied.emit(applier.applied_index, applier.revision)
             self._installing = None
@@ -605,6 +610,7 @@ class Replica:
         self.access.calls.on_disconnected(peer.node)
 
     def _peer_changed(self, node: str) -> None:
+        self.activity.wake()
         if self.is_open:
             self.participants.evaluate(node)
             self._kick()
@@ -704,9 +710,10 @@ class Replica:
                     self._fail(error)
             self.proposer.tick()
             self.access.sequencer.tick()
-        if not is_resting:
-            for follower in self.followers:
-                follower.wake()
+        if is_resting:
+            self.activity.note_resting()
+        else:
+            self.activity.note_busy(self._settled_state())
         core = self._core()
         if core is not None:
             self.consensus.set_timeouts(is_resting=is_resting)
@@ -714,6 +721,16 @@ class Replica:
             self._try_step()
         else:
             self._step_soon()  # After a pause, read pending frames before any timeout fires.
+
+    def _settled_state(self) -> object:
+        """Return a value that changes with the leadership and the voters. It is None while this
+        node follows no leader, or a member is joining or leaving."""
+        if self._core() is None or self.leadership.leader is None or self.forked_from is not None:
+            return None
+        if not {"learner", LEAVING}.isdisjoint(self.progress.members.values()):
+            return None
+        terms = self.leadership.term, self.applier.applied_term
+        return self._opening, terms, self.permissions.raft_voters
 
     def _idle_delay_s(self, now_s: float) -> float:
         """Return how long the replica may sleep unless it is woken; 0 while there is work."""

@@ -45,6 +45,8 @@ class AliasIndex:
 
     def is_quick(self, snapshot: LmdbReader) -> bool:
         """Return whether the pending index update is small enough to run on the reactor thread."""
+        if self._is_unaffected(snapshot):
+            return True
         revision = snapshot.revision()
         if self._is_behind(snapshot) or revision - self._revision > QUICK_REVISIONS:
             return False
@@ -53,6 +55,13 @@ class AliasIndex:
             return False
         found = map(snapshot.zone, fresh)
         return sum(header.names for header in found if header is not None) <= QUICK_NAMES
+
+    def _is_unaffected(self, snapshot: LmdbReader) -> bool:
+        """Return whether only plain records of zones without an ALIAS record have changed."""
+        if snapshot.revision() == self._revision:
+            return True
+        apexes = {name.apex for name in self.names}
+        return snapshot.last_change(apexes.__contains__ if apexes else None) <= self._revision
 
     def _is_behind(self, snapshot: LmdbReader) -> bool:
         """Return whether the index must be rebuilt from all zones: it was never built, it is too
@@ -78,6 +87,9 @@ class AliasIndex:
 
     def follow(self, snapshot: LmdbReader) -> None:
         """Update the index with the changes since the last call."""
+        if self._is_unaffected(snapshot):
+            self._revision = snapshot.revision()
+            return
         if self._is_behind(snapshot):
             self.search(snapshot)
             return

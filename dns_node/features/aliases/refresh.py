@@ -107,7 +107,14 @@ class AliasRefresher:
     def _forget(self) -> None:
         self._index, self._schedules = AliasIndex(), {}
 
-    @task(TASK, interval_s=1.0, has_work=has_work, is_leader_only=True, on_step_down=_forget)
+    @task(
+        TASK,
+        interval_s=1.0,
+        has_work=has_work,
+        follows_log=True,
+        is_leader_only=True,
+        on_step_down=_forget,
+    )
     async def refresh(self) -> bool:
         """Refresh one batch of the records that are due; return whether there were any."""
         await self._follow_store()

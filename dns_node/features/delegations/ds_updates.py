@@ -34,7 +34,7 @@ ALARMS_MAX: Final = 20
 
 
 class DsUpdater:
-    """Compares all managed delegations with their zones' keys whenever the store has changed.
+    """Compares all managed delegations with their zones' keys whenever they may have changed.
     *seconds* is a monotonic clock."""
 
     def __init__(self, seconds: Callable[[], float], api: NodeApi):
@@ -44,6 +44,8 @@ class DsUpdater:
         self._next_s = 0.0
         self.has_work = False
         """Whether a change has not been checked yet."""
+        self._zones: set[WireName] = set()
+        """The parents and children of the managed delegations."""
 
     def _reset(self) -> None:
         self._settled, self.has_work = None, False
@@ -53,6 +55,7 @@ class DsUpdater:
         TASK,
         interval_s=1.0,
         has_work=lambda self: self.has_work,
+        follows_log=True,
         is_leader_only=True,
         on_step_down=_reset,
     )
@@ -62,7 +65,8 @@ class DsUpdater:
             if not any(snapshot.values(DELEGATIONS)):
                 self._reset()
                 return False
-            state = snapshot.revision(), self._api.settings
+            revision = snapshot.last_change(self._zones.__contains__)  # Glue is plain records.
+        state = revision, self._api.settings, tuple(self._api.store.keys())
         self.has_work, began_s = state != self._settled, self._seconds()
         if not self.has_work or began_s < self._next_s:
             return False
@@ -79,7 +83,9 @@ class DsUpdater:
         wrong record can break validation and a missing one can't, so wrong ones come first."""
         settings, keys = self._api.settings, self._api.store.keys()
         outdated, faults = {}, {}
-        for above, apex in search_managed(snapshot, DELEGATIONS):
+        managed = list(search_managed(snapshot, DELEGATIONS))
+        self._zones = {zone for pair in managed for zone in pair}
+        for above, apex in managed:
             if plan_ds_update(snapshot, apex, settings, keys):
                 outdated[apex] = require_cut(snapshot, apex)
             if fault := find_fault(snapshot, above, apex, settings, keys):

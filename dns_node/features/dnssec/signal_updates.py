@@ -5,6 +5,7 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
+from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.features.dnssec.bootstrap_signals import (
     SIGNALS_MAX,
@@ -42,7 +43,10 @@ class SignalPublisher:
         """Update all outdated signals if the store or the set of private zones has changed."""
         store, began_s = self._api.store, self._seconds()
         with store.snapshot() as snapshot:
-            state = snapshot.revision(), find_visibility(snapshot, self._api.settings).private
+            # Signals depend on the addresses of name servers in signed zones.
+            revision = snapshot.last_change(lambda apex: snapshot.secret(secret_name(apex)))
+            private = find_visibility(snapshot, self._api.settings).private
+        state = revision, private, tuple(store.keys())
         if state == self._settled or began_s < self._next_s:
             return
         search = partial(find_outdated_signals, settings=self._api.settings, keys=store.keys())

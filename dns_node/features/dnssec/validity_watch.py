@@ -123,7 +123,8 @@ class ValidityWatch:
     ) -> None:
         """Take the next step of the check. *now_s* is Unix time, *keys* are the cluster keys, and
         *private* the private zones."""
-        state = snapshot.revision(), tuple(keys), private
+        is_watched = self._is_signed if self._checked or self._reading else None
+        state = snapshot.last_change(is_watched), tuple(keys), private
         if self._zone_key is None and state != self._state:
             self._state, self._zone_key = state, b""
             self._unseen = {*self._checked, *self._wrong_ds}
@@ -148,6 +149,9 @@ class ValidityWatch:
         is_outdated = checked.period is not None and not is_valid_at(checked.period, now_s)
         is_invalid = is_outdated or isinstance(checked.fault, BadSignature)
         return self._describe(apex, now_s) if is_invalid else ""
+
+    def _is_signed(self, apex: WireName) -> bool:
+        return apex in self._checked or apex in self._reading
 
     def _are_alarms_outdated(self, now_s: int) -> bool:
         if self._is_changed and not self.is_reading:
@@ -278,7 +282,12 @@ class ValidityCheck:
         period = self.watch.period
         return None if period is None else period.expiration_s * 1000
 
-    @task("watching signatures", interval_s=1.0, has_work=lambda self: self.watch.has_work)
+    @task(
+        "watching signatures",
+        interval_s=1.0,
+        has_work=lambda self: self.watch.has_work,
+        follows_log=True,
+    )
     def look(self) -> bool:
         """Continue the check, and return whether it should go on without a pause."""
         if self._member.machine is None:

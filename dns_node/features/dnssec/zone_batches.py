@@ -87,7 +87,7 @@ class ZoneQueue:
         """Return the zones for the next change. They stay queued until `finish` is called."""
         store, now_s, now_ms = self.api.store, self.seconds(), self.api.store.now_ms()
         self._follow_time(store.signing_time())
-        revision = store.shared_snapshot().revision()
+        revision = store.shared_snapshot().last_change()
         if self._queued:
             is_stale = now_s - self._surveyed_s >= SURVEY_S
         else:

@@ -127,7 +127,13 @@ class HealthMonitor:
         # Only voters are woken when the leader falls silent; other nodes must poll.
         return not self._is_voter or bool(self._disk.alarm) or self._checks.may_begin()
 
-    @task("watching the cluster", interval_s=LOOK_S, has_work=has_work, retry_s_max=0)
+    @task(
+        "watching the cluster",
+        interval_s=LOOK_S,
+        has_work=has_work,
+        follows_log=True,
+        retry_s_max=0,
+    )
     def look(self) -> None:
         """Evaluate the current conditions, and raise or clear alarms accordingly."""
         if self._member.members.is_removed:

@@ -201,9 +201,11 @@ class PoolIndex:
         self._private: frozenset[WireName] = frozenset()
 
     def try_fast_update(self, snapshot: LmdbSnapshot) -> bool:
-        """Fast path of `follow` for a store that is unchanged, or is small and has no pools. Return
-        whether the index is now up to date."""
-        if snapshot.revision() == self._revision:
+        """Fast path of `follow` for changes that can't affect pools, and for a small store without
+        pools. Return whether the index is now up to date."""
+        is_watched = self._zones.__contains__ if self._zones else None
+        if snapshot.last_change(is_watched) <= self._revision <= snapshot.revision():
+            self._revision = snapshot.revision()
             return True
         if self._zones:
             return False

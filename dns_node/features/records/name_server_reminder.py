@@ -29,8 +29,8 @@ _log = logging.getLogger("dns_node")
 
 
 class NameServerWatch:
-    """Scans all zones for placeholder name servers, in small steps, after each change. *reminder*
-    is the warning from the last scan, or ''.
+    """Scans all zones for placeholder name servers, in small steps, after structural changes.
+    *reminder* is the warning from the last scan, or ''.
 
     This is deliberately not an alarm: the node is healthy, and an upgrade that waits for a healthy
     node must not be blocked.
@@ -39,7 +39,9 @@ class NameServerWatch:
     def __init__(self, api: NodeApi):
         self._api = api
         self.reminder = ""
-        self._revision = -1
+        self._state: object = None
+        self._placeholders: set[WireName] = set()
+        """The zones with a placeholder whose records decide whether they count."""
         self._key: bytes | None = None
         """The key at which the scan resumes; None between scans."""
         self._first: tuple[WireName, WireName] | None = None
@@ -51,7 +53,10 @@ class NameServerWatch:
         return self._key is not None
 
     @task(
-        "watching the name servers of zones", interval_s=1.0, has_work=lambda self: self.is_looking
+        "watching the name servers of zones",
+        interval_s=1.0,
+        has_work=lambda self: self.is_looking,
+        follows_log=True,
     )
     def look(self) -> None:
         """Check the next batch of zones."""
@@ -65,9 +70,11 @@ class NameServerWatch:
 
     def _read_zones(self, snapshot: LmdbReader, settings: Settings) -> None:
         if self._key is None:
-            if snapshot.revision() == self._revision:
+            is_watched = self._placeholders.__contains__ if self._placeholders else None
+            if (state := (snapshot.last_change(is_watched), settings)) == self._state:
                 return
-            self._revision, self._first, self._count = snapshot.revision(), None, 0
+            self._state, self._first, self._count = state, None, 0
+            self._placeholders = set()
             if not answers_beyond_loopback(snapshot, settings):
                 self._update_reminder()
                 return
@@ -77,7 +84,9 @@ class NameServerWatch:
             found = PLACEHOLDER_SERVERS.intersection(
                 read_name_servers(snapshot, apex, header, settings)
             )
-            if found and not _is_single_name(apex, header):
+            if found and _may_be_single_name(apex, header):
+                self._placeholders.add(apex)
+            if found and (apex not in self._placeholders or header.names > 1):
                 self._first = self._first or (apex, max(found))
                 self._count += 1
         self._key = rows[-1][0] + b"\0" if len(rows) == SCAN_ZONES_PER_STEP else None
@@ -93,11 +102,11 @@ class NameServerWatch:
             _log.info("no zone has localhost. or invalid. as a name server any more")
 
 
-def _is_single_name(apex: WireName, header: ZoneHeader) -> bool:
+def _may_be_single_name(apex: WireName, header: ZoneHeader) -> bool:
     """Return whether the zone was created automatically for a single name (the option
-    ``name-only``). Such a zone overrides that name for the resolver's clients, so its NS records
-    don't matter."""
-    if not header.flags & AUTO or header.names > 1:
+    ``name-only``). While it has no other names, it only overrides that name for the resolver's
+    clients, so its NS records don't matter."""
+    if not header.flags & AUTO:
         return False
     try:
         return candidate_apex(apex) != apex

@@ -29,7 +29,7 @@ class ZoneTimes:
         self._at_ms: dict[WireName, int] = {}
         self._revision = 0
 
-    @task("indexing the history", interval_s=1.0, has_work=never)
+    @task("indexing the history", interval_s=1.0, has_work=never, follows_log=True)
     async def keep_up(self) -> None:
         """Update the index if the node has an HTTP interface, which reports zone change times."""
         if not self._api.launch.node.http_loc:

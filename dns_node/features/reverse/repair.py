@@ -60,6 +60,7 @@ class ReverseRepair:
         TASK,
         interval_s=1.0,
         has_work=lambda self: self._urgency,
+        follows_log=True,
         is_leader_only=True,
         on_step_down=_start_over,
     )
@@ -90,7 +91,9 @@ class ReverseRepair:
         circumstances = snapshot.meta().schema, audiences(visibility)
         if circumstances != self._circumstances or revision < known:
             self._urgency = Urgency.AT_ONCE
-        if revision != known and self._urgency is not Urgency.AT_ONCE:
+        inputs = hooks.find_inputs(snapshot)
+        is_concerned = snapshot.last_change(inputs.has_name if inputs.domains else None) > known
+        if is_concerned and self._urgency is not Urgency.AT_ONCE:
             found = await self._api.store.plan(TASK, lambda now: max(_rate_changes(now, known)))
             self._urgency = max(self._urgency, found)
         self._revision, self._circumstances = revision, circumstances

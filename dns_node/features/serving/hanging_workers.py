@@ -39,7 +39,12 @@ class HangingWorkers:
         snapshot."""
 
     @on(NodeEvent.WORKER_ENDED)
-    @task("looking after the workers", interval_s=2.0, has_work=lambda self: self._pinned)
+    @task(
+        "looking after the workers",
+        interval_s=2.0,
+        has_work=lambda self: self._pinned,
+        follows_log=True,
+    )
     def check_readers(self) -> None:
         """Free the slots of dead readers; replace a worker that has pinned a revision too long."""
         machine = self._member.machine

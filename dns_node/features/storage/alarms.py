@@ -72,7 +72,7 @@ class StorageAlarms:
         """Return whether the text of an alarm may change."""
         return self._api.alarms.is_on(UNFIT)
 
-    @task("watching the storage", interval_s=1.0, has_work=has_work)
+    @task("watching the storage", interval_s=1.0, has_work=has_work, follows_log=True)
     def update(self) -> None:
         """Raise, update and clear the alarms."""
         if not self._replica.is_open:

@@ -58,6 +58,7 @@ class Compaction:
         "compacting the store",
         interval_s=1.0,
         has_work=lambda self: self._is_shrinking,
+        follows_log=True,
         retry_s_max=PAUSE_S,
     )
     async def compact(self) -> None:

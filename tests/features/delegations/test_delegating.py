@@ -134,6 +134,14 @@ def test_a_name_server_without_an_address_is_refused_and_no_zone_is_made(node):
     assert node.contents() == before
 
 
+def test_a_new_address_of_a_name_server_raises_an_alarm_about_the_glue(node):
+    create(node, file=FILE, delegate=True)
+    node.wait()
+    node.do(f"ADD: ns.{CHILD} A 192.0.2.99")
+    node.wait()
+    assert list(node.alarms.by_subject()) == [f"delegation {CHILD}."]
+
+
 def test_new_name_servers_raise_an_alarm_until_the_command_is_repeated(node):
     create(node, file=FILE, delegate=True)
     node.do(

@@ -72,6 +72,7 @@ def test_signals_follow_a_new_key(node):
         (f"REPLACE: {ZONE} 60 NS ns1.{HOST}.", {FIRST}),
         (f"ADD: {ZONE} 60 NS invented.{HOST}.", {FIRST, SECOND}),
         (f"ADD: _signal.ns2.{HOST} 60 NS ns.other.example.", {FIRST}),
+        (f"REMOVE: ns2.{HOST} A", {FIRST}),
         (f"DNSSEC {ZONE} off", set()),
         (f"DNSSEC {HOST} off", set()),
         (f"DROP {ZONE} force", set()),
