@@ -135,9 +135,9 @@ def test_calls_of_updates_and_piped_lines_are_counted_in_every_place():
     words = [sys.executable, "-m", "scripts.benchmarks", "updates", *options.split()]
     done = subprocess.run(words, cwd=HOME, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
-    *places, total = map(number, rows_of(done.stdout, "updates")[0][2:])
+    *places, total = map(number, rows_of(done.stdout, "updates")[0][2:8])
     assert all(places) and sum(places) == pytest.approx(total, abs=len(places))
-    assert number(rows_of(done.stdout, "lines")[0][-1]) > 0
+    assert number(rows_of(done.stdout, "lines")[0][7]) > 0
 
 
 def reply_with(rrtype, *addresses, rcode=dns.rcode.NOERROR):

@@ -6,8 +6,11 @@ that is alone.  Costs are for one change, in all processes of all nodes.
 
 The part "time" measures rates and processor time.  The servers take turns, with new ones in each
 round, and the figures are the medians of the rounds.  The part "calls" counts the calls of Python
-and built-in functions, which hardly depend on the machine's speed.  Both split the cost by place.
-Applying includes flushing the store, and the rest is mainly the log's thread and the console's.
+and built-in functions, with changes on a fixed schedule.  The count includes timers, and hardly
+depends on the machine's speed unless its row says "behind schedule".
+
+Both parts split the cost by place.  Applying includes flushing the store, and the rest is mainly
+the log's thread and the console's.
 
 With ``--signed``, dns-node and Knot DNS sign the zone: one ECDSA P-256 key, and NSEC.
 """

@@ -8,6 +8,7 @@ import tempfile
 import time
 import uuid
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
 
@@ -21,8 +22,9 @@ RATE_MAX = 20_000
 """The number of names that dnsperf gets for each second, so that it adds none twice."""
 TIMEOUT_S = 30.0
 BURST_S = 0.1
-UPDATE_S = 0.015
-"""While calls are counted, a burst gets `BURST_S`, and `UPDATE_S` for each of its updates."""
+CHANGE_S = 0.015
+"""While calls are counted, a burst gets `BURST_S`, and `CHANGE_S` for each of its changes."""
+LATE_FACTOR = 1.25
 COUNTED_LINES_MAX = 300
 _PLACEHOLDER = b"placeholder"
 
@@ -35,6 +37,8 @@ class Figures:
     cost: dict[str, float]
     rate: float = 0.0
     mean_ms: float = 0.0
+    is_late: bool = False
+    """Whether the nodes fell behind the schedule, which adds calls of timers to the count."""
 
     @property
     def total(self) -> float:
@@ -92,30 +96,30 @@ def time_lines(target: Target, count: int) -> Figures:
 
 
 def count_updates(target: Target, clients: int, seconds: int) -> Figures:
-    """Count the calls while *clients* send their updates together, on a fixed schedule.
-
-    At full speed, a slower machine would add more heartbeats and background tasks to each update.
-    The schedule leaves time to spare, so that their share stays the same.
-    """
-    interval_s = BURST_S + clients * UPDATE_S
-    bursts = max(1, round(seconds / interval_s))
-    before, due_s = target.calls(), time.perf_counter()
-    for _ in range(bursts):
-        _send_burst(target, clients)
-        due_s += interval_s
-        time.sleep(max(0.0, due_s - time.perf_counter()))
-    if time.perf_counter() > due_s + seconds / 4:
-        print("The nodes fell behind the schedule, so a count is too high.", file=sys.stderr)
-    return Figures(_divide(target.calls() - before, bursts * clients))
+    """Count the calls while *clients* send their updates together, for about *seconds*."""
+    bursts = max(1, round(seconds / (BURST_S + clients * CHANGE_S)))
+    return _count(target, lambda: _send_burst(target, clients), clients, bursts)
 
 
 def count_lines(target: Target, count: int) -> Figures:
     """Count the calls for up to *count* piped lines."""
     lines = make_lines(ZONE, min(count, COUNTED_LINES_MAX))
-    before = target.calls()
-    target.pipe(lines)
-    time.sleep(BURST_S)  # The other nodes may still be applying the last lines.
-    return Figures(_divide(target.calls() - before, len(lines)))
+    return _count(target, lambda: target.pipe(lines), len(lines), 1)
+
+
+def _count(target: Target, send: Callable[[], None], size: int, bursts: int) -> Figures:
+    """Count the calls while *send* makes *bursts* of *size* changes, on a fixed schedule.
+
+    At full speed, a slower machine would add more heartbeats and background tasks to each change.
+    The schedule leaves time to spare, so that their share stays nearly the same.
+    """
+    interval_s = BURST_S + size * CHANGE_S
+    before, began_s = target.calls(), time.perf_counter()
+    for number in range(1, bursts + 1):
+        send()
+        time.sleep(max(0.0, began_s + number * interval_s - time.perf_counter()))
+    is_late = time.perf_counter() - began_s > LATE_FACTOR * bursts * interval_s
+    return Figures(_divide(target.calls() - before, bursts * size), is_late=is_late)
 
 
 @cache

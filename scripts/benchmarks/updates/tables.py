@@ -47,8 +47,9 @@ def places(results: Results, form: str) -> str:
             costs = [median(each.cost.get(place, 0) for each in rounds) for place in PLACES]
             costs.append(median(each.total for each in rounds))
             ratio = _ratio(results, key, key._replace(checkout=OTHER), attrgetter("total"))
-            rows.append([*key, *(format(cost, form) for cost in costs), ratio])
-    return _table([*PLACES, "total", "of other"], rows)
+            remark = "behind schedule" if any(each.is_late for each in rounds) else ""
+            rows.append([*key, *(format(cost, form) for cost in costs), ratio, remark])
+    return _table([*PLACES, "total", "of other", "remark"], rows)
 
 
 def _ordered(results: Results) -> list[tuple[Key, list[Figures]]]:
