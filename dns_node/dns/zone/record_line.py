@@ -22,14 +22,14 @@ from dns_node.wire.spelling import fold_rdata
 TTL_S_MAX = 2**31 - 1
 """The largest TTL (RFC 2181 section 8)."""
 
-_FIELD = re.compile(r"\s*((?:\\.|[^\s\\])+)")
+_FIELD = re.compile(r"\s*((?:\\.|[^\s\\]++)+)((?s:.*))")
 _TTL = re.compile(r"(?:\d+[wdhms])+|\d+", re.IGNORECASE | re.ASCII)
 _TTL_PART = re.compile(r"(\d+)([wdhms]?)", re.IGNORECASE | re.ASCII)
 _UNIT_S = {"w": 604_800, "d": 86_400, "h": 3_600, "m": 60, "s": 1, "": 1}
 INTERNET = frozenset(("IN", "CLASS1"))
 """The names of the only class that is served: its mnemonic and its RFC 3597 section 5 form."""
 _CAA_PARAMETERS = re.compile(r'(\s*+\d++\s++\w++\s++)([^\s";(]*+;\s*+[\w-]++=[^"\\]*)')
-_OTHER_CLASS = re.compile(r"CH|CHAOS|HS|HESIOD|CS|NONE|CLASS\d+", re.ASCII)
+_CLASS = re.compile(r"IN|CH|CHAOS|HS|HESIOD|CS|NONE|CLASS\d+", re.ASCII)
 
 
 class TtlParseError(ParseError):
@@ -84,7 +84,7 @@ def split_field(text: str) -> tuple[str, str]:
     match = _FIELD.match(text)
     if match is None:
         return "", text.strip()
-    return match[1], text[match.end() :]
+    return match[1], match[2]
 
 
 def parse_fields(text: str, ttl_s_max: int = TTL_S_MAX) -> tuple[int | None, int, str]:
@@ -101,17 +101,19 @@ def parse_fields(text: str, ttl_s_max: int = TTL_S_MAX) -> tuple[int | None, int
             )
         if ttl_s is None and field[0].isdigit():
             ttl_s = parse_ttl(field, ttl_s_max)
-        elif not has_class and field.upper() in INTERNET:
-            has_class = True
-        elif not has_class and _OTHER_CLASS.fullmatch(field.upper()):
-            raise TypeParseError(f"class {field.upper()} is not served here; only IN is")
-        else:
+        elif has_class or not _CLASS.fullmatch(word := field.upper()):
             return ttl_s, parse_type(field), _strip(text)
+        elif word in INTERNET:
+            has_class = True
+        else:
+            raise TypeParseError(f"class {word} is not served here; only IN is")
 
 
 def _strip(text: str) -> str:
     """Strip surrounding whitespace, but keep a trailing space that is escaped with a backslash."""
     stripped = text.strip()
+    if "\\" not in stripped:
+        return stripped
     backslashes = len(stripped) - len(stripped.rstrip("\\"))
     return stripped + " " if backslashes % 2 and not text.endswith("\\") else stripped
 
@@ -126,8 +128,13 @@ def parse_record(text: str, origin: WireName | None = None) -> ParsedRecord:
     owner_text, rest = split_field(text)
     if not owner_text:
         raise ParseError("the line is empty; a record is written: name [ttl] TYPE data")
-    owner = spell_name(owner_text, origin)
-    ttl_s, rrtype, data = parse_fields(rest)
+    return record_from(spell_name(owner_text, origin), *parse_fields(rest), origin)
+
+
+def record_from(
+    owner: bytes, ttl_s: int | None, rrtype: int, data: str, origin: WireName | None = None
+) -> ParsedRecord:
+    """Return the record at *owner* with the results of `parse_fields`. Raises ParseError."""
     if not data:
         if is_meta_type(rrtype) and rrtype != ANY:
             check_data_type(rrtype)

@@ -44,6 +44,12 @@ _COMMA: Final = re.compile(r"(?<!\\),")
 
 def check_owner(text: str, warn: Warn, origin: bytes | None = None) -> None:
     """Check the owner name *text*, which is absolute unless there is an *origin*."""
+    check_owner_text(text, warn, origin)
+    warn_if_doubled(spell_name(text, origin), warn)
+
+
+def check_owner_text(text: str, warn: Warn, origin: bytes | None = None) -> None:
+    """Check that the owner name *text* is neither a URL nor a list of names."""
     try:
         refuse_url(text)
         if "," in text and _COMMA.search(split_instance(text, origin)[1]):
@@ -52,7 +58,6 @@ def check_owner(text: str, warn: Warn, origin: bytes | None = None) -> None:
         if not text.endswith("."):
             raise
         warn(f"{str(error).removesuffix('.')}.")
-    warn_if_doubled(spell_name(text, origin), warn)
 
 
 def check_data(rrtype: int, text: str, warn: Warn, origin: bytes | None = None) -> None:
@@ -65,8 +70,10 @@ def check_data(rrtype: int, text: str, warn: Warn, origin: bytes | None = None) 
         check_text_end(text, warn)  # The whole text is one string.
         return
     text = quote_caa_value(rrtype, straighten_quotes(text))
-    check_comment(rrtype, text, warn)
-    data = split_comment(text)[0]
+    data = text
+    if ";" in text:
+        check_comment(rrtype, text, warn)
+        data = split_comment(text)[0]
     if rrtype in TEXT_TYPES:
         _check_strings(data, warn)
     elif rrtype in (MX, SOA) and origin is None and text.startswith("["):

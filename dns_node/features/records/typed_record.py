@@ -6,15 +6,17 @@ from contextlib import suppress
 from typing import Annotated, Final
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.dns.zone.entered_names import warn_if_doubled
 from dns_node.dns.zone.entered_values import TEXT_TYPES, quote
 from dns_node.dns.zone.record_line import (
     ParsedRecord,
     is_ttl,
     parse_fields,
     parse_record,
+    record_from,
     split_field,
 )
-from dns_node.dns.zone.record_mistakes import check_data, check_owner
+from dns_node.dns.zone.record_mistakes import check_data, check_owner_text
 from dns_node.service.actions.arguments import (
     TYPE_NAMES,
     TextRemainder,
@@ -27,7 +29,7 @@ from dns_node.service.actions.arguments import (
 from dns_node.service.actions.grammar import Completing
 from dns_node.service.actions.options import VIEW, ZONE, bad_line
 from dns_node.service.actions.tokens import Word, raw_text
-from dns_node.wire.names import ParseError, labels, name_text, parse_name, reverse_name
+from dns_node.wire.names import ParseError, labels, name_text, parse_name, reverse_name, spell_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, HTTPS, PTR, SVCB, TYPES, A
@@ -90,18 +92,25 @@ def read_record(words: Sequence[Word], example: str) -> ParsedRecord:
 
     If only a name was typed, the error shows *example* with that name substituted for ``{name}``.
     """
-    text = _record_text(words)
+    return _read(words, _record_text(words), example)[0]
+
+
+def _read(words: Sequence[Word], text: str, example: str) -> tuple[ParsedRecord, str, str]:
+    """Return the record in *words*, which form *text*, and the texts of its name and its data."""
     owner, rest = split_field(text)
-    is_reverse = not rest.strip() or "PTR" in rest.upper().split()
-    order = f"The name comes first, as in: {example.replace('{name}', 'www.example.com')}"
-    refuse_address(owner, "" if is_reverse else order)
-    if owner.startswith('"'):
+    has_type = bool(rest.strip())
+    if reverse_name(owner):
+        order = f"The name comes first, as in: {example.replace('{name}', 'www.example.com')}"
+        refuse_address(owner, order if has_type and "PTR" not in rest.upper().split() else "")
+    if owner[:1] == '"':
         raise bad_line("write the name without quotes.")
-    if owner and not rest.strip():
-        raise bad_line("the record type is missing.",
-                       f"For example: {example.replace('{name}', owner)}")  # fmt: skip
+    if owner and not has_type:
+        hint = f"For example: {example.replace('{name}', owner)}"
+        raise bad_line("the record type is missing.", hint)
     try:
-        return parse_record(text)
+        name = spell_name(owner)
+        ttl_s, rrtype, data = parse_fields(rest)
+        return record_from(name, ttl_s, rrtype, data), owner, data
     except ParseError as error:
         verb = example.split()[0]
         better = _missing_type(verb, owner, rest) or _wrong_order(verb, words)
@@ -141,22 +150,22 @@ def read_whole_record(
     text = _record_text(words)
     if not words[-1].is_after_options:
         _refuse_mistyped_view(text)
-    record = read_record(words, f"{verb}: {{name}} A 192.0.2.1")
+    record, owner, data = _read(words, text, f"{verb}: {{name}} A 192.0.2.1")
     if record.written_rdata is None:
         hint = " To delete records, use REMOVE." if verb == "REPLACE" else ""
         raise bad_line("the record has no data.", f"Usage: {verb}: name [ttl] TYPE data.{hint}")
-    _refuse_address_as_target(record.owner, record.rrtype, record.written_rdata)
-    owner, rest = split_field(text)
-    data = parse_fields(rest)[2]
+    if record.rrtype in _TARGET_AT:
+        _refuse_address_as_target(record.owner, record.rrtype, record.written_rdata)
     if _DRY_RUN.fullmatch(data) and not words[-1].is_after_options:
         raise bad_line('"dry run" would be published as text.', "The option is dry-run.")
     warnings = [
         f"{word.raw[:40]} is not an option here, so it is part of the data"
         for word in words[-2:]
-        if re.match("--[a-z]", word.raw) and not word.is_after_options
+        if "--" in word.raw and re.match("--[a-z]", word.raw) and not word.is_after_options
     ]
     try:
-        check_owner(owner, warnings.append)
+        check_owner_text(owner, warnings.append)
+        warn_if_doubled(record.written_owner, warnings.append)
         check_data(record.rrtype, data, warnings.append)
     except ParseError as error:
         raise bad_line(f"{error}.") from None
@@ -247,8 +256,6 @@ def _missing_type(verb: str, owner: str, rest: str) -> InputError | None:
 
 
 def _refuse_address_as_target(owner: WireName, rrtype: int, rdata: bytes) -> None:
-    if rrtype not in _TARGET_AT:
-        return
     target = b".".join(labels(rdata[_TARGET_AT[rrtype] :])).decode("latin-1")
     reverse = reverse_name(target)
     if reverse is None:

@@ -1,9 +1,10 @@
 """Separates the options of a console line from its positional words."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 from difflib import get_close_matches
+from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from msgspec import structs
@@ -22,6 +23,7 @@ _OPTION: Final = re.compile(
 )
 """Also matches the typographic dashes that word processors make of ``--``."""
 _SPELLINGS: Final = {"dryrun": DRY_RUN, "h": HELP}
+_ERRORS_MAX: Final = 20
 _LIKENESS: Final = 0.8
 _BEFORE_TEXT_MAX: Final = 4
 """Maximum number of words before the text of a remainder: name, TTL, class and type."""
@@ -40,8 +42,24 @@ def as_option(word: Word) -> Spelled | None:
     match = None if word.is_quoted or word.is_after_options else _OPTION.fullmatch(word.text)
     if match is None:
         return None
-    name = match[2].lower().replace("_", "-")
-    return Spelled(match[1], _SPELLINGS.get(name, name), match[3])
+    return Spelled(match[1], _regular_name(match[2]), match[3])
+
+
+@lru_cache(maxsize=256)
+def _regular_name(typed: str) -> str:
+    name = typed.lower().replace("_", "-")
+    return _SPELLINGS.get(name, name)
+
+
+def option_candidates(names: Collection[str], words: Sequence[Word]) -> set[str]:
+    """Return the texts of the *words* that have dashes like an option, or one of the *names*. All
+    other words are positional, whatever the pattern."""
+    texts = {word.text for word in words}
+    found = texts & {END_OF_OPTIONS}
+    for match in map(_OPTION.fullmatch, texts):
+        if match and (match[1] or _regular_name(match[2]) in names):
+            found.add(match[0])
+    return found
 
 
 @dataclass(slots=True)
@@ -49,6 +67,8 @@ class Separated:
     """The words of a line, as one pattern of *form* reads them."""
 
     form: Form
+    candidates: Collection[str]
+    """The result of `option_candidates`."""
     positional: list[Word] = field(default_factory=list)
     values: dict[str, Any] = field(default_factory=dict)
     """The form's own options, by parameter."""
@@ -59,7 +79,7 @@ class Separated:
 
     def as_option(self, word: Word) -> Spelled | None:
         """Like the function `as_option`, but with the option's regular name."""
-        option = as_option(word)
+        option = as_option(word) if word.text in self.candidates else None
         return option and option._replace(name=self.form.aliases.get(option.name, option.name))
 
     def accepts(self, name: str) -> bool:
@@ -73,6 +93,8 @@ class Separated:
 
     def add(self, option: Spelled, word: Word) -> None:
         """Take *option*, or record why it is wrong."""
+        if len(self.errors) >= _ERRORS_MAX:
+            return
         try:
             self._add(option, word)
         except InputError as error:
@@ -121,17 +143,26 @@ def unknown_option(form: Form, word: Word) -> InputError:
     return bad_line(f'"{name}" is not an option here.', hint)
 
 
+@lru_cache(maxsize=256)
 def _similar_option(form: Form, name: str) -> str:
     return "".join(get_close_matches(name, (*form.options, *form.change_options), 1, _LIKENESS))
 
 
-def separate(form: Form, pattern: Pattern, words: Sequence[Word]) -> Separated:
-    """Take the options of *form* out of *words*. Mistakes are recorded, not raised."""
-    found = Separated(form)
+def separate(
+    form: Form, pattern: Pattern, words: Sequence[Word], candidates: Collection[str]
+) -> Separated:
+    """Take the options of *form* out of *words*, which have these `option_candidates`. Mistakes
+    are recorded, not raised."""
+    if not candidates:
+        return Separated(form, candidates, list(words))
+    found = Separated(form, candidates)
     remainder, start = _remainder(pattern)
-    has_end_marker = any(word.raw == END_OF_OPTIONS for word in words)
+    has_end_marker = END_OF_OPTIONS in [word.raw for word in words]
     unread = iter(words)
     for word in unread:
+        if word.text not in candidates and len(found.positional) > start + _BEFORE_TEXT_MAX:
+            found.positional.append(word)
+            continue
         is_inside = remainder is not None and len(found.positional) > start
         is_text_next = _is_text_next(found.positional, remainder, start)
         is_free_text = bool(is_text_next and remainder and remainder.is_free_text)

@@ -5,12 +5,17 @@ incomplete ``ACCOUNT add anna`` is an error, and never a line about an account n
 """
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.suggestions import mistyped_keyword
-from dns_node.interfaces.console.line_options import as_option, separate, unknown_option
+from dns_node.interfaces.console.line_options import (
+    as_option,
+    option_candidates,
+    separate,
+    unknown_option,
+)
 from dns_node.service.actions.grammar import (
     Argument,
     Form,
@@ -40,9 +45,11 @@ class Stop(NamedTuple):
 class Attempt:
     """Matches *words* with one pattern. `values` has the handler's arguments, or is None."""
 
-    def __init__(self, form: Form, pattern: Pattern, words: Sequence[Word]):
+    def __init__(
+        self, form: Form, pattern: Pattern, words: Sequence[Word], candidates: Collection[str]
+    ):
         self.form, self.pattern = form, pattern
-        self.options = separate(form, pattern, words)
+        self.options = separate(form, pattern, words, candidates)
         self.words = self.options.positional
         self.stops: list[Stop] = []
         self._keywords_at: set[int] = set()
@@ -67,10 +74,11 @@ class Attempt:
 
     def option_errors(self) -> list[InputError]:
         """Return the errors for options that are wrong or missing."""
-        required = (each for each in self.form.options.values() if each.is_required)
-        missing = (each for each in required if each.parameter not in self.options.values)
-        errors = (bad_line(f"{each} is missing.", f"Usage: {self.form.usage}") for each in missing)
-        return [*self.options.errors, *errors]
+        return self.options.errors + [
+            bad_line(f"{each} is missing.", f"Usage: {self.form.usage}")
+            for each in self.form.options.values()
+            if each.is_required and each.parameter not in self.options.values
+        ]
 
     def last_stops(self) -> list[Stop]:
         """Return the stops at the first word that was not understood."""
@@ -104,12 +112,11 @@ class Attempt:
         self, argument: Argument, rest: Pattern, at: int, values: Values
     ) -> tuple[int, object]:
         """Return where *argument* ends, which is *at* if it does not match, and its value."""
-        later = [each for each in leaves(rest) if isinstance(each, Keyword)]
-        enders = {word for each in later for word in each.spellings if argument.is_repeated}
+        enders = _keywords_of(rest) if argument.is_repeated else ()
         items: list[object] = []
         error = None
         try:
-            while at < len(self.words) and not self._is_keyword(at, enders):
+            while at < len(self.words) and not (enders and self._is_keyword(at, enders)):
                 if isinstance(argument.kind, Remainder):
                     value = argument.kind.parse(self.words[at:])
                     self.stops.append(Stop(at, argument, values))  # It can go on.
@@ -135,14 +142,23 @@ class Attempt:
         return kind.parse(word.text)
 
 
+def _keywords_of(pattern: Pattern) -> set[str]:
+    return {
+        word for each in leaves(pattern) if isinstance(each, Keyword) for word in each.spellings
+    }
+
+
 def _looks_like_option(word: Word) -> bool:
     option = as_option(word)
     return option is not None and bool(option.dashes or option.value is not None)
 
 
-def attempts(forms: Iterable[Form], words: Sequence[Word]) -> list[Attempt]:
+def attempts(forms: Sequence[Form], words: Sequence[Word]) -> list[Attempt]:
     """Return the attempts whose keywords fit *words* best, the most successful first."""
-    tried = [Attempt(form, pattern, words) for form in forms for pattern in form.patterns]
+    candidates = option_candidates({name for form in forms for name in form.option_names}, words)
+    tried = [
+        Attempt(form, pattern, words, candidates) for form in forms for pattern in form.patterns
+    ]
     if len(tried) <= 1:
         return tried
     best = max(each.keyword_rank for each in tried)
@@ -186,7 +202,7 @@ def usage_error(tried: Sequence[Attempt]) -> InputError:
 def _correction_hint(tried: Sequence[Attempt], wrong: Word, keyword: str) -> str:
     """Return the form with *keyword*, and suggest the keyword if it makes the line fit."""
     words = [Word(keyword, keyword) if each is wrong else each for each in tried[0].words]
-    best = attempts((each.form for each in tried), words)[0]
+    best = attempts([each.form for each in tried], words)[0]
     usage = _usage_of(best.form)
     return usage if best.values is None else f"Did you mean {keyword}? {usage}"
 

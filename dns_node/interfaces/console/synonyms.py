@@ -317,9 +317,9 @@ def _translate(
     for meant, phrases in table.items():
         for phrase in phrases:
             parts = phrase.removesuffix("$").split()
-            rest = words[len(parts) :]
             if len(words) < len(parts) or not all(map(_fits, parts, words)):
                 continue
+            rest = words[len(parts) :]
             if phrase.endswith("$") and not all(map(_is_option, rest)):
                 continue
             values = dict(zip(parts, words, strict=False))

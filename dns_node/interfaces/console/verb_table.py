@@ -287,7 +287,7 @@ def _split(line: str, arguments: Sequence[str] = ()) -> list[Word]:
     match = _LINE.match(line)
     if match is None and not _BLANK.fullmatch(line):
         raise bad_line(f'"{line.strip()[:40]}" is not a verb.', "HELP lists the verbs.")
-    if match is None or match[1].startswith("#"):
+    if match is None or match[1][0] == "#":
         return []
     return [Word(match[1], match[1]), *split_line(f" {match[2]}"), *shell_words(arguments)]
 

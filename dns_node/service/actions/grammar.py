@@ -27,7 +27,7 @@ from functools import cached_property
 from types import NoneType
 from typing import Annotated, Any, Literal, TypeVar, get_args, get_origin
 
-from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.options import DRY_RUN, bad_line
 from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import Invocation, Verb
 from dns_node.service.features import declare
@@ -179,7 +179,12 @@ class Form:
             if parameter.kind is parameter.KEYWORD_ONLY
         }
 
-    @property
+    @cached_property
+    def option_names(self) -> frozenset[str]:
+        """All names that can be an option of this form without dashes."""
+        return frozenset((*self.options, *self.change_options, *self.aliases, DRY_RUN))
+
+    @cached_property
     def usage(self) -> str:
         """The regular spelling, with the verb and the form's own options. Options that would be
         data at the end of the line come first."""

@@ -51,6 +51,8 @@ def join_options(
 
 def options_from(values: Mapping[str, Any]) -> Options:
     """Return the `Options` that have *values*, which are given by the options' names."""
+    if not values:
+        return NO_OPTIONS
     return structs.replace(NO_OPTIONS, **{_FIELDS[name]: values[name] for name in values})
 
 

@@ -7,13 +7,14 @@ from typing import Final
 import msgspec
 
 _QUOTED: Final = re.compile(r'"((?:\\.|[^"\\])*+)"', re.DOTALL)
-_WORD: Final = re.compile(rf'(\s*+)((?:[^\s"\\]++|\\.|{_QUOTED.pattern}|(")|\\)++)', re.DOTALL)
+_WORD: Final = re.compile(rf'(\s*+)((?:[^\s"\\]++|\\.|{_QUOTED.pattern}|(")|\\)++|\Z)', re.DOTALL)
+"""Also matches the end of the line, so that final white space is scanned only once."""
 _QUOTED_ARGUMENT: Final = re.compile(rf"(?:[\w-]+=)?{_QUOTED.pattern}", re.DOTALL)
 _OPENING_ARGUMENT: Final = re.compile(r'(?:[\w-]+=)?"(?:\\.|[^"\\])*+', re.DOTALL)
 _ESCAPE: Final = re.compile(r'\\(["\\])')
 
 
-class Word(msgspec.Struct, frozen=True):
+class Word(msgspec.Struct, frozen=True, gc=False):
     """A word of a console line, or one shell argument."""
 
     text: str
@@ -32,11 +33,17 @@ class Word(msgspec.Struct, frozen=True):
 
 def split_line(text: str) -> list[Word]:
     """Return the words of a typed line. Double quotes and backslashes keep words together."""
-    words, start = [], 0
-    while match := _WORD.match(text, start):
-        space, raw, start = match[1], match[2], match.end()
-        words.append(Word(_unquote(raw), raw, space, raw[0] == '"', has_open_quote=bool(match[4])))
-    return words
+    return [
+        Word(
+            _unquote(raw) if '"' in raw else raw,
+            raw,
+            match[1],
+            raw[0] == '"',
+            has_open_quote=bool(match[4]),
+        )
+        for match in _WORD.finditer(text)
+        if (raw := match[2])
+    ]
 
 
 def split_unfinished(text: str) -> list[Word]:
@@ -70,7 +77,7 @@ def shell_word(argument: str) -> Word:
 
 def raw_text(words: Sequence[Word]) -> str:
     """Return *words* as they were typed, with their quotes and the white space between them."""
-    return "".join(word.space + word.raw if at else word.raw for at, word in enumerate(words))
+    return "".join([word.space + word.raw if at else word.raw for at, word in enumerate(words)])
 
 
 def quote(text: str) -> str:
@@ -81,4 +88,6 @@ def quote(text: str) -> str:
 
 
 def _unquote(raw: str) -> str:
-    return _QUOTED.sub(lambda match: _ESCAPE.sub(r"\1", match[1]), raw) if '"' in raw else raw
+    if "\\" not in raw and raw.count('"') % 2 == 0:
+        return raw.replace('"', "")
+    return _QUOTED.sub(lambda match: _ESCAPE.sub(r"\1", match[1]), raw)
