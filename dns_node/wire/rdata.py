@@ -26,6 +26,7 @@ from dns_node.wire.names import ROOT, NameParseError, ParseError, dnspython_name
 from dns_node.wire.own_types import REPLACED_BY_MX
 from dns_node.wire.pasted_text import is_quoted, straighten_quotes
 from dns_node.wire.plain_record import ADDRESSES, TYPED, plain_rdata
+from dns_node.wire.plain_text import PLAIN_TEXTS
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import (
     AAAA,
@@ -227,6 +228,8 @@ def canonical_rdata(rrtype: int, octets: bytes) -> bytes:
 def rdata_text(rrtype: int, rdata: bytes) -> str:
     """Return the master file text of *rdata*, with absolute names.  Falls back to the generic form
     of RFC 3597 if the normal text would not parse back to the same octets.  Never raises."""
+    if rrtype in PLAIN_TEXTS and (text := PLAIN_TEXTS[rrtype](rdata)):
+        return text
     try:
         if rrtype in ADDRESSES:
             return str(ADDRESSES[rrtype].inet_ntoa(rdata))
@@ -372,7 +375,7 @@ def _octets(text: str) -> bytes:
 def _compose_strings(rrtype: int, text: str, strings: list[bytes]) -> bytes:
     if not strings:
         raise RdataParseError(_format_error(rrtype, text, "no string"))
-    octets = b""
+    octets = bytearray()
     for string in strings:
         for at in range(0, len(string) or 1, STRING_OCTETS_MAX):
             part = string[at : at + STRING_OCTETS_MAX]
@@ -381,7 +384,7 @@ def _compose_strings(rrtype: int, text: str, strings: list[bytes]) -> bytes:
         raise RdataParseError(
             f"{type_text(rrtype)} data of {len(octets)} octets; the limit is 65535"
         )
-    return octets
+    return bytes(octets)
 
 
 __all__ = [
