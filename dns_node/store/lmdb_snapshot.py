@@ -436,6 +436,8 @@ class LmdbSnapshot:
     def values(self, beginning: str = "") -> Iterator[tuple[str, str]]:
         """Yield (key, value) of the users' keys and notes with the prefix *beginning*."""
         prefix = b"k" + beginning.encode()
+        if beginning.startswith(rows.NOTE_PREFIX):
+            return _texts(self.rows_of(self._table_of(beginning), prefix, prefix), prefix)
         return _texts(self.key_rows(prefix), prefix)
 
     def setting(self, name: str) -> str | None:
