@@ -2,15 +2,20 @@
 events."""
 
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Final, TypeVar
 
+import msgspec
 from twisted.internet.task import deferLater
+from twisted.internet.threads import deferToThread
 
 SLICE_S: Final = 0.01
 SORTED_AT_ONCE: Final = 2000
 """Number of extra items that `find_smallest` buffers between sorts; a sort takes about 1 ms."""
+SHORT_INPUT_MAX: Final = 4096
+"""Maximum size of input that the reactor parses in one step, in characters or octets."""
 
+Result = TypeVar("Result")
 T = TypeVar("T", bound=tuple[Any, ...])
 
 
@@ -32,6 +37,26 @@ class Slices:
         if reactor.running:
             await deferLater(reactor, 0)
         self._end_s = time.monotonic() + self._slice_s
+
+
+def is_long(value: object) -> bool:
+    """Return whether *value*, a part of a JSON request, is too long to be parsed in one step."""
+    try:
+        return len(msgspec.json.encode(value)) > SHORT_INPUT_MAX
+    except (UnicodeError, RecursionError):
+        return True  # The parser reports what is wrong.
+
+
+async def run_step(step: Callable[[], Result], *, is_slow: bool) -> Result:
+    """Return the result of *step*. It runs in a thread if it *is_slow*, so it must use neither
+    the reactor nor a snapshot."""
+    if is_slow:
+        from twisted.internet import reactor as _reactor
+
+        reactor: Any = _reactor
+        if reactor.running:
+            return await deferToThread(step)
+    return step()
 
 
 async def find_smallest(items: Iterable[T | None], count: int) -> list[T]:

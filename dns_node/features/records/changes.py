@@ -38,14 +38,14 @@ async def change(call: Call[object, messages.Change]) -> Changed:
     reader = EditReader(call.default_ttl_s())
     operations = await reader.operations(body.changes)
     if not reader.disabled:
-        edits = Edits(operations, _read_conditions(call, reader))
+        edits = Edits(operations, await _read_conditions(call, reader))
         return _with_notes(await make(call, edits, body), reader)
     store = call.api.store
 
     async def plan() -> Edits:
         replacements = (operations[index] for index in reader.disabled)
         _check_planned(call, call.watch(store.shared_snapshot()), replacements)
-        conditions = _read_conditions(call, reader)
+        conditions = await _read_conditions(call, reader)
         edits = await store.plan(
             call.actor.name,
             lambda snapshot: plan_disabling(call.watch(snapshot), operations, reader.disabled),
@@ -74,7 +74,7 @@ def _check_planned(call: Call, snapshot: StoreSnapshot, operations: Iterable[Ope
             _check_known(call, found[0], edit.owner, edit.rrtype)
 
 
-def _read_conditions(
+async def _read_conditions(
     call: Call[object, messages.Change], reader: EditReader
 ) -> tuple[Precondition, ...]:
     """Return the preconditions of the request. Raises ActionError if one of them does not hold."""
@@ -91,7 +91,7 @@ def _read_conditions(
 
     try:
         with call.api.store.snapshot() as snapshot:
-            return reader.conditions(call.watch(snapshot), call.api.settings, wanted, check)
+            return await reader.conditions(call.watch(snapshot), call.api.settings, wanted, check)
     except ActionError as error:
         if error.code is not Code.CONFLICT or all(are_readable):
             raise
@@ -123,7 +123,7 @@ async def put_records(call: Call[messages.ViewOptions, messages.Records]) -> Cha
     name, rrtype = call.path["name"], call.path["type"]
     edit = messages.Replace(name, rrtype, records.records, records.ttl, view=call.query.view)
     reader = EditReader(call.default_ttl_s())
-    operations = (reader.operation(edit),)
+    operations = (await reader.operation(edit),)
     if not call.is_new_only:
         return _with_notes(await make(call, Edits(operations), call.query), reader)
     where = call.name("name"), call.rrtype(), call.query.view
@@ -142,14 +142,14 @@ async def put_records(call: Call[messages.ViewOptions, messages.Records]) -> Cha
 async def delete_records(call: Call[messages.ViewOptions]) -> Changed:
     """Remove all records of one type at a name; with `view`, only that view's own records."""
     edit = messages.Remove(call.path["name"], call.path["type"], view=call.query.view)
-    return await make(call, Edits(_read(call, edit)), call.query)
+    return await make(call, Edits(await _read(call, edit)), call.query)
 
 
 @action("DELETE /v1/zones/{zone}", Changed, right=Access.BY_CHANGE, query=ChangeOptions)
 async def delete_zone(call: Call[ChangeOptions]) -> Changed:
     """Delete a zone; undoing the revision brings it back."""
-    return await make(call, Edits(_read(call, messages.Drop(call.path["zone"]))), call.query)
+    return await make(call, Edits(await _read(call, messages.Drop(call.path["zone"]))), call.query)
 
 
-def _read(call: Call, edit: messages.Edit) -> tuple[Operation, ...]:
-    return (EditReader(call.api.settings.default_ttl_s).operation(edit),)
+async def _read(call: Call, edit: messages.Edit) -> tuple[Operation, ...]:
+    return (await EditReader(call.api.settings.default_ttl_s).operation(edit),)

@@ -55,7 +55,7 @@ from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.known_views import check_view, find_sections
 from dns_node.service.reading import find_holder
-from dns_node.service.slices import Slices
+from dns_node.service.slices import Slices, is_long, run_step
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.names import ParseError, ancestors, spell_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_rdata
@@ -86,20 +86,26 @@ class EditReader:
         for n, edit in enumerate(edits):
             if n:
                 await slices.rest()
-            if (made := self._placed(edit, f"/changes/{n}")) is not None:
+            made = await run_step(partial(self._numbered, edit, n), is_slow=is_long(edit))
+            if made is not None:
                 found.append(made)
-                if isinstance(edit, messages.Replace) and edit.disabled is not None:
-                    where = f"/changes/{n}/disabled"
-                    self.disabled[n] = self._data(parse_type(edit.type), edit.disabled, where)
             if len(self.problems) >= PROBLEMS_MAX:
                 break
         if self.problems:
             raise ActionError(Code.INVALID, *self.problems)
         return tuple(found)
 
-    def operation(self, edit: messages.Edit) -> Operation:
+    def _numbered(self, edit: messages.Edit, n: int) -> Operation | None:
+        """Return the operation for the *edit* with the index *n*, and note its disabled records."""
+        made = self._placed(edit, f"/changes/{n}")
+        if made is not None and isinstance(edit, messages.Replace) and edit.disabled is not None:
+            where = f"/changes/{n}/disabled"
+            self.disabled[n] = self._data(parse_type(edit.type), edit.disabled, where)
+        return made
+
+    async def operation(self, edit: messages.Edit) -> Operation:
         """Return the operation for a single *edit*. Raises ActionError listing all problems."""
-        made = self._placed(edit, "/0")
+        made = await run_step(partial(self._placed, edit, "/0"), is_slow=is_long(edit))
         if made is None or self.problems:
             raise ActionError(Code.INVALID, *self.problems)
         return made
@@ -215,7 +221,7 @@ class EditReader:
             self.problems += items_of(error.problems, at)
         return None
 
-    def conditions(
+    async def conditions(
         self,
         snapshot: StoreSnapshot,
         settings: Settings,
@@ -229,7 +235,11 @@ class EditReader:
         """
         found: list[Precondition] = []
         unmet: list[ProblemItem] = []
+        slices = Slices()
         for n, condition in enumerate(wanted):
+            await slices.rest()
+            if len(self.problems) >= PROBLEMS_MAX:
+                break
             at = f"/preconditions/{n}"
             if isinstance(condition, messages.SerialIs):
                 apex = self.name(condition.zone, f"{at}/zone")
@@ -248,21 +258,23 @@ class EditReader:
                     what = f"The setting {setting.name} has changed in the meantime."
                     unmet.append(ProblemItem(what, at))
                 continue
-            found += self._records_condition(snapshot, settings, condition, check, at, unmet)
+            found += await self._records_condition(snapshot, settings, condition, check, at, unmet)
         if self.problems:
             raise ActionError(Code.INVALID, *self.problems)
         if unmet:
             raise ActionError(Code.CONFLICT, *unmet)
         return tuple(dict.fromkeys(found))
 
-    def _records_condition(
+    async def _records_condition(
         self, snapshot: StoreSnapshot, settings: Settings, condition: messages.RecordsAre,
         check: Callable[[WireName | None, WireName, int], None], at: str, unmet: list[ProblemItem],
     ) -> list[Precondition]:  # fmt: skip
         """Convert a request's *condition* on one RRset to store preconditions. If it does not hold
         in *snapshot*, add the reason to *unmet*."""
         found: list[Precondition] = []
-        asked = self._rrset(condition.name, condition.type, condition.records, at)
+        is_slow = is_long(condition)
+        read = partial(self._rrset, condition.name, condition.type, condition.records, at)
+        asked = await run_step(read, is_slow=is_slow)
         named = None if condition.zone is None else self.name(condition.zone, f"{at}/zone")
         if asked is None:
             return []
@@ -284,7 +296,8 @@ class EditReader:
         if condition.hidden not in (None, is_hidden):
             how = "is hidden" if is_hidden else "is not hidden"
             unmet.append(ProblemItem(f"{condition.name} {condition.type} {how}.", at))
-        if difference := self._compare(condition, *asked[1:], rrset, key or "", stored_note, at):
+        compare = partial(self._compare, condition, *asked[1:], rrset, key or "", stored_note, at)
+        if difference := await run_step(compare, is_slow=is_slow):
             unmet.append(ProblemItem(f"{condition.name} {condition.type} {difference}.", at))
         elif apex is not None and condition.view is not None:
             found.append(OverlayHas(apex, condition.view, asked[0], asked[1], rrset))

@@ -52,10 +52,6 @@ class ChangesJson(msgspec.Struct, rename="camel"):
         self.update_new = self.update_new or self.older_update_new
         self.delete = self.delete or self.older_delete
 
-    def __len__(self) -> int:
-        lists = self.create, self.update_old, self.update_new, self.delete
-        return sum(len(each or ()) for each in lists)
-
 
 class DomainFilter(msgspec.Struct, omit_defaults=True):
     """The domains in which ExternalDNS may publish names; an empty list means all domains."""

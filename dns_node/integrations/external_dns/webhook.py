@@ -11,7 +11,6 @@ from typing import Final
 
 import msgspec
 from msgspec import structs
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.records import Remove, Replace
@@ -39,7 +38,7 @@ from dns_node.service.changes.answer import Answer, Refused, Unknown
 from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.changes.request import Edits, Options
 from dns_node.service.changes.zone_signing import is_ours
-from dns_node.service.slices import Slices
+from dns_node.service.slices import Slices, is_long, run_step
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rrset import WireName
@@ -50,8 +49,6 @@ REASON: Final = "ExternalDNS"
 LOGGED_MAX: Final = 1000
 Name = tuple[Replace | Remove, ...]
 """The operations for one owner name, which are applied all or nothing."""
-SHORT: Final = 200
-"""Requests with more endpoints than this are parsed in a thread."""
 
 _log = logging.getLogger("dns_node.external_dns")
 _encoder = msgspec.json.Encoder()
@@ -87,15 +84,18 @@ async def list_records(call: Call) -> HttpReply:
         async for apex, header in _search_zones(call, snapshot):
             for each in _search_records(call, snapshot, apex, header):
                 await slices.rest()
-                found.append(_encoder.encode(each))
+                if each is not None:
+                    found.append(_encoder.encode(each))
     return HttpReply(200, b"[%s]" % b",".join(found), KIND)
 
 
 def _search_records(
     call: Call, snapshot: LmdbReader, apex: WireName, header: ZoneHeader
-) -> Iterator[EndpointJson]:
+) -> Iterator[EndpointJson | None]:
+    """Yield the endpoints of a zone, and None for each name, so that the caller can pause."""
     zone, signed = plain(apex), is_ours(snapshot, apex, header, call.api.store.keys())
     for owner, node in snapshot.walk(header.zone_id):
+        yield None
         for rrtype, rrset in sorted(edited_records(node, is_signed_here=signed).items()):
             need = Need("update", zone, plain(owner), rrtype)
             if rrtype in TYPES and (rrtype, owner) != (NS, apex) and call.may(need):
@@ -109,7 +109,7 @@ async def adjust_endpoints(call: Call[object, list[EndpointJson] | None]) -> Htt
         for endpoint in call.body or ():
             await slices.rest()
             if _has_zone(snapshot, endpoint.dns_name):
-                found.append(adjust(endpoint))
+                found.append(await run_step(partial(adjust, endpoint), is_slow=is_long(endpoint)))
     return _reply(found)
 
 
@@ -124,10 +124,7 @@ async def change_records(call: Call[object, ChangesJson]) -> HttpReply:
     """Apply the changes to all zones atomically; a very large request is split into batches.
     ExternalDNS always resends all pending changes, so refused names are skipped and reported
     instead of blocking the rest."""
-    if len(call.body) > SHORT:
-        wanted, faults = await deferToThread(read_changes, call.body)
-    else:
-        wanted, faults = read_changes(call.body)
+    wanted, faults = await run_step(partial(read_changes, call.body), is_slow=is_long(call.body))
     names: list[Name] = []
     outside: list[WireName] = []
     slices = Slices()

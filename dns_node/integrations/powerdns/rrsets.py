@@ -18,7 +18,7 @@ from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import RECORDS_MAX, ProblemItem
 from dns_node.service.changes.rights import PROBLEMS_MAX
-from dns_node.service.slices import Slices
+from dns_node.service.slices import Slices, is_long, run_step
 from dns_node.wire.names import ParseError, is_subdomain, parse_name, spell_name
 from dns_node.wire.plain_record import ADDRESSES
 from dns_node.wire.rdata import (
@@ -106,7 +106,8 @@ async def read_rrsets(
         await slices.rest()
         reader = _Reader(rrset, apex, now_s)
         try:
-            edit = reader.edit("REPLACE" if is_new else _change_type(rrset))
+            read = partial(reader.edit, "REPLACE" if is_new else _change_type(rrset))
+            edit = await run_step(read, is_slow=is_long(rrset))
             key = edit.owner, edit.rrtype, edit.change
             if key in known:
                 why = f"Duplicate {reader.where}"

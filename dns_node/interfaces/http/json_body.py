@@ -1,24 +1,34 @@
 """Parses the JSON body of a request."""
 
 import json
-from typing import Any
+from contextlib import nullcontext
+from functools import partial
+from typing import Any, Final
 
 import msgspec
 
 from dns_node.config.repeated_keys import find_repeated_key
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.errors import ActionError, from_validation
+from dns_node.service.slices import run_step
+from dns_node.system.gc_pauses import without_collection
+
+LARGE_OCTETS: Final = 1 << 20
 
 
-def parse_body(octets: bytes, kind: Any) -> Any:
+async def parse_body(octets: bytes, kind: Any) -> Any:
     """Decode the JSON in *octets* as type *kind*. Raises ActionError for invalid JSON or a
     duplicate key (400), or for a value that does not match the type (422)."""
+    is_large = len(octets) > LARGE_OCTETS
     try:
         text = octets.decode()  # msgspec does not check the UTF-8 of values that are decoded later.
-        body = msgspec.json.decode(octets, type=kind)
+        with without_collection() if is_large else nullcontext():
+            body = msgspec.json.decode(octets, type=kind)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise from_validation(error) from None
-    if _may_repeat_keys(octets) and (key := find_repeated_key(text)) is not None:
+    if not is_large and not _may_repeat_keys(octets):
+        return body
+    if (key := await run_step(partial(find_repeated_key, text), is_slow=is_large)) is not None:
         what = f"The key {json.dumps(key[:80])} appears twice in one object."
         raise ActionError.of(Code.MALFORMED, what, "Remove one of them.")
     return body

@@ -214,7 +214,7 @@ class Router:
         elif endpoint.body is not None and (
             request.body or NoneType not in get_args(endpoint.body)
         ):
-            body = parse_body(request.body, endpoint.body)
+            body = await parse_body(request.body, endpoint.body)
         # A proxy may not report that the browser uses HTTPS, but the session cookie should then
         # still be marked Secure.
         is_secure = request.is_secure or request.headers.get("origin", "").startswith("https://")
