@@ -172,6 +172,11 @@ def parse_rdatas(value: bytes, skipped: Container[int] = ()) -> list[tuple[int, 
     return found
 
 
+def parse_sole_type(value: bytes) -> int | None:
+    """Return the type of the only RRset in a row of table `names`; None if it has several."""
+    return value[8] << 8 | value[9] if value[3] == 1 and not value[2] else None
+
+
 def _parse_spelling(rrset: RRset, value: bytes, at: int) -> tuple[RRset, int]:
     """Return *rrset* with the letter case stored at offset *at*, and the offset after that
     entry."""

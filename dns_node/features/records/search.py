@@ -6,19 +6,22 @@ positives, but never false negatives.
 """
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
+from itertools import islice
 from socket import inet_ntoa
 from typing import Final
 
 from dns_node.dns.zone.differences import HIDDEN
-from dns_node.dns.zone.node_row import parse_rdatas
+from dns_node.dns.zone.node_row import parse_rdatas, parse_sole_type
 from dns_node.wire import rrtypes
 from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_type, rdata_text, type_text
 
 _DataTest = Callable[[bytes], object]
+_Row = tuple[bytes, bytes]
 
+_BATCH_ROWS: Final = 64
 _NAMES_AND_STRINGS: Final = (
     rrtypes.NS, rrtypes.CNAME, rrtypes.PTR, rrtypes.DNAME, rrtypes.ALIAS, rrtypes.TXT, rrtypes.SPF,
 )  # fmt: skip
@@ -45,6 +48,18 @@ class RowFilter:
         self.words: Sequence[str] = search.lower().split()
         """The words of the search in lower case."""
         self.looks_at_data = bool(self._words or self._content)
+
+    def scan(self, rows: Iterator[_Row]) -> Iterator[tuple[list[_Row], set[bytes]]]:
+        """Yield the (owner key, row) pairs *rows* in batches, each with the keys of the rows that
+        `may_match`. The batches grow, because some callers need only the first rows."""
+        words = [word for word, is_only_type in self._words if not is_only_type] + self._content
+        size = _BATCH_ROWS if words else 1
+        while batch := list(islice(rows, size)):
+            left = batch
+            for word in words:
+                left = left and word.narrow(left)
+            yield batch, {key for key, row in left if self.may_match(key, row)}
+            size = min(2 * size, _BATCH_ROWS)
 
     def may_match(self, key: bytes, row: bytes) -> bool:
         """Return False if no RRset in the *row* with the owner key *key* matches."""
@@ -103,6 +118,13 @@ class _Word:
         if self.rrtype is not None:
             self._tests[self.rrtype] = _anything
         self._skipped = frozenset(rrtype for rrtype, test in self._tests.items() if test is None)
+
+    def narrow(self, rows: list[_Row]) -> list[_Row]:
+        """Return *rows* without those that one test of all their octets can rule out."""
+        keys, octets = map(b"".join, zip(*rows, strict=True))
+        if self.is_in_key(keys) or self._is_in_octets(octets.lower()):
+            return rows
+        return [each for each in rows if parse_sole_type(each[1]) not in self._skipped]
 
     def is_in_row(self, row: bytes) -> object:
         """Return a true value if the word may occur in the record types or data of the stored

@@ -160,12 +160,12 @@ class ZoneRecords:
     ) -> Iterator[tuple[bytes, list[Marked] | None]]:
         """Yield (owner key, RRsets) for the names following *after*, in canonical order.  The
         RRsets are None for a name that certainly does not match *wanted*."""
-        overlay, may_match = self._overlay, wanted.may_match
+        overlay = self._overlay
         needs_notes = self._has_disabled or wanted.looks_at_data
         keys = self._noted_keys(wanted.words, after) if needs_notes else []
         noted = ((key, b"") for key in keys)
         zone_ids = [] if overlay is None else [overlay.zone_id]
-        base: Iterable[tuple[bytes, bytes]] = ()
+        base: Iterator[tuple[bytes, bytes]] = iter(())
         if not self._is_differences_only:
             zone_ids += [] if overlay is None else [overlay.published_id]
             base = self._snapshot.rows_after(self.header.zone_id, after)
@@ -173,17 +173,18 @@ class ZoneRecords:
         # These are usually few.  Merging them with the base zone by hand takes half the time.
         groups = groupby(others, key=itemgetter(0))
         other, rows = next(groups, _END)
-        for key, row in chain(base, [(_LAST_KEY, b"")]):
-            while other < key:
-                yield other, self._at_key(other) if self._may_match(wanted, rows) else None
-                other, rows = next(groups, _END)
-            if not row:
-                return
-            is_match = may_match(key, row)
-            if other == key:
-                is_match = is_match or self._may_match(wanted, rows)
-                other, rows = next(groups, _END)
-            yield key, self._at_key(key) if is_match else None
+        for batch, matching in chain(wanted.scan(base), [([(_LAST_KEY, b"")], set[bytes]())]):
+            for key, row in batch:
+                while other < key:
+                    yield other, self._at_key(other) if self._may_match(wanted, rows) else None
+                    other, rows = next(groups, _END)
+                if not row:
+                    return
+                is_match = key in matching
+                if other == key:
+                    is_match = is_match or self._may_match(wanted, rows)
+                    other, rows = next(groups, _END)
+                yield key, self._at_key(key) if is_match else None
 
     def _may_match(self, wanted: RowFilter, rows: Iterable[tuple[bytes, bytes]]) -> bool:
         """Return whether *wanted* may match any of the view's *rows* for a name, or the base zone's

@@ -40,13 +40,14 @@ _HOW_TO_FORCE: Final = "If that is meant, add force=true to the query of the URL
 
 def operations_for(
     snapshot: LmdbReader, apex: WireName, edits: Sequence[RRsetEdit], view_name: str = ""
-) -> Iterator[Operation]:
+) -> Iterator[Operation | None]:
     """Yield the store operations for *edits* to the zone at *apex*, or to its variant for the view
-    *view_name*. Raises ActionError for an invalid edit."""
+    *view_name*, and None where the caller can pause. Raises ActionError for an invalid edit."""
     if view_name:
         check_soa(snapshot, apex, edits)
     notes: dict[tuple[WireName, int], RecordNote] = {}
     for edit in edits:
+        yield None
         subject = edit.owner, edit.rrtype
         before = notes.get(subject) or read_record_note(snapshot, apex, *subject, view_name)
         if edit.comments and edit.rdatas is None:
@@ -63,6 +64,7 @@ def operations_for(
                 is_of_parent = (edit.rrtype, edit.owner) == (DS, apex)
                 yield _operation(edit, None).in_zone(None if is_of_parent else apex)
     for subject, note in notes.items():
+        yield None
         yield from write_note(snapshot, record_key(apex, *subject, view_name), note, subject)
 
 

@@ -10,9 +10,8 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.note_keys import zone_key
-from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.record_notes import write
-from dns_node.integrations.powerdns.lookup import Variant, search_rrsets
+from dns_node.integrations.powerdns.lookup import Found, Variant, search_rrsets
 from dns_node.integrations.powerdns.notes import read_zone_note
 from dns_node.integrations.powerdns.rrsets import RRsetEdit
 from dns_node.service.actions.endpoint import Call
@@ -20,7 +19,7 @@ from dns_node.service.changes.compose import zone_template
 from dns_node.service.changes.name_servers import choose_name_servers
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import NS
 
 
@@ -49,12 +48,15 @@ def with_default_servers(
 
 def search_shown_rrsets(
     call: Call, snapshot: LmdbReader, variant: Variant, name: str = ""
-) -> Iterator[tuple[WireName, int, RRset | None, RecordNote]]:
+) -> Iterator[Found | None]:
     """Yield the results of `search_rrsets` that belong in the zone's document."""
     omitted = read_zone_note(snapshot, variant.apex, variant.view_name).omitted_servers
-    for owner, rrtype, rrset, note in search_rrsets(call, snapshot, variant, name):
-        if rrtype != NS or owner != variant.apex or rrset is None or _names(rrset) != omitted:
-            yield owner, rrtype, rrset, note
+    for found in search_rrsets(call, snapshot, variant, name):
+        if found and omitted:
+            owner, rrtype, rrset, _ = found
+            if (owner, rrtype) == (variant.apex, NS) and rrset and _names(rrset) == omitted:
+                continue
+        yield found
 
 
 def _names(rrset: RRset) -> tuple[str, ...]:

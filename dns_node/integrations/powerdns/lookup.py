@@ -1,9 +1,11 @@
 """Looks up zones, variants and editable records in the store for the PowerDNS API."""
 
-from collections.abc import Iterator, Mapping
+import heapq
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
-from itertools import chain
-from typing import NamedTuple, NoReturn
+from itertools import chain, groupby
+from operator import itemgetter
+from typing import Final, NamedTuple, NoReturn
 
 import msgspec
 
@@ -12,10 +14,12 @@ from dns_node.cluster.operations.note_keys import split_variant
 from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.record_notes import search_record_notes
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.node_row import owner_key, parse_node, parse_owner_key
 from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.dns.zone.overlay import OverlayReader
+from dns_node.dns.zone.overlay import OverlayReader, seen_node
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.records.search import RowFilter
 from dns_node.features.transfers.processes.current_views import views_in_force
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.notes import search_noted_variants
@@ -30,6 +34,13 @@ from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, A
 
+Found = tuple[WireName, int, RRset | None, RecordNote]
+"""An owner, a type, the RRset and its note, which holds comments and disabled records. The RRset is
+None where only a note exists."""
+
+_NO_NOTE: Final = RecordNote()
+_EVERYTHING: Final = RowFilter()
+
 
 class AnyQuery(msgspec.Struct):
     """Query type for endpoints that ignore all query parameters."""
@@ -43,10 +54,14 @@ class Variant(NamedTuple):
     header: ZoneHeader
     view_name: str = ""
 
-    def walk(self, snapshot: LmdbReader) -> Iterator[tuple[WireName, Node]]:
-        """Yield the variant's owner names with their RRsets, in canonical order."""
-        seen = OverlayReader(snapshot, self.view_name)
-        return seen.walk((seen.zone(self.apex) or self.header).zone_id)
+    def rows(self, snapshot: LmdbReader) -> Iterator[tuple[bytes, bytes]]:
+        """Yield the variant's stored (owner key, row) pairs in canonical order. They include the
+        rows that hide a name (see `seen_node`)."""
+        base = snapshot.rows_after(self.header.zone_id, None)
+        if (overlay := self.header.overlay(self.view_name)) is None:
+            return base
+        both = heapq.merge(snapshot.rows_after(overlay.published_id, None), base, key=itemgetter(0))
+        return (next(same) for _, same in groupby(both, itemgetter(0)))
 
     def node(self, snapshot: LmdbReader, owner: WireName) -> Node:
         """Return the variant's RRsets at *owner*."""
@@ -149,11 +164,15 @@ def _parse_exactly(text: str) -> WireName | None:
 
 
 def search_rrsets(
-    call: Call, snapshot: LmdbReader, variant: Variant, name: str = ""
-) -> Iterator[tuple[WireName, int, RRset | None, RecordNote]]:
-    """Yield (owner, type, RRset, note) for the RRsets of *variant* that the account may see. The
-    note holds comments and disabled records; the RRset is None where only a note exists. With
-    *name*, yield only the RRsets whose owner has exactly that text.
+    call: Call,
+    snapshot: LmdbReader,
+    variant: Variant,
+    name: str = "",
+    wanted: RowFilter = _EVERYTHING,
+) -> Iterator[Found | None]:
+    """Yield the RRsets of *variant* that the account may see, and None now and then, so that the
+    caller can pause. With *name*, yield only the RRsets whose owner has exactly that text. Those
+    that certainly lack one of the words of *wanted* may be left out.
 
     An account also sees the records that it may only update, without their comments. Clients
     replace whole RRsets, so they would delete the records that were hidden from them.
@@ -162,24 +181,42 @@ def search_rrsets(
     only = _parse_exactly(name) if name else None
     if name and only is None:
         return
-    zone, notes = plain(apex), dict(search_record_notes(snapshot, apex, view_name, only))
-    shown = call.read_filter()
+    zone, shown = plain(apex), call.read_filter()
     may_read = shown.may_read_zone(apex)
-    for (owner, rrtype), note in notes.items():
+    notes, noted_keys = {}, set()
+    for (owner, rrtype), note in search_record_notes(snapshot, apex, view_name, only):
+        yield None
+        notes[owner, rrtype] = note
         if not may_read and not shown.may_read(apex, owner, rrtype):
             notes[owner, rrtype] = msgspec.structs.replace(note, comments=())
+        if not wanted.words or _has_words(owner, note, wanted.words):
+            noted_keys.add(owner_key(owner))
 
     def may_see(owner: WireName, rrtype: int) -> bool:
         return may_read or call.may(Need("update", zone, plain(owner), rrtype))
 
     signed = is_ours(snapshot, apex, header, call.api.store.keys())
-    for owner, node in (
-        variant.walk(snapshot) if only is None else [(only, variant.node(snapshot, only))]
-    ):
+
+    def rrsets_at(owner: WireName, node: Node) -> Iterator[Found]:
         for rrtype, rrset in sorted(edited_records(node, is_signed_here=signed).items()):
-            note = notes.pop((owner, rrtype), RecordNote())
+            note = notes.pop((owner, rrtype), _NO_NOTE)
             if may_see(owner, rrtype):
                 yield owner, rrtype, rrset, note
+
+    if only is not None:
+        yield from rrsets_at(only, variant.node(snapshot, only))
+    for batch, matching in wanted.scan(variant.rows(snapshot)) if only is None else ():
+        yield None
+        for key, row in batch:
+            if key in matching or key in noted_keys:
+                yield from rrsets_at(parse_owner_key(key), seen_node(None, parse_node(row)) or {})
     for (owner, rrtype), note in notes.items():
-        if (note.comments or note.disabled) and may_see(owner, rrtype):
-            yield owner, rrtype, None, note
+        is_left = (note.comments or note.disabled) and owner_key(owner) in noted_keys
+        yield (owner, rrtype, None, note) if is_left and may_see(owner, rrtype) else None
+
+
+def _has_words(owner: WireName, note: RecordNote, words: Sequence[str]) -> bool:
+    """Return whether each of the lower-case *words* occurs in *owner* or in its *note*."""
+    comments = (each.content for each in note.comments)
+    text = " ".join((name_text(owner), *comments, *note.disabled, *note.given.values())).lower()
+    return all(word in text for word in words)

@@ -88,16 +88,20 @@ def describe_rrset(
         text = rdata_text(rrtype, rdata)
         content = note.given.get(text, text if spelled == rdata else rdata_text(rrtype, spelled))
         records[rdata] = {"content": content, "disabled": False}
-    for each in disabled_records(note, rrtype, rrset):
+    for each in disabled_records(note, rrtype, rrset) if note.disabled else ():
         records[each.rdata] = {"content": each.text, "disabled": True}
-    comments, order = in_pairs(note.comments, list(records))
-    return {
-        "comments": [
+    comments = []
+    if note.comments:
+        ordered, order = in_pairs(note.comments, list(records))
+        records = {rdata: records[rdata] for rdata in order}
+        comments = [
             {"account": each.account, "content": each.content, "modified_at": each.modified_at}
-            for each in comments
-        ],
+            for each in ordered
+        ]
+    return {
+        "comments": comments,
         "name": name_text(owner),
-        "records": [records[rdata] for rdata in order],
+        "records": list(records.values()),
         "ttl": note.ttl_s if rrset is None else rrset.ttl_s,
         "type": type_text(rrtype),
     }

@@ -11,6 +11,7 @@ from msgspec import Meta, Struct
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import variant_text
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.records.search import RowFilter
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.description import build_description
 from dns_node.integrations.powerdns.lookup import (
@@ -46,6 +47,10 @@ _SETTINGS: Final = {
     "views": "yes",
 }  # fmt: skip
 """The PowerDNS settings that clients are known to read."""
+_LITERAL: Final = re.compile(r'[^*?"\s\x80-\U0010ffff]+')
+"""Matches the ASCII words between the wildcards of a glob."""
+_IN_ESCAPE: Final = re.compile(r"0[0-3][0-9]")
+r"""Matches the digits of an escape such as ``\032``, which are not among the stored octets."""
 
 
 class SearchQuery(Struct):
@@ -145,12 +150,18 @@ def compile_pattern(text: str) -> re.Pattern[str]:
     return re.compile(f"{head}{found}.*{tail}", re.IGNORECASE | re.DOTALL)
 
 
+def prefilter(text: str) -> RowFilter:
+    """Return a filter that passes the rows whose name or data may match the glob *text*."""
+    words = dict.fromkeys(map(str.lower, _LITERAL.findall(text)))
+    return RowFilter(" ".join(word for word in words if not _IN_ESCAPE.match(word)))
+
+
 def _search(
     call: Call[SearchQuery], snapshot: LmdbReader, pattern: re.Pattern[str]
 ) -> Iterator[dict[str, Any] | None]:
-    """Yield the search results, and None for each name scanned, so that the caller can yield to the
+    """Yield the search results, and None now and then, so that the caller can yield to the
     reactor."""
-    kind = call.query.object_type
+    kind, wanted = call.query.object_type, prefilter(call.query.q)
     for variant in search_variants(call, snapshot):
         yield None
         if not call.may(Need("read", plain(variant.apex))):
@@ -159,9 +170,11 @@ def _search(
         zone = {"name": shown, "zone_id": replies.compose_id(shown)}
         if kind in ("all", "zone") and _matches(pattern, zone["name"]):
             yield {**zone, "object_type": "zone"}
-        for found in search_rrsets(call, snapshot, variant) if kind != "zone" else ():
+        for found in (
+            search_rrsets(call, snapshot, variant, wanted=wanted) if kind != "zone" else ()
+        ):
             yield None
-            for each in _search_rrset(replies.describe_rrset(*found), pattern):
+            for each in _search_rrset(replies.describe_rrset(*found), pattern) if found else ():
                 if kind in ("all", each["object_type"]):
                     yield {**each, "zone": shown, "zone_id": zone["zone_id"]}
 

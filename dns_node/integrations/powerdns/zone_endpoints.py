@@ -102,6 +102,7 @@ NOTES_AT_ONCE: Final = 4000
 STAGED_RRSETS_MIN: Final = 20_000
 """A new zone with at least this many RRsets is loaded like a zone file, because one large change
 would block all other changes."""
+_RRSETS_AT_ONCE: Final = 16
 _SECONDARIES: Final = Resource.setting(SECONDARIES)
 
 
@@ -188,10 +189,11 @@ async def _show(call: Call, snapshot: LmdbReader, variant: Variant) -> HttpReply
     before, mark, after = replies.compose(shown | {"rrsets": []}).partition('"rrsets": [')
     file, separator = _open(), ""
     file.write(f"{before}{mark}".encode("utf-8", "replace"))
-    for rrset in _selected(call, snapshot, variant, query):
+    selected = _selected(call, snapshot, variant, query)
+    while some := list(islice(selected, _RRSETS_AT_ONCE)):
         await slices.rest()
-        if rrset:
-            file.write(f"{separator}{replies.compose(rrset)}".encode("utf-8", "replace"))
+        if items := replies.compose(list(filter(None, some)))[1:-1]:
+            file.write(f"{separator}{items}".encode("utf-8", "replace"))
             separator = ", "
     file.write(after.encode("utf-8", "replace"))
     return _finish(file, JSON)
@@ -201,12 +203,16 @@ def _selected(
     call: Call, snapshot: LmdbReader, variant: Variant, query: ZoneQuery
 ) -> Iterator[dict[str, Any] | None]:
     """Yield the RRsets that *query* selects, and None for each that it skips."""
-    name = query.rrset_name.lower()
-    for owner, rrtype, rrset, note in search_shown_rrsets(call, snapshot, variant, name):
+    name, kind = query.rrset_name.lower(), query.rrset_type.upper()
+    for found in search_shown_rrsets(call, snapshot, variant, name):
+        if found is None:
+            yield None
+            continue
+        owner, rrtype, rrset, note = found
         if not query.include_disabled:
             note = replace(note, disabled=())
         has_content = rrset or note.disabled or note.comments
-        is_selected = has_content and query.rrset_type.upper() in ("", type_text(rrtype))
+        is_selected = has_content and (not kind or kind == type_text(rrtype))
         yield replies.describe_rrset(owner, rrtype, rrset, note) if is_selected else None
 
 
@@ -214,8 +220,11 @@ async def export_zone(call: Call) -> HttpReply:
     """Return a zone as a zone file."""
     file, slices = _open(), Slices()
     with call.api.store.snapshot() as snapshot:
-        for owner, rrtype, rrset, _ in search_rrsets(call, snapshot, find_variant(call, snapshot)):
+        for found in search_rrsets(call, snapshot, find_variant(call, snapshot)):
             await slices.rest()
+            if found is None:
+                continue
+            owner, rrtype, rrset, _ = found
             if rrset is None:
                 continue
             for rdata in rrset.written_rdatas:
@@ -244,7 +253,8 @@ async def change_records(call: Call) -> HttpReply:
         planned, operations = with_default_servers(call, snapshot, variant, edits)
         for operation in operations_for(snapshot, apex, planned, view_name):
             await slices.rest()
-            operations.append(operation)
+            if operation is not None:
+                operations.append(operation)
         if operations and view_name and call.may(need_of(key := zone_key(apex, view_name))):
             # Keep the variant even if it no longer differs from its zone.
             note = replace(read_zone_note(snapshot, apex, view_name), in_view="variant")

@@ -117,7 +117,8 @@ async def check_same_records(
     ours, slices = set(), Slices()
     for found in search_shown_rrsets(call, snapshot, variant):
         await slices.rest()
-        ours.add(_contents(replies.describe_rrset(*found)))
+        if found:
+            ours.add(_contents(replies.describe_rrset(*found)))
     try:
         is_same = ours == set(map(_contents, rrsets))
     except (AttributeError, LookupError, TypeError):
