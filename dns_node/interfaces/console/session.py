@@ -51,7 +51,7 @@ from dns_node.service.actions.results import Change, options_of, submit_typed
 from dns_node.service.actions.verb import Invocation
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.request import Edits, Undo
-from dns_node.service.slices import Slices
+from dns_node.service.slices import SHORT_INPUT_MAX, Slices, run_step
 from dns_node.system.out_of_memory import is_out_of_memory
 from dns_node.wire.names import name_text
 
@@ -232,9 +232,9 @@ class Session:
         if self.talk.transaction is not None:
             return await self._answer_in_transaction(line, arguments, self.talk.transaction)
         try:
-            request = self._parse(line, arguments)
+            request = await self._parse(line, arguments)
         except InputError as error:
-            if not is_meant_as_begin(self.table, line):
+            if not is_meant_as_begin(self.table, line.lstrip()[:SHORT_INPUT_MAX]):
                 raise
             reason = _one_line(error)
             self.talk.transaction = Transaction(self.talk.lines, problems=[f"BEGIN: {reason}"])
@@ -286,7 +286,7 @@ class Session:
     ) -> VerbReply:
         """Add a change to the transaction, or record its error. Read-only verbs run immediately."""
         try:
-            request = self._parse(line, arguments)
+            request = await self._parse(line, arguments)
             if request is None:
                 return VerbReply()
             if not request.ends_transaction:
@@ -337,14 +337,16 @@ class Session:
             return VerbReply((f"Skipped. {_HAS_FAILED}",))
         return VerbReply((*self._echo(change), *(warning_line(each) for each in warnings)))
 
-    def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
+    async def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
         if self.talk.started:
             return self.talk.started.first()
         octets_max = LONG_LINE_OCTETS_MAX if _IS_SETTINGS.match(line) else LINE_SIZE_OCTETS_MAX
-        if len(" ".join((line, *arguments)).encode(errors="replace")) > octets_max:
+        size_octets = len(" ".join((line, *arguments)).encode(errors="replace"))
+        if size_octets > octets_max:
             most = f"at most {octets_max} octets are allowed."
             raise bad_line(f"line {self.talk.lines} is too long; {most}")
-        return self.table.parse(line, arguments)
+        parse = partial(self.table.parse, line, arguments)
+        return await run_step(parse, is_slow=size_octets > SHORT_INPUT_MAX)
 
     async def _run(self, request: Request) -> VerbReply:
         verb, interface = request.verb, self.talk.interface or self.talk.actor.interface
@@ -545,7 +547,7 @@ def _subject(request: Request) -> str:
 
 
 def _is_short(line: str) -> bool:
-    return len(line.encode(errors="replace")) <= LINE_SIZE_OCTETS_MAX
+    return len(line) <= SHORT_INPUT_MAX
 
 
 def _is_session_dry_run(request: Request) -> bool:
