@@ -23,6 +23,7 @@ changed setting either null or the slice of its text to replace."""
 WHILE_DAMAGED: Final = {"access.query": "[]", "access.recursion": "[]"}
 """The values that stand in for a damaged copy. The defaults might admit clients that the cluster
 refuses."""
+_INDENTED_CHARACTERS_MAX: Final = 100_000
 
 
 def read_cached_settings(data_dir: str) -> dict[str, str]:
@@ -68,7 +69,9 @@ def compose_cached_settings(shared: Mapping[str, str]) -> bytes:
             values[name] = json.loads(text)
         except (ValueError, RecursionError):
             continue
-    return add_checksum(json.dumps(values, indent=2).encode() + b"\n")
+    # With indentation, `json` takes ten times as long.
+    indent = 2 if sum(map(len, shared.values())) <= _INDENTED_CHARACTERS_MAX else None
+    return add_checksum(json.dumps(values, indent=indent).encode() + b"\n")
 
 
 def compose_change(checksum: int, before: Mapping[str, str], after: Mapping[str, str]) -> bytes:

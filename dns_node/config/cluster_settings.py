@@ -16,12 +16,13 @@ from typing import Any, NamedTuple
 import msgspec
 
 from dns_node.config.repeated_keys import find_repeated_key
-from dns_node.config.stored_json import GrowingListDecoder, compose_value, parse_value
+from dns_node.config.stored_json import GrowingListDecoder, compose_value
 from dns_node.config.typed_values import (
     UNREADABLE,
     ParseContext,
     Shape,
     boolean,
+    first_problems,
     read_loosely,
     refuse_invalid_utf8,
     whole,
@@ -136,15 +137,17 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
     Text that is not JSON is treated as a string or, where a list is expected, as comma-separated
     items. Raises InputError that describes the valid values.
     """
-    if setting.name in LARGE and text.startswith("[") and len(text) <= LARGE_TEXT_MAX:
+    is_large_list = setting.name in LARGE and len(text) <= LARGE_TEXT_MAX
+    if is_large_list and text.startswith("[") and len(text) <= large_octets_max(setting.name):
         with suppress(ValueError, RecursionError):
-            if len(text) > large_octets_max(setting.name):
-                check_size(setting.name, len(compose_value(parse_value(text))))
             if parse_stored(setting, text).is_stored_form:
                 return text
     if text.lower() == DEFAULT:
         return None
     raw = read_loosely(text, setting.shape)
+    if is_large_list:
+        with suppress(RecursionError):
+            check_size(setting.name, len(compose_value(raw)))
     if raw is False and _may_be_switched_off(setting):
         raw = None  # Over HTTP, null means the default, so false is used for "off".
     reading = ParseContext("/")
@@ -158,7 +161,7 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
         # same in every release.
         setting.shape.read(raw, setting.name, reading)
     if reading.problems:
-        raise InputError(reading.problems)
+        raise InputError(first_problems(reading.problems))
     if reading.stored_forms:
         raw = _with_stored_forms(raw, setting.name, reading)
     stored = json.dumps(raw, separators=(",", ":"))

@@ -5,7 +5,14 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from dns_node.config.cluster_settings import SETTINGS
-from dns_node.config.typed_values import REQUIRED, UNREADABLE, ParseContext, Shape, shown_json
+from dns_node.config.typed_values import (
+    PROBLEMS_MAX,
+    REQUIRED,
+    UNREADABLE,
+    ParseContext,
+    Shape,
+    shown_json,
+)
 
 
 def read_section(section: type, value: Any, path: str, reading: ParseContext) -> Any:
@@ -28,9 +35,8 @@ def read_keys(
     reading: ParseContext,
 ) -> dict[str, Any]:
     """Return the parsed value, or UNREADABLE, of each key that *fields* declares with `setting`."""
-    for name in value:
-        if name not in fields:
-            refuse_unknown_key(name, fields, path, reading)
+    for name in [name for name in value if name not in fields][:PROBLEMS_MAX]:
+        refuse_unknown_key(name, fields, path, reading)
     found: dict[str, Any] = {}
     for name, field in fields.items():
         raw = value[name] if name in value else field.metadata["default"]
@@ -57,7 +63,7 @@ def refuse_unknown_key(
         return
     import difflib  # slow to import, and only needed for errors
 
-    nearest = difflib.get_close_matches(name, known, n=1, cutoff=0.5)
+    nearest = difflib.get_close_matches(name[:80], known, n=1, cutoff=0.5)
     hint = f'Did you mean "{nearest[0]}"?' if nearest else f"Valid keys: {', '.join(known)}."
     reading.refuse(here, "is not a configuration key.", hint)
 

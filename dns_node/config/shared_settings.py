@@ -7,7 +7,7 @@ that node.
 
 import dataclasses
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache, lru_cache
 from typing import Any
 
@@ -115,6 +115,13 @@ def read_shared(name: str, text: str | None) -> Any:
     """Return the effective value of the key *name* for the stored JSON *text* (None: the default).
     Invalid parts are skipped."""
     return _read(LIVE[name], text)[0]
+
+
+def preparse_large(stored: Callable[[str], str | None]) -> None:
+    """Parse the large settings, whose JSON *stored* returns by name, so that other threads find the
+    values in the cache of `parse_stored`."""
+    for name in LARGE.keys() & LIVE.keys():
+        read_shared(name, stored(name))
 
 
 def effective_value(settings: Settings, name: str, text: str | None) -> Any:

@@ -11,10 +11,12 @@ import ipaddress
 import json
 import os
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Annotated, Any, Final
 from urllib.parse import urlsplit
+
+from msgspec import structs
 
 from dns_node.config import spellings
 from dns_node.config.address import is_host, lacks_interface, parse_address
@@ -35,6 +37,10 @@ IGNORED: Any = object()
 
 REQUIRED: Any = object()
 """Marks a key that has no default."""
+
+PROBLEMS_MAX: Final = 20
+"""A list is not read any further once its items have this many problems."""
+_PROBLEM_CHARACTERS_MAX: Final = 1000
 
 
 @dataclasses.dataclass(slots=True)
@@ -107,6 +113,22 @@ def _refused(
     because = f": {why}" if why else ""
     what = f"expected {shape_text}, found {shown_json(value)}{because}."
     return reading.refuse(path, what, hint)
+
+
+def first_problems(problems: Sequence[Problem]) -> list[Problem]:
+    """Return the first *problems* of a setting, shortened, so that a reply stays small."""
+    shown = [
+        structs.replace(each, where=_cut(each.where), what=_cut(each.what), hint=_cut(each.hint))
+        for each in problems[:PROBLEMS_MAX]
+    ]
+    if len(problems) > PROBLEMS_MAX:
+        shown.append(Problem("", f"Only the first {PROBLEMS_MAX} problems are shown."))
+    return shown
+
+
+def _cut(text: object) -> object:
+    is_long = isinstance(text, str) and len(text) > _PROBLEM_CHARACTERS_MAX
+    return f"{str(text)[:_PROBLEM_CHARACTERS_MAX]}..." if is_long else text
 
 
 def shown_json(value: Any) -> str:
@@ -426,22 +448,30 @@ class _ItemReader:
     def read(self, items: list[Any], path: str, reading: ParseContext) -> list[Any]:
         """Return the parsed *items* of the list at *path*."""
         keys = len(items) >= self._LONG and reading.base_dir == "/" and fingerprints(items)
-        if not keys:
-            return [self._shape.read(part, f"{path}.{n}", reading) for n, part in enumerate(items)]
-        found = [
-            known or self._read_new(keys[index], items[index], f"{path}.{index}", reading)
-            for index, known in enumerate(map(self._known.get, keys))
-        ]
-        reading.require_schema(max({schema for _, schema in found}))
-        return [part for part, _ in found]
+        found: list[tuple[Any, int] | None]
+        found = list(map(self._known.get, keys)) if keys else [None] * len(items)
+        problems_max = len(reading.problems) + PROBLEMS_MAX
+        is_unreadable = False
+        for index in [index for index, known in enumerate(found) if known is None]:
+            if is_unreadable and len(reading.problems) >= problems_max:
+                return [reading.refuse(path, f"the items from {index} on were not checked.")]
+            if keys:
+                new = self._read_new(keys[index], items[index], f"{path}.{index}", reading)
+            else:
+                new = self._shape.read(items[index], f"{path}.{index}", reading), reading.schema
+            found[index] = new
+            is_unreadable |= new[0] is UNREADABLE
+        reading.require_schema(max({each[1] for each in found if each}, default=1))
+        return [each[0] for each in found if each]
 
     def _read_new(self, key: bytes, item: Any, path: str, reading: ParseContext) -> tuple[Any, int]:
         own = ParseContext("/")
         found = self._shape.read(item, path, own), own.schema
-        reading.problems += own.problems
-        reading.warnings += own.warnings
-        reading.stored_forms |= own.stored_forms
-        if own == ParseContext("/", schema=own.schema) and len(key) <= self._ITEM_OCTETS_MAX:
+        if own.problems or own.warnings or own.stored_forms:
+            reading.problems += own.problems
+            reading.warnings += own.warnings
+            reading.stored_forms |= own.stored_forms
+        elif len(key) <= self._ITEM_OCTETS_MAX:
             if len(self._known) >= self._ITEMS_MAX:
                 self._known.clear()
             self._known[key] = found

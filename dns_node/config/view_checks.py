@@ -7,12 +7,11 @@ from typing import Any, Final
 
 from dns_node.config.network_ranges import Ranges, first_owners, spans_of
 from dns_node.config.section import section_shape
-from dns_node.config.typed_values import UNREADABLE, ParseContext, Shape, list_of
+from dns_node.config.typed_values import PROBLEMS_MAX, UNREADABLE, ParseContext, Shape, list_of
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import Problem
 
 VIEWS_MAX: Final = 64
-PROBLEMS_MAX: Final = 20
 
 
 def view_list() -> Shape:

@@ -205,9 +205,8 @@ def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edit
 def _plan_for_device(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edits:
     """Like `_plan`, for a list that a device gets in addition to those that it has."""
     query = call.query
-    draft = Draft(
-        call, snapshot, ClientOptions(view=query.view, device=query.device, alone=query.alone)
-    )
+    clients = ClientOptions(view=query.view, device=query.device, alone=query.alone)
+    draft = Draft(call, snapshot, clients, call.api.store.now_ms())
     lists = draft.get("extra_block_lists") or []
     if not (is_listed := _is_among(apex, lists)):
         draft.set("extra_block_lists", [*lists, name_text(apex).rstrip(".")])

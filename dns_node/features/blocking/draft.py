@@ -3,7 +3,7 @@
 import json
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
@@ -55,10 +55,12 @@ class Draft(SettingsDraft):
     entries only if the caller `may_read` the settings. Raises ActionError for unknown clients.
     """
 
-    def __init__(self, call: Call[Any, Any], snapshot: StoreSnapshot, clients: ClientOptions):
+    def __init__(
+        self, call: Call[Any, Any], snapshot: StoreSnapshot, clients: ClientOptions, now_ms: int
+    ):
         super().__init__(snapshot, in_force(call.api.settings, dict(snapshot.settings())))
-        self.now_s = call.api.store.now_ms() / 1000
-        self.may_read = call.read_filter().may_read_all
+        self.now_s = now_ms / 1000
+        self.may_read = call.actor.read_filter(now_ms).may_read_all
         self.directory = policy_directory(Path(call.api.launch.node.data_dir))
         """The directory with this node's downloads."""
         self.has_layers = snapshot.meta().schema >= LAYERS_SINCE
@@ -198,17 +200,20 @@ def setting_of(section: Section, key: str = "") -> str:
 async def change_blocking(
     call: Call[ClientOptions, Body], edit: Callable[[Draft, Body], None]
 ) -> Answer:
-    """Make the change that *edit* drafts for the clients and body of *call*. It runs after this
-    node has caught up, with the settings locked. It raises InputError for an invalid value, and
-    ActionError if the change can't be made."""
+    """Make the change that *edit* drafts for the clients and body of *call*. It runs in a thread
+    after this node has caught up, with the settings locked. It raises InputError for an invalid
+    value, and ActionError if the change can't be made."""
     store = call.api.store
 
-    async def plan() -> Edits:
-        draft = Draft(call, store.shared_snapshot(), call.query)
+    def draft_edits(snapshot: StoreSnapshot, now_ms: int) -> Edits:
+        draft = Draft(call, snapshot, call.query, now_ms)
         edit(draft, call.body)
         if draft.is_first_rule and not draft.is_changed:
             raise ActionError.of(Code.CONFLICT, f"This changes nothing for {call.query.device}.")
         return draft.edits()
+
+    async def plan() -> Edits:
+        return await store.plan(call.actor.name, partial(draft_edits, now_ms=store.now_ms()))
 
     return await store.change_as_planned(call.actor, _RESOURCES, plan, options_of(call, call.query))
 

@@ -16,7 +16,7 @@ from dns_node.config.local_names import (
     read_local_name,
 )
 from dns_node.config.shared_settings import in_force, read_shared
-from dns_node.config.typed_values import ParseContext
+from dns_node.config.typed_values import ParseContext, first_problems
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
@@ -140,7 +140,7 @@ async def add_local_names(call: Call[object, NewLocalNames]) -> Answer:
         added.append(read_local_name(structs.asdict(each), "", reading))
         await slices.rest()
     if reading.problems:
-        raise InputError(reading.problems)
+        raise InputError(first_problems(reading.problems))
     return await edit_settings(call, [LOCAL_NAMES], lambda draft: _change(draft, added))
 
 

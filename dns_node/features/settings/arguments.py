@@ -24,6 +24,7 @@ from dns_node.service.actions.tokens import raw_text
 
 FILE_KEYS: Final = dict(node_local_keys()) | dict(node_local_keys(NodeEntry, "nodes.ID."))
 """The description of each key that can be set only in a node's configuration file."""
+_KEY_MAX: Final = 300
 _ITEM_COMPLETERS: Final[dict[str, Completer]] = {"devices": device_names, "zones": zone_names}
 
 
@@ -52,7 +53,9 @@ def is_within(name: str, section: str) -> bool:
 
 def read_key(text: str) -> str:
     """Return the setting, section or file key that *text* names, or lies in. Raises InputError."""
-    name = re.sub(r"^nodes\.[^.]+", "nodes.ID", text.lower().removesuffix("."))
+    name = re.sub(r"^nodes\.[^.]+", "nodes.ID", text[:_KEY_MAX].lower().removesuffix("."))
+    if name in ALL:
+        return name
     known = (*ALL, *FILE_KEYS)
     if any(is_within(each, name) for each in known):
         return name

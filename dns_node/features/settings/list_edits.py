@@ -2,7 +2,7 @@
 
 import dataclasses
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -12,7 +12,7 @@ from dns_node.config.list_passwords import hide_password
 from dns_node.config.shared_settings import read_shared
 from dns_node.config.spellings import ascii_pattern
 from dns_node.config.typed_values import shown_json
-from dns_node.config.view_checks import find_place
+from dns_node.config.view_checks import VIEWS_MAX, find_place
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.messages import Message
 from dns_node.service.actions.options import bad_line
@@ -63,7 +63,7 @@ def is_replacement(before: Sequence[Any], after: Sequence[Any]) -> bool:
 def edit_list(items: Sequence[Any], edit: EditList) -> list[Any]:
     """Return *items* after *edit*.  Raises InputError if an item to remove is not in the list."""
     if not edit.is_added:
-        edit = dataclasses.replace(edit, items=tuple(_entry(items, each) for each in edit.items))
+        edit = dataclasses.replace(edit, items=tuple(_entries(items, edit.items)))
     known = {_normalized(item) for item in items}
     unknown = [item for item in edit.items if _normalized(item) not in known]
     if edit.is_added:
@@ -74,20 +74,18 @@ def edit_list(items: Sequence[Any], edit: EditList) -> list[Any]:
     return [item for item in items if _normalized(item) not in gone]
 
 
-def _entry(items: Sequence[Any], wanted: Any) -> Any:
-    """Resolve the name *wanted* to its JSON object among the *items* of a list setting. Return
-    *wanted* unchanged unless exactly one object has that name."""
-    if isinstance(wanted, str):
-        wanted = hide_password(wanted)
-    named = [
-        item
-        for item in items
-        if isinstance(item, dict)
-        and any(
-            _normalized(item[key]) == _normalized(wanted) for key in _NAMING_KEYS if key in item
-        )
-    ]
-    return named[0] if len(named) == 1 else wanted
+def _entries(items: Sequence[Any], wanted: Sequence[Any]) -> Iterator[Any]:
+    """Resolve each name in *wanted* to its JSON object among the *items* of a list setting. A name
+    stays as it is unless exactly one object has it."""
+    by_name: dict[str, list[Any]] = {}
+    for item in items:
+        if isinstance(item, dict):
+            for name in {_normalized(item[key]) for key in _NAMING_KEYS if key in item}:
+                by_name.setdefault(name, []).append(item)
+    for each in wanted:
+        hidden = hide_password(each) if isinstance(each, str) else each
+        named = by_name.get(_normalized(hidden), [])
+        yield named[0] if len(named) == 1 else hidden
 
 
 def add_rules(rules: Sequence[Any], added: Sequence[Any]) -> Edited:
@@ -128,8 +126,11 @@ def edit_views(views: Sequence[Any], edit: EditList) -> Edited:
             views[find_view(views, one)] if isinstance(one, str) else one for one in edit.items
         )
         return edit_list(views, dataclasses.replace(edit, items=tuple(items))), []
+    extended = edit_list(views, edit)
+    if len(extended) > VIEWS_MAX:
+        return extended, []  # It is rejected later, with the reason.
     found, notes = list(views), list[Message]()
-    for new in edit_list(views, edit)[len(views) :]:
+    for new in extended[len(views) :]:
         found, more = _placed([*found, new], len(found))
         notes += more
     return found, notes
@@ -205,6 +206,7 @@ def _normalized(item: Any) -> str:
     equal."""
     if not isinstance(item, str) or "/" in item:
         return json.dumps(item, sort_keys=True)
-    with suppress(ValueError):
-        item = ascii_pattern(item)
+    if not item.isascii():
+        with suppress(ValueError):
+            item = ascii_pattern(item)
     return item.rstrip(".").lower()

@@ -13,6 +13,7 @@ from dns_node.config.ineffective import find_caused_warnings, find_ineffective, 
 from dns_node.config.schema import Settings
 from dns_node.config.setting_changes import describe_path
 from dns_node.config.shared_settings import LIVE, in_force
+from dns_node.config.typed_values import first_problems
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.stored_messages import Reason
@@ -91,7 +92,7 @@ def check_settings(change: PendingChange) -> None:
         problems = find_unusable_settings(after)
         problems += (each for each in find_ineffective_rules(after) if each not in known)
     if problems:
-        raise InputError(problems)
+        raise InputError(first_problems(problems))
 
 
 @warning(Occasion.SETTINGS_CHANGED, order=20)

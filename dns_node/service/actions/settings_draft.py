@@ -2,6 +2,7 @@
 changes are not lost."""
 
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -84,14 +85,15 @@ async def edit_settings(
     names: Iterable[str],
     edit: Callable[[SettingsDraft], Refused | None],
 ) -> Answer:
-    """Make the change that *edit* drafts. It runs after this node has caught up, with the settings
-    *names* locked. It may return a refusal, and its exceptions propagate."""
+    """Make the change that *edit* drafts. It runs in a thread after this node has caught up, with
+    the settings *names* locked. It may return a refusal, and its exceptions propagate."""
     store = call.api.store
 
-    async def plan() -> Edits | Refused:
-        draft = SettingsDraft(store.shared_snapshot(), call.api.settings)
+    def draft_edits(snapshot: StoreSnapshot) -> Edits | Refused:
+        draft = SettingsDraft(snapshot, call.api.settings)
         return edit(draft) or draft.edits()
 
+    plan = partial(store.plan, call.actor.name, draft_edits)
     options = options_of(call, call.query if isinstance(call.query, ChangeOptions) else None)
     resources = tuple(map(Resource.setting, names))
     return await store.change_as_planned(call.actor, resources, plan, options)
