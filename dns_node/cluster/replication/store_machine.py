@@ -12,6 +12,7 @@ from dns_node.cluster.operations.command import Outcome, parse_outcome
 from dns_node.cluster.replication.applier import Outcomes
 from dns_node.cluster.replication.journal import Journal
 from dns_node.cluster.replication.trial import EvaluatedEntry, Trial, take_evaluated
+from dns_node.config.shared_settings import preparse_large
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store.checksums import BAD_PAGE
 from dns_node.store.history import parse_outline
@@ -88,6 +89,9 @@ class StoreMachine:
                     outcomes += apply_entry(transaction, index, term, payload)
                 digests.append((index, transaction.meta().digest))
             meta = transaction.meta()
+            if transaction.concerns_cluster:
+                with suppress(DamageError):  # The readers of that setting report it.
+                    preparse_large(transaction.setting)
         self.concerns_cluster, self.schema = transaction.concerns_cluster, meta.schema
         self._index, self._term = entries[-1][0], entries[-1][1]
         self._revision, self._digests = meta.revision, digests
