@@ -8,6 +8,7 @@ leader orders the lock among its decisions, and the node catches up to that poin
 from collections.abc import Awaitable, Callable, Collection
 from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Final, Protocol, TypeVar
 
 from msgspec import structs
@@ -15,10 +16,12 @@ from msgspec import structs
 from dns_node.cluster.operations.command import Applied, Command, Outcome, Rejected
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.evaluate import evaluate
+from dns_node.cluster.operations.settings import changed_settings
 from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica
-from dns_node.diagnostics.errors import InputError
+from dns_node.config.cluster_settings import LARGE
+from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, answer_to
 from dns_node.service.changes.consequences import Consequence
@@ -26,7 +29,7 @@ from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.entry_edits import with_entry_edits
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
-from dns_node.service.changes.preparation import ChangeContext, is_quick, prepare
+from dns_node.service.changes.preparation import EDITS_MAX, ChangeContext, is_quick, prepare
 from dns_node.service.changes.request import Actor, BringBack, Edits, Options, Request, Undo, Update
 from dns_node.service.changes.resources import Resource, find_resources, may_lock
 from dns_node.service.changes.routed_names import should_hold_names_only
@@ -54,6 +57,11 @@ def not_made(error: Exception) -> Refused:
         text = f"{error.why} The change was not made. {error.hint}"
         return Refused.because(Code.UNAVAILABLE, text)
     return Refused.because(Code.UNAVAILABLE, str(error))
+
+
+def _is_too_large(request: Request) -> bool:
+    """Return whether `prepare` will refuse *request* for its size, so that it needs no locks."""
+    return isinstance(request, Edits) and len(request.operations) > EDITS_MAX
 
 
 class Store(Protocol):
@@ -160,9 +168,11 @@ class LockedChanges:
             await store.begin(
                 with_keys=isinstance(source, Edits) and has_passwords(source.operations)
             )
-            held = find_resources(store.shared_snapshot(), source)
+        known = None if callable(source) or _is_too_large(source) else source
+        if known is not None:
+            held = find_resources(store.shared_snapshot(), known)
         with_derived = store.change_context().validation.with_derived_lock
-        held = with_derived(store.shared_snapshot(), held, None if callable(source) else source)
+        held = with_derived(store.shared_snapshot(), held, known)
         await self._lock(change, locks, held)
         operation_id = self._resolve_id(change)
         if not isinstance(operation_id, bytes):
@@ -177,7 +187,7 @@ class LockedChanges:
             request = resolve_update(store.shared_snapshot(), request)
         if isinstance(request, Done | Refused | Unknown):
             return request
-        if callable(source):
+        if callable(source) and not _is_too_large(request):
             planned = find_resources(store.shared_snapshot(), request)
             if more := with_derived(store.shared_snapshot(), planned, request) - held:
                 await self._lock(change, locks, more)
@@ -232,8 +242,12 @@ class LockedChanges:
         command = with_entry_edits(store.shared_snapshot(), prepared)
         outcome = await self._replica.propose(command, self._timeout_s(), is_new=True)
         if isinstance(outcome, Applied):
-            consequences = store.find_consequences(prepared, outcome, options)
-            return answer_to(outcome, (*consequences, *hidden))
+            find = partial(store.find_consequences, prepared, outcome, options)
+            if LARGE.keys().isdisjoint(changed_settings(command.operations)):
+                return answer_to(outcome, (*find(), *hidden))
+            with suppress(StoreError):  # The change is already applied.
+                hidden = (*await store.plan(change.actor.name, lambda _: find()), *hidden)
+            return answer_to(outcome, hidden)
         answer = answer_to(outcome)
         if isinstance(answer, Refused) and not answer.is_temporary:
             change.was_refused = change.may_have_raced = True
