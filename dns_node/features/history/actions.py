@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import partial
 from itertools import islice
 from typing import Annotated, Final
 
@@ -18,7 +19,7 @@ from dns_node.config.setting_changes import describe_setting_change
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.features.history.search import AUTOMATIC_INTERFACES, HistoryFilter, search_history
-from dns_node.features.history.wording import history_lines
+from dns_node.features.history.wording import history_lines, is_slow_to_describe
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
@@ -35,7 +36,7 @@ from dns_node.service.actions.messages import (
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import make
 from dns_node.service.changes.request import Undo
-from dns_node.service.slices import Slices
+from dns_node.service.slices import Slices, run_step
 from dns_node.store.history import (
     FileEvent,
     HistoryRow,
@@ -44,7 +45,6 @@ from dns_node.store.history import (
     ZoneDiff,
     parse_event,
 )
-from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rewind import LEARNT_KEYS
 from dns_node.wire.display import display_text
 from dns_node.wire.names import ParseError, name_text, parse_name
@@ -104,7 +104,10 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
                 if len(found.revisions) == query.limit:
                     found.next = found.revisions[-1].revision
                     break
-                found.revisions.append(_describe(snapshot, step.row, step.part, shown, query.lines))
+                describe = partial(_describe, step.row, step.part, shown, query.lines)
+                entry = await run_step(describe, is_slow=is_slow_to_describe(step.row))
+                entry.undoable = entry.undoable and can_undo(snapshot, step.row)
+                found.revisions.append(entry)
             scanned += 1
             if is_bounded and scanned == REVISIONS_MAX:
                 found.next = step.revision
@@ -133,20 +136,19 @@ def _affected(row: HistoryRow) -> Iterator[str]:
 
 
 def _describe(
-    snapshot: LmdbSnapshot,
     row: HistoryRow,
     part: HistoryRow,
     shown: ReadFilter,
     lines_max: int | None,
 ) -> Revision:
     """Return the entry for *row* in a history listing. *part* is the portion of *row* that matches
-    the request's filter."""
+    the request's filter. The caller has yet to check `can_undo`."""
     found = revision_of(part, lines_max)
     readable, is_whole = shown.filter_revision(row) or part, shown.may_read_revision(row)
     found.zones = [name_text(apex) for apex in zones_of(readable)]
     found.description = list(islice(map(display_text, _in_words(part)), lines_max))
     found.partial = not is_whole or (part is not row and _has_more(readable, part))
-    found.undoable = is_whole and not found.automatic and can_undo(snapshot, row)
+    found.undoable = is_whole and not found.automatic
     return found
 
 

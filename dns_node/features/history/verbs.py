@@ -4,13 +4,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
+from itertools import islice
 from typing import Annotated, Final
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.backups.as_of import parse_moment
 from dns_node.features.history.actions import HistoryQuery, list_history
 from dns_node.features.history.search import HistoryFilter, search_history
-from dns_node.features.history.wording import history_lines
+from dns_node.features.history.wording import history_lines, is_slow_to_describe
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
@@ -33,7 +35,8 @@ from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import FORCE, BringBack, Undo
-from dns_node.service.slices import Slices
+from dns_node.service.slices import Slices, run_step
+from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -168,10 +171,11 @@ async def history(call: Call[ShowHistory]) -> VerbReply:
     lines: list[str] = []
     slices = Slices()
     with call.api.store.snapshot() as snapshot:
-        for line in _find_lines(snapshot, value, call.read_filter()):
+        for row in _find_rows(snapshot, value, call.read_filter()):
             await slices.rest()
-            if line:
-                lines.append(line)
+            if row is not None:
+                more = islice(history_lines(row), HISTORY_LINES_MAX + 1 - len(lines))
+                await run_step(partial(lines.extend, more), is_slow=is_slow_to_describe(row))
             if len(lines) > HISTORY_LINES_MAX:
                 what = f"the rest is left out after {HISTORY_LINES_MAX} lines"
                 lines.append(f"… {what}; HISTORY zone lists the changes of one zone")
@@ -183,18 +187,19 @@ async def history(call: Call[ShowHistory]) -> VerbReply:
     return VerbReply(tuple(lines or ["no changes yet"]))
 
 
-def _find_lines(snapshot: LmdbSnapshot, wanted: ShowHistory, shown: ReadFilter) -> Iterator[str]:
-    """Yield the lines of the matching rows, and '' for skipped rows so that the caller can
-    pause."""
+def _find_rows(
+    snapshot: LmdbSnapshot, wanted: ShowHistory, shown: ReadFilter
+) -> Iterator[HistoryRow | None]:
+    """Yield the matching rows, and None for skipped rows so that the caller can pause."""
     selection = HistoryFilter(
         wanted.apex, wanted.name, wanted.has_automatic, may_be_name=True, entry=wanted.entry
     )
     found = 0
     for step in search_history(snapshot, selection, shown):
         if step is None or step.part is None:
-            yield ""
+            yield None
             continue
-        yield from history_lines(step.part)
+        yield step.part
         found += 1
         if found == wanted.limit:
             return

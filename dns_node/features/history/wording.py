@@ -34,6 +34,12 @@ TEXT_MAX = 200
 """HISTORY truncates records and values longer than this many characters."""
 SETTING_SHOWN_MAX = 64 * 1024
 """Maximum combined length of a setting's old and new values shown. Only `views` can exceed it."""
+_QUICK_ITEMS_MAX = 1000
+
+
+def is_slow_to_describe(row: HistoryRow) -> bool:
+    """Return whether *row* changes so much that the reactor should not format it."""
+    return len(row.settings) + len(row.keys) + len(row.zones) > _QUICK_ITEMS_MAX
 
 
 def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import AsyncGenerator
+from functools import partial
 from typing import Any, Final
 
 import msgspec
@@ -11,6 +12,7 @@ from dns_node.diagnostics.metrics import latency_quantile_us
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.history.actions import revision_of
+from dns_node.features.history.wording import is_slow_to_describe
 from dns_node.features.statistics.readings import COUNTED, OwnStatistics
 from dns_node.interfaces.http.jobs import Job, describe_job, visible_jobs
 from dns_node.service.access.rules import Need
@@ -18,6 +20,7 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Stream, WithHeaders
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarms import REMOVAL
+from dns_node.service.slices import run_step
 from dns_node.store.reader import LmdbReader
 
 CONTENT_TYPE: Final = "text/event-stream"
@@ -106,7 +109,9 @@ class EventStream:
             for row in reversed(found):
                 told = row.revision
                 if part := shown.filter_revision(row):
-                    yield _event("change", revision_of(part), told)
+                    is_slow = is_slow_to_describe(part)
+                    entry = await run_step(partial(revision_of, part), is_slow=is_slow)
+                    yield _event("change", entry, told)
             may_read_all = shown.may_read_all
             if may_read_all and (now := call.api.alarms.texts()) != alarms:
                 alarms = now
