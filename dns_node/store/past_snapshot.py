@@ -168,6 +168,10 @@ class PastSnapshot(LmdbSnapshot):
 
     def enclosing_zone(self, owner: WireName) -> tuple[WireName, ZoneHeader] | None:
         """Return the zone with the longest apex that is *owner* or an ancestor of it."""
+        if not self._undo.headers:
+            found = self._latest.enclosing_zone(owner)
+            if found is None or not found[1].overlays:
+                return found
         for apex in ancestors(owner):
             if (header := self.zone(apex)) is not None:
                 return apex, header

@@ -43,6 +43,10 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 REQUEST_OCTETS_MIN: Final = 2048
 """Minimum cost that a step is charged in the `FairQueue`, however small it is."""
 BATCH_OCTETS_MAX: Final = 128 * REQUEST_OCTETS_MIN
+SPLIT_OCTETS_MIN: Final = 16 * REQUEST_OCTETS_MIN
+"""Beyond this size, a batch takes only about half of the load of the waiting requests and the last
+batch together. The leader then decides one half of the clients' requests while the other nodes
+apply the other half."""
 COMMAND_OCTETS_MAX: Final = ENTRY_SIZE_OCTETS_MAX // 2
 """Maximum size of one command. A batch also ends once its commands reach this size in total."""
 BATCH_S_MAX: Final = 0.25
@@ -112,6 +116,7 @@ class Sequencer:
         self._pending: dict[_Request, None] = {}
         self._under_way: deque[_Batch] = deque()
         self._route: Route | None = None
+        self._last_octets = 0
         self.batches = 0
         """The number of batches that were decided."""
 
@@ -191,12 +196,16 @@ class Sequencer:
         if not self._queue or not self._is_due(round_trip_s):
             return
         requests: list[_Request] = []
-        octets = 0
-        while self._queue and octets < BATCH_OCTETS_MAX:
+        octets, half_octets = 0, (self._queue.octets + self._last_octets) // 2
+        octets_max = min(max(half_octets, SPLIT_OCTETS_MIN), BATCH_OCTETS_MAX)
+        while self._queue:
+            if requests and octets + self._queue.first().load_octets // 2 > octets_max:
+                break
             if (request := self._queue.take()) in self._pending:
                 requests.append(request)
                 octets += request.load_octets
         if requests:
+            self._last_octets = octets
             earlier = [batch.payload for batch in self._under_way if batch.payload]
             self._under_way.append(batch := _Batch(requests, self._seconds()))
             work = partial(_decide_or_fail, requests, earlier, self._seconds)

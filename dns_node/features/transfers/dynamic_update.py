@@ -43,7 +43,7 @@ async def update(
     options = Options(wait=wait, operation=compose_update_id(actor, octets, period))
     answer = await store.change(actor, Update(apex, octets, view_name, period), options)
     if isinstance(answer, Done) and (len(message.authority) > 1 or not answer.has_changed):
-        seen = OverlayReader(store.shared_snapshot(), view_name)
+        seen = OverlayReader(store.snapshot_at(answer.revision), view_name)
         if ignored := _describe_ignored_address(seen, apex, message):
             return ExchangeOutcome(NOERROR, ignored)
     return _outcome_of(answer, view_name)

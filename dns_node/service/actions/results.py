@@ -1,7 +1,7 @@
 """Converts action results to JSON documents, and submits changes on behalf of actions."""
 
 import abc
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from functools import lru_cache
 from typing import Any
 
@@ -71,7 +71,7 @@ async def submit_typed(call: Call, operations: tuple[Operation, ...]) -> Answer:
         return await submit(call, Edits(operations))
 
     async def run(read_set: ReadSet) -> Answer:
-        watched = structs.replace(call, actor=replace(call.actor, read_set=read_set))
+        watched = structs.replace(call, actor=call.actor.with_reads(read_set))
         ttl_s = watched.default_ttl_s()
         return await submit(watched, Edits(tuple(with_default_ttl(o, ttl_s) for o in operations)))
 

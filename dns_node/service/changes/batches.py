@@ -16,6 +16,8 @@ from dns_node.service.slices import Slices
 
 CALL_OCTETS_MAX: Final = 80 * 1024
 """Maximum encoded size of the changes in one call; large enough for any UPDATE message."""
+UNORDERED_MAX: Final = 32
+"""Maximum number of independent changes in one call, so that the sequencer can split a burst."""
 
 
 @dataclass(slots=True, eq=False)
@@ -55,7 +57,7 @@ class Batches:
     def _send_ready(self) -> None:
         ready, self._ready = self._ready, {}
         for waiting in ready.values():
-            while batch := first_batch(waiting):
+            while batch := first_batch(waiting[:UNORDERED_MAX]):
                 del waiting[: len(batch)]
                 ensureDeferred(self._send_unordered(batch))
 

@@ -289,6 +289,8 @@ class ReplicatedStore:
         """Return the part of *answer* that *actor* may see."""
         if actor.rules is None or isinstance(answer, Unknown):
             return answer
+        if actor.interface == "dns" and isinstance(answer, Done) and not answer.consequences:
+            return structs.replace(answer, zones=(), notes=())  # An UPDATE's reply has neither.
         if (shown := actor.read_filter(self.now_ms())).may_read_all:
             return answer
         return filter_answer(answer, shown, self._snapshot_if_open(answer.revision))

@@ -116,8 +116,9 @@ class Reports:
     async def _examine(self, actor: Actor, answer: Done, options: Options) -> Done:
         """Add to *answer* what follows from its history row, in another thread if that is slow."""
         settings, is_thorough = self._settings(), actor.interface in _CONSOLES
+        is_detailed = actor.interface in _DETAILED_INTERFACES
         # Only rules depend on the time.
-        now_ms = 0 if (actor.reader or actor).rules is None else self._now_ms()
+        now_ms = self._now_ms() if is_detailed and (actor.reader or actor).rules is not None else 0
 
         def examine(change: RecordChange, *, may_hide: bool) -> Done:
             snapshot, row = change.snapshot, change.history
@@ -129,7 +130,7 @@ class Reports:
                     snapshot, row, settings, is_name_only=options.is_name_only, reported=reported
                 )
             found += self._validation.mistakes(change)
-            if actor.interface in _DETAILED_INTERFACES:
+            if is_detailed:
                 replaced = find_replaced(snapshot, row, actor.read_filter(now_ms), options)
             has_effect = None
             if options.wait != "node" and actor.interface != "dns":
