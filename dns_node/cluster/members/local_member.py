@@ -31,11 +31,7 @@ from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.members.peer_links import LinkCallbacks, PeerLinks
 from dns_node.cluster.members.question_exchange import Answer, QuestionExchange
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
-from dns_node.cluster.members.snapshot import (
-    DamagedSnapshotError,
-    SnapshotReceiver,
-    SnapshotSender,
-)
+from dns_node.cluster.members.snapshot import DamagedSnapshotError, SnapshotReceiver, SnapshotSender
 from dns_node.cluster.members.snapshot_messages import SnapshotManifest
 from dns_node.cluster.members.statistics_exchange import StatisticsExchange
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS

@@ -20,11 +20,7 @@ from dns_node.cluster.event import Event
 from dns_node.cluster.operations.command import Command, Outcome, ProposalOutcome
 from dns_node.cluster.operations.members import LEAVING
 from dns_node.cluster.replication.activity import Activity
-from dns_node.cluster.replication.applier import (
-    AppliedProgress,
-    Applier,
-    StateMachine,
-)
+from dns_node.cluster.replication.applier import AppliedProgress, Applier, StateMachine
 from dns_node.cluster.replication.consensus import NOT_LEADING, QUORUM_CONTACT_S, Consensus
 from dns_node.cluster.replication.deadline_clock import DeadlineClock
 from dns_node.cluster.replication.disk_watch import DiskWatch

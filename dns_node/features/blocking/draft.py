@@ -18,11 +18,7 @@ from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import LIVE, find_setting, in_force, read_shared
 from dns_node.config.views_section import Group, ViewSection
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.blocking.device_views import (
-    DeviceLocator,
-    give_view,
-    view_name_for,
-)
+from dns_node.features.blocking.device_views import DeviceLocator, give_view, view_name_for
 from dns_node.features.blocking.own_rules import concerns_own_rules
 from dns_node.features.blocking.requests import ClientOptions
 from dns_node.resolver.feeds.layers import Layers, Section

@@ -16,12 +16,7 @@ from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.features.delegations.plans import search_managed
-from dns_node.features.dnssec.hosted_parent import (
-    Cut,
-    compute_due_ds,
-    find_cut,
-    find_managed_cut,
-)
+from dns_node.features.dnssec.hosted_parent import Cut, compute_due_ds, find_cut, find_managed_cut
 from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.request import Edits

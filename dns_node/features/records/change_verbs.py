@@ -36,25 +36,14 @@ from dns_node.service.actions.arguments import (
 )
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, Remainder, form
-from dns_node.service.actions.options import (
-    ADDING,
-    NAMES,
-    ZONE,
-    bad_line,
-)
+from dns_node.service.actions.options import ADDING, NAMES, ZONE, bad_line
 from dns_node.service.actions.replies import Detail, VerbReply, reply_to
-from dns_node.service.actions.results import (
-    Change,
-    options_of,
-    submit_change,
-)
+from dns_node.service.actions.results import Change, options_of, submit_change
 from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.consequences import find_other_delegation
-from dns_node.service.changes.request import (
-    FORCE,
-)
+from dns_node.service.changes.request import FORCE
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import ANY, NS

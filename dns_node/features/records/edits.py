@@ -22,23 +22,13 @@ from dns_node.cluster.operations.conditions import (
 from dns_node.cluster.operations.derived_marks import shown_comment
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import record_key
-from dns_node.cluster.operations.note_values import (
-    RecordNote,
-    disabled_in,
-    lines_of,
-    parse_note,
-)
+from dns_node.cluster.operations.note_values import RecordNote, disabled_in, lines_of, parse_note
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.record_notes import disabled_records, disabled_texts
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.zones import DropZone
-from dns_node.config.cluster_settings import (
-    LARGE,
-    LARGE_TEXT_MAX,
-    parse_setting,
-    shown_value,
-)
+from dns_node.config.cluster_settings import LARGE, LARGE_TEXT_MAX, parse_setting, shown_value
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem

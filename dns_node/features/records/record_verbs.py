@@ -40,9 +40,7 @@ from dns_node.service.actions.arguments import (
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Kind, form
-from dns_node.service.actions.options import (
-    bad_line,
-)
+from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.replies import DONE, REFUSED, Detail, VerbReply
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.zone_signing import is_ours

@@ -4,12 +4,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.conditions import (
-    KeyIs,
-    OverlayHas,
-    Precondition,
-    RRsetIs,
-)
+from dns_node.cluster.operations.conditions import KeyIs, OverlayHas, Precondition, RRsetIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.note_keys import record_key

@@ -49,8 +49,9 @@ _SETTINGS: Final = {
 """The PowerDNS settings that clients are known to read."""
 _LITERAL: Final = re.compile(r'[^*?"\s\x80-\U0010ffff]+')
 """Matches the ASCII words between the wildcards of a glob."""
-_IN_ESCAPE: Final = re.compile(r"0[0-3][0-9]")
-r"""Matches the digits of an escape such as ``\032``, which are not among the stored octets."""
+_IN_ESCAPE: Final = re.compile(r"^(?:0[0-3][0-9].*|[0-9]{1,3}(?=[a-z][^:]*$))")
+r"""Matches the start of a word that may lie in an escape such as ``\032``, whose digits are not
+among the stored octets."""
 
 
 class SearchQuery(Struct):
@@ -153,7 +154,7 @@ def compile_pattern(text: str) -> re.Pattern[str]:
 def prefilter(text: str) -> RowFilter:
     """Return a filter that passes the rows whose name or data may match the glob *text*."""
     words = dict.fromkeys(map(str.lower, _LITERAL.findall(text)))
-    return RowFilter(" ".join(word for word in words if not _IN_ESCAPE.match(word)))
+    return RowFilter(" ".join(_IN_ESCAPE.sub("", word) for word in words))
 
 
 def _search(

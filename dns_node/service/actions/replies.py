@@ -10,10 +10,7 @@ from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import counted
 from dns_node.service.changes.answer import Answer, Done, OverrideHint, Refused, Unknown, Visibility
-from dns_node.service.changes.consequences import (
-    Hiding,
-    NewMistake,
-)
+from dns_node.service.changes.consequences import Hiding, NewMistake
 from dns_node.service.changes.extent import Extent
 from dns_node.service.changes.hiding_warnings import describe_hiding
 from dns_node.service.changes.request import NO_OPTIONS, Options

@@ -7,12 +7,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.cluster.operations.command import (
-    Command,
-    Outcome,
-    Unknown,
-    needed_schema,
-)
+from dns_node.cluster.operations.command import Command, Outcome, Unknown, needed_schema
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError

@@ -15,15 +15,7 @@ from dns_node.service.changes.locked_changes import LockedChanges, Plan, Store, 
 from dns_node.service.changes.operation_ids import resolve_id
 from dns_node.service.changes.pipeline import Turn
 from dns_node.service.changes.preparation import is_small
-from dns_node.service.changes.request import (
-    Actor,
-    BringBack,
-    Edits,
-    Options,
-    Request,
-    Undo,
-    Update,
-)
+from dns_node.service.changes.request import Actor, BringBack, Edits, Options, Request, Undo, Update
 from dns_node.service.changes.resources import Resource
 
 

@@ -7,11 +7,7 @@ import msgspec
 from twisted.internet.defer import Deferred
 from twisted.python.failure import Failure
 
-from dns_node.cluster.operations.command import (
-    Applied,
-    Outcome,
-    Rejected,
-)
+from dns_node.cluster.operations.command import Applied, Outcome, Rejected
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.cluster.replication.replica import Replica

@@ -28,11 +28,7 @@ from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.service.access.message_filter import MessageFilter
 from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, Visibility
-from dns_node.service.changes.consequences import (
-    Consequence,
-    NamesHidden,
-    RecordsHidden,
-)
+from dns_node.service.changes.consequences import Consequence, NamesHidden, RecordsHidden
 from dns_node.service.changes.deciding import Decider
 from dns_node.service.changes.domain_guard import (
     Known,
@@ -54,18 +50,9 @@ from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext
 from dns_node.service.changes.read_set import OutdatedError
 from dns_node.service.changes.readable_answer import filter_answer
 from dns_node.service.changes.reports import Reports
-from dns_node.service.changes.request import (
-    NO_OPTIONS,
-    Actor,
-    Edits,
-    Options,
-    Request,
-    Undo,
-)
+from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
 from dns_node.service.changes.resources import Resource
-from dns_node.service.changes.validation import (
-    Validation,
-)
+from dns_node.service.changes.validation import Validation
 from dns_node.service.changes.visibility_waits import ServingWait, VisibilityWaits
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.store.lmdb_snapshot import LmdbSnapshot

@@ -38,25 +38,15 @@ from dns_node.service.changes.consequences import (
     find_missing_upstreams,
     find_unseen,
 )
-from dns_node.service.changes.domain_guard import (
-    may_make_zones,
-)
+from dns_node.service.changes.domain_guard import may_make_zones
 from dns_node.service.changes.extent import Extent, compute_extent
 from dns_node.service.changes.hiding_warnings import describe_hiding
 from dns_node.service.changes.large_signing import SIGNER
 from dns_node.service.changes.replaced import find_replaced
-from dns_node.service.changes.request import (
-    Actor,
-    Options,
-)
+from dns_node.service.changes.request import Actor, Options
 from dns_node.service.changes.routed_names import ROUTES, read_routes
 from dns_node.service.changes.unanswered import find_hiding, is_harmless, is_quick
-from dns_node.service.changes.validation import (
-    AcceptedChange,
-    Occasion,
-    RecordChange,
-    Validation,
-)
+from dns_node.service.changes.validation import AcceptedChange, Occasion, RecordChange, Validation
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.store.recent_history import RecentHistory

@@ -19,16 +19,7 @@ from tests.chaos.linearizability.client import (
     texts_of,
     values_of,
 )
-from tests.chaos.linearizability.history import (
-    Change,
-    Clause,
-    Key,
-    Kind,
-    Read,
-    Reply,
-    Result,
-    Verb,
-)
+from tests.chaos.linearizability.history import Change, Clause, Key, Kind, Read, Reply, Result, Verb
 
 _TEMPORARY = re.compile(
     r"was not made|REPLICATION STOPPED|store is closed|is starting|too many connections"

@@ -20,15 +20,7 @@ from tests.chaos.faults import FOR_LINEARIZABILITY
 from tests.chaos.faults import Kind as FaultKind
 from tests.chaos.linearizability.checker import build_checker, check
 from tests.chaos.linearizability.client import TTL_S, Target, values_of
-from tests.chaos.linearizability.history import (
-    Interface,
-    Key,
-    Kind,
-    Operation,
-    Read,
-    Reply,
-    Result,
-)
+from tests.chaos.linearizability.history import Interface, Key, Kind, Operation, Read, Reply, Result
 from tests.chaos.linearizability.http_clients import HttpClient
 from tests.chaos.linearizability.load import Load
 from tests.chaos.linearizability.report import MADE, Report

@@ -10,13 +10,7 @@ import dns.tsig
 import dns.update
 
 from tests.chaos.linearizability.client import REPLY_S, TTL_S, Client, NotSentError, texts_of
-from tests.chaos.linearizability.history import (
-    Change,
-    Kind,
-    Reply,
-    Result,
-    Verb,
-)
+from tests.chaos.linearizability.history import Change, Kind, Reply, Result, Verb
 from tests.chaos.nodes import DNS_PORT
 
 _message_ids = itertools.count()

@@ -65,9 +65,7 @@ from dns_node.features.transfers.processes.messages import (
 from dns_node.features.transfers.processes.node_requests import NodeRequests
 from dns_node.features.transfers.processes.notifier import Notifier
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
-from dns_node.features.transfers.processes.responder import (
-    Responder,
-)
+from dns_node.features.transfers.processes.responder import Responder
 from dns_node.features.transfers.processes.updates import UpdateResponder
 from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
