@@ -14,6 +14,7 @@ from scripts.benchmarks import machine
 from scripts.benchmarks.real_cluster import NODES, BenchCluster, answers, done, until
 from scripts.benchmarks.updates.lines import Line, console_text, run_nsupdate
 from scripts.benchmarks.updates.places import REST, Probe
+from tests.end_to_end.ports import free_ports
 from tests.integrations.backends.servers import Server
 
 ZONE = "bench.example."
@@ -39,7 +40,7 @@ class Peer(Server):
     def __init__(self, folder: Path, program: str, *, is_signed: bool):
         super().__init__(folder)
         self.program = program
-        self.port = machine.free_port()
+        (self.port,) = free_ports(1)  # nsupdate might pick an ephemeral port as its own.
         path = folder / "zone"
         path.write_text(
             f"$ORIGIN {ZONE}\n$TTL 300\n@ SOA ns h 1 3600 600 86400 300\n@ NS ns\nns A 192.0.2.1\n"
