@@ -54,7 +54,7 @@ def test_a_search_finds_all_names_records_and_comments_that_match(program):
     everything = search(program, "*")
     for glob in (
         *("H7.A.example", "h8.*", "192.0.2.7", "10.0.?.7", "*DB8::1", "10 mail.*", "*e sho*"),
-        *("www*", "off*", "*.200", '"v=spf1 -all" *', "*grüße*", "*032*"),
+        *("www*", "off*", "*.200", '"v=spf1 -all" *', "*grüße*", "*032*", "*32tv*"),
     ):
         is_match = compile_pattern(glob).fullmatch
         expected = [
