@@ -7,7 +7,7 @@ leader orders the lock among its decisions, and the node catches up to that poin
 
 from collections.abc import Awaitable, Callable, Collection
 from contextlib import AsyncExitStack, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final, Protocol, TypeVar
 
@@ -62,6 +62,15 @@ def not_made(error: Exception) -> Refused:
 def _is_too_large(request: Request) -> bool:
     """Return whether `prepare` will refuse *request* for its size, so that it needs no locks."""
     return isinstance(request, Edits) and len(request.operations) > EDITS_MAX
+
+
+def _edits_of(snapshot: LmdbReader, actor: Actor, update: Update) -> Edits | Done | Refused:
+    """Like `resolve_update`, but the edits also require the key, the rules and the views that have
+    admitted the client, because no lock covers them. Raises OutdatedError."""
+    admitted = actor.read_set.to_preconditions(snapshot) if actor.read_set else ()
+    if isinstance(found := resolve_update(snapshot, update), Edits):
+        return replace(found, preconditions=(*admitted, *found.preconditions))
+    return found
 
 
 class Store(Protocol):
@@ -184,7 +193,7 @@ class LockedChanges:
         revision = store.shared_snapshot().revision()
         request: Request | Answer = await source() if callable(source) else source
         if isinstance(request, Update):
-            request = resolve_update(store.shared_snapshot(), request)
+            request = _edits_of(store.shared_snapshot(), change.actor, request)
         if isinstance(request, Done | Refused | Unknown):
             return request
         if callable(source) and not _is_too_large(request):

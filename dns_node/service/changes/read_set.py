@@ -2,7 +2,7 @@
 
 A node need not catch up before it plans a small change. It records its reads, and the leader
 repeats them just before it decides the change. If they give the same results there, the request
-has seen the current state. Reads never enter the log.
+has seen the current state.
 """
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator
@@ -13,6 +13,7 @@ from typing import Any, Final, TypeVar, cast
 
 import msgspec
 
+from dns_node.cluster.operations.conditions import Precondition, SecretIs, SettingIs
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
@@ -118,6 +119,20 @@ class ReadSet:
         was_open, self.is_open = self.is_open, False
         if was_open and not are_current(snapshot, self.reads):
             raise OutdatedError
+
+    def to_preconditions(self, snapshot: LmdbSnapshot) -> tuple[Precondition, ...]:
+        """Return the conditions that the secrets and settings among the reads stay as they are.
+        Raises OutdatedError if a read has another result in *snapshot* already."""
+        if not are_current(snapshot, self.reads):
+            raise OutdatedError
+        secrets, settings = (
+            sorted(each.arguments[0] for each in self.reads if each.method == method)
+            for method in ("secret", "setting")
+        )
+        return (
+            *(SecretIs(name, snapshot.secret(name)) for name in secrets),
+            *(SettingIs(name, snapshot.setting(name)) for name in settings),
+        )
 
     @contextmanager
     def nested(self) -> Iterator[None]:

@@ -141,6 +141,27 @@ def test_an_update_changes_the_view_that_its_client_is_in_now(site, view, secret
     assert site.has_record() != is_joining
 
 
+@pytest.mark.parametrize(
+    ("change", "expected"), [(NEW_KEY, "BADSIG"), (office(keys=["ddns"]), "NOERROR")]
+)
+def test_a_change_counts_that_overtakes_a_large_update(site, change, expected):
+    site.begin([KEY, office()], OLD)
+    message = dns.update.UpdateMessage("example.com", keyring=dns.tsig.Key("ddns", OLD))
+    for name in ("pc", *(f"h{n}" for n in range(100))):
+        message.add(name, 60, "A", "192.0.2.7")
+    replica, propose = site.follower.replica, site.follower.replica.propose
+
+    def propose_late(*arguments, **options):
+        replica.propose = propose
+        site.do(change)
+        return propose(*arguments, **options)
+
+    replica.propose = propose_late
+    assert site.rcodes(message.to_wire()) == [expected]
+    assert not site.has_record()
+    assert site.has_record("view=office") == (expected == "NOERROR")
+
+
 def test_a_new_zone_takes_updates(site):
     site.begin([KEY], OLD)
     site.do("ADD: www.example.org 60 A 192.0.2.1")
