@@ -145,6 +145,8 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
     if text.lower() == DEFAULT:
         return None
     raw = read_loosely(text, setting.shape)
+    if setting.shape.is_list and text.startswith('["') and "]" not in text:
+        raise InputError([Problem(setting.name, 'the list has no closing "]".')])
     if is_large_list:
         with suppress(RecursionError):
             check_size(setting.name, len(compose_value(raw)))

@@ -193,7 +193,8 @@ def find_items_gone(changes: Iterable[KeyDiff]) -> Iterator[Message]:
         before, after = json.loads(change.before), json.loads(change.after or "[]")
         if not isinstance(before, list) or not isinstance(after, list):
             continue
-        gone = tuple(item for item in before if isinstance(item, str) and item not in after)
+        kept = {item for item in after if isinstance(item, str)}
+        gone = tuple(item for item in before if isinstance(item, str) and item not in kept)
         if gone:
             rest = f" and {len(gone) - ITEMS_NAMED} more" if len(gone) > ITEMS_NAMED else ""
             text = "{setting} no longer has {items}" + rest
