@@ -252,3 +252,10 @@ def test_only_a_terminal_gets_advice_on_the_next_step(node, console):
     assert "UNDO" not in said(terminal, "ZONE remove example.com dry-run")
     assert "UNDO" in said(terminal, "ZONE remove example.com")
     assert run(terminal, "UNDO", "SHOW www.example.com") == [0, 0]
+
+
+def test_the_summary_counts_the_failed_lines_that_may_have_taken_effect():
+    failed = FailedLines()
+    for number in range(9):
+        failed.note("line", has_failed=True, is_unknown=number < 3)
+    assert failed.take_summary()[-1].startswith("3 ")

@@ -33,7 +33,7 @@ from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.session import LONG_LINE_OCTETS_MAX, Session
 from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, shared_columns
 from dns_node.service.actions.progress import SHOWN_EVERY_S, ProgressLine
-from dns_node.service.actions.replies import DONE, STALE, VerbReply
+from dns_node.service.actions.replies import DONE, STALE, UNKNOWN, VerbReply
 
 BACKGROUND_POLL_S = 1.0
 COMPLETION_S = 1.0
@@ -186,7 +186,8 @@ class Console:
             if reply is None or not self._print((STALE,) * reply.is_stale + reply.lines):
                 self._reactor.callFromThread(talk.interrupt)
                 return False
-            self._failed.note(line, has_failed=reply.exit_status != DONE)
+            status = reply.exit_status
+            self._failed.note(line, has_failed=status != DONE, is_unknown=status == UNKNOWN)
             if reply.is_quit:
                 self._summarize()
                 self._reactor.callFromThread(self._on_quit)

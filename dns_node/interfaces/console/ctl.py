@@ -167,16 +167,23 @@ class _Client:
             request["waiting"] = [with_options(each, self.options) for each in waiting]
         self._taken = 0
         worst = self._run(request)
-        self._failed.note(line.text, has_failed=worst != DONE)
+        self._note(line.text)
         if line.reader:
             line.reader.skip(self._taken)
         for text in waiting[: self._taken]:
             if self.last.is_answered:
                 worst = max(worst, self._print_reply(_replies(self._link, self._replies, {})))
-            self._failed.note(text, has_failed=self.last.exit_status != DONE)
+            self._note(text)
         if waiting and not self.last.is_answered:
-            say("Record changes in the next lines may have been made too.", self._output.err)
+            say(
+                "The script stops here. Its next record changes may have been made too.",
+                self._output.err,
+            )
         return worst
+
+    def _note(self, text: str) -> None:
+        status = self.last.exit_status
+        self._failed.note(text, has_failed=status != DONE, is_unknown=status == UNKNOWN)
 
     def summarize(self) -> None:
         """Name the lines that have failed since the last summary, on standard error."""

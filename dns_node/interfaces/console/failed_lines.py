@@ -17,11 +17,12 @@ class FailedLines:
 
     def __init__(self) -> None:
         self._number = 0
-        self._commands = 0
+        self._commands = self._unknown = 0
         self._failed: list[tuple[int, str]] = []
 
-    def note(self, line: str, *, has_failed: bool) -> None:
-        """Count a *line* that has been answered."""
+    def note(self, line: str, *, has_failed: bool, is_unknown: bool = False) -> None:
+        """Count a *line*. If it *is_unknown*, it may have taken effect although it has failed."""
+        self._unknown += is_unknown
         self._number += 1
         text = line.strip()
         if text and not text.startswith("#"):
@@ -33,7 +34,7 @@ class FailedLines:
         """Return the summary of the lines since the last call; [] if they need none."""
         lines = self._summary() if self._failed and self._commands >= COMMANDS_MIN else []
         self._failed = []
-        self._commands = 0
+        self._commands = self._unknown = 0
         if restarts_numbers:
             self._number = 0
         return lines
@@ -46,6 +47,8 @@ class FailedLines:
             others[NUMBERS_MAX:] = ["…"]
         if others:
             lines.append(f"  other lines: {', '.join(others)}")
+        if self._unknown:
+            lines.append(f"{self._unknown} of them may have taken effect; see HISTORY.")
         return lines
 
 
