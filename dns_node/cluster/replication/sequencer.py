@@ -43,7 +43,7 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 REQUEST_OCTETS_MIN: Final = 2048
 """Minimum cost that a step is charged in the `FairQueue`, however small it is."""
 BATCH_OCTETS_MAX: Final = 128 * REQUEST_OCTETS_MIN
-SPLIT_OCTETS_MIN: Final = 16 * REQUEST_OCTETS_MIN
+SPLIT_OCTETS_MIN: Final = 32 * REQUEST_OCTETS_MIN
 """Beyond this size, a batch takes only about half of the load of the waiting requests and the last
 batch together. The leader then decides one half of the clients' requests while the other nodes
 apply the other half."""
