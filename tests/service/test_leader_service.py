@@ -64,6 +64,24 @@ def test_nothing_to_change_is_not_said_without_a_leader(node, zone, line):
     assert any("NO QUORUM" in each for each in reply.lines)
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        "ACCOUNT remove missing",
+        "ACCOUNT set missing tsig",
+        "ACCOUNT add known viewer",
+        "VIEW remove missing",
+        "POOL remove missing.plain.test",
+        "DEVICE remove missing",
+        "DNSSEC missing.test on",
+    ],
+)
+def test_a_change_is_not_refused_for_the_contents_of_a_store_that_may_be_behind(node, line):
+    node.do("ACCOUNT add known viewer")
+    node.replica.access.outage = NotServedError("NO QUORUM.")
+    assert any("NO QUORUM" in each for each in node.say(line).lines)
+
+
 def test_the_console_reads_without_a_leader_and_says_that_it_may_be_behind(node):
     current = node.say("EXPORT plain.test")
     node.replica.access.outage = NotServedError("NO QUORUM.")

@@ -32,7 +32,7 @@ from dns_node.interfaces.console.transaction_lines import change_to_collect, is_
 from dns_node.interfaces.console.verb_table import SETTINGS, Request, verb_table
 from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.options import bad_line, join_options
 from dns_node.service.actions.progress import Progress
 from dns_node.service.actions.replies import (
@@ -65,6 +65,9 @@ LINES_AT_ONCE = 100
 """Number of reply lines that are formatted before the session may yield to the reactor."""
 _NO_TRANSACTION = "There is no transaction; BEGIN starts one."
 _HAS_FAILED = "The transaction has failed: end it with ABORT, and begin again."
+_WAS_BEHIND = Refused.because(
+    Code.UNAVAILABLE, "CATCHING UP: this node was behind. The change was not made. Try again."
+)
 UNDO_LINES_MAX = 6
 """Maximum number of lines with which UNDO describes its effect."""
 
@@ -356,8 +359,21 @@ class Session:
         if verb.may_lag or isinstance(request.invocation.body, Change):
             return await self.run(self._with_session_action(request))
         is_current = await self.talk.api.store.is_current()
+        if not is_current and request.changes_cluster and request.invocation.action is not None:
+            action = partial(self._invoke_while_behind, request.invocation)
+            invocation = structs.replace(request.invocation, action=action)
+            request = structs.replace(request, invocation=invocation)
         reply = await self.run(self._with_session_action(request))
         return structs.replace(reply, is_stale=not is_current)
+
+    async def _invoke_while_behind(self, invocation: Invocation, call: Call) -> Any:
+        """Like `invoke`, but don't refuse a change for what a stale store has or lacks."""
+        try:
+            return await self.invoke(invocation, call)
+        except ActionError as error:
+            if error.code not in (Code.NOT_FOUND, Code.ALREADY_EXISTS):
+                raise
+        raise from_answer(await call.api.store.refuse_if_behind() or _WAS_BEHIND)
 
     def _with_session_action(self, request: Request) -> Request:
         """Return *request*, with its action filled in if the session itself implements the verb."""
