@@ -72,6 +72,8 @@ class ReferenceIndex:
         self._keys: list[bytes] = []
         self._unparsed: dict[bytes, bytes] = {}
         """The rows, by key, that `_rrset_counts` and `_references` don't cover yet."""
+        self._step_rows = 8
+        """How many of them the next move parses. It grows, so that only a long series pays."""
         self._rrset_counts: dict[bytes, int] = {}
         self._references: list[_Reference] = []
         self._prefix = owner_key(part.apex) + part.initial
@@ -114,7 +116,8 @@ class ReferenceIndex:
         self._revision = new
         self._fill(snapshot)
         if self._unparsed:
-            self._parse(list(islice(self._unparsed, _PARSED_AT_ONCE)))
+            self._parse(list(islice(self._unparsed, self._step_rows)))
+            self._step_rows = min(2 * self._step_rows, _PARSED_AT_ONCE)
         return len(self._keys) <= 2 * self._part.names_max
 
     def _follow(self, zone: ZoneDiff, *, is_forward: bool) -> bool:
