@@ -1,7 +1,7 @@
 """Tells background work whether the latest revisions can concern it, without reading them.
 
-A *plain* change only edits ordinary records of existing zones, such as addresses, with their
-signatures. All other changes are *structural*.
+A *plain* change only edits records of existing zones, with their signatures, and none of the
+`STRUCTURAL_TYPES`. All other changes are *structural*.
 """
 
 from collections.abc import Callable

@@ -17,7 +17,7 @@ UNDONE_MAX: Final = 4096
 UNDONE_OCTETS_MAX: Final = 8 << 20
 """Limits on the number and the total size of the history rows that are undone for a snapshot."""
 _USES_MAX: Final = 1024
-"""Number of snapshots after which a window is built anew, without the rows that are obsolete."""
+"""Number of snapshots after which a window is rebuilt, without the rows that are obsolete."""
 
 
 @dataclass(slots=True)

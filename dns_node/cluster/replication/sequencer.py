@@ -75,8 +75,7 @@ class _Request:
     done: "Deferred[bool]" = field(default_factory=Deferred)
     """Fires with True if the request's batch produced a log entry, otherwise with False."""
     decisions: list[Any] = field(default_factory=list)
-    """What the steps returned or raised. A command is replaced by its outcome once that is
-    known."""
+    """The result or exception of each step. A command is later replaced by its outcome."""
 
 
 @dataclass(slots=True, eq=False)

@@ -101,7 +101,7 @@ class ReferenceIndex:
                 yield parse_owner_key(key)
 
     def move_to(self, snapshot: LmdbSnapshot, recent: RecentHistory) -> bool:
-        """Go to the revision of *snapshot*. Return False if the index has to be built anew."""
+        """Go to the revision of *snapshot*. Return False if the index has to be rebuilt."""
         old, new = self._revision, snapshot.revision()
         # A history row costs about as much as four names.
         if abs(new - old) > len(self._keys) // 4 + _SPARE_NAMES:

@@ -170,8 +170,8 @@ class Console:
             self._print(("", *CLOSED))
 
     def _answer_from(self, first: str) -> bool:
-        """Answer the line *first*, and the waiting lines that start with it. Return whether the
-        console goes on."""
+        """Answer the line *first*, and the waiting lines that are sent together with it. Return
+        whether the console goes on."""
         talk, reader = self._session.talk, self._reader or self._script
         talk.terminal = self._describe_terminal()
         lines = [first, *(reader.waiting() if talk.transaction is None else ())]

@@ -59,6 +59,7 @@ class Conversation:
     fetch_files: FetchFiles | None = None
     """Set if the client can send files that the node can't open."""
     started: StartedLines | None = None
+    """The unanswered lines whose changes are already in progress."""
 
     def interrupt(self) -> None:
         """Stop the `started` lines, as far as that is still possible."""

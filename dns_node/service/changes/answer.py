@@ -41,9 +41,10 @@ class Done(msgspec.Struct, frozen=True):
     zone; serial -1 means that the zone was deleted. *notes* report items that were already present
     or already absent, and *consequences* are side effects that the user should know about.
 
-    *visibility* and *has_changed_answers* (whether the served records now differ) are None unless
-    the request asked to wait for the other members. *extent* is None unless the request was a dry
-    run or asked for it. *replaced* is the data that the change removed or replaced, if any.
+    *visibility* is None unless the request asked to wait for the other members. So is
+    *has_changed_answers* (whether the served records now differ), which is also None if nothing
+    changed or the interface does not show it. *extent* is None unless the request was a dry run or
+    asked for it. *replaced* is the data that the change removed or replaced, if any.
     """
 
     revision: int
