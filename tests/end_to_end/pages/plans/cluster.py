@@ -182,6 +182,7 @@ PLANS = {
         checked={
             "./scripts/set-release": Check("tests/deploy runs it", "check_script"),
             "git ": Check("it would publish a release"),
+            "DNS_NODE_PREPARE=test ../previous/": Check("the package index can't be reached"),
             "apt install": Check("the package index can't be reached"),
             "./scripts/": Check("they need the package index, and take minutes", "check_script"),
         },
