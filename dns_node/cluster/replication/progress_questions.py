@@ -3,6 +3,8 @@
 The periodic progress reports are frequent enough for log compaction, but would add noticeable
 latency for a client that waits until all nodes serve its change. Older releases ignore the request;
 the leader's next progress table then supplies the answer.
+
+A member that asks repeatedly is told of every entry for a while, so that it need not ask each time.
 """
 
 from collections.abc import Callable
@@ -17,6 +19,8 @@ QUESTION = "applied?"
 
 REPEAT_S = 0.5
 """A question without an answer is asked again after this time."""
+SUBSCRIPTION_S = 2 * REPEAT_S
+"""A second question within this time subscribes its sender to all entries for as long again."""
 
 
 class ProgressQuestions:
@@ -36,6 +40,9 @@ class ProgressQuestions:
         self._open: dict[str, float] = {}
         """The time of the outstanding request to each member that has not answered yet."""
         self._askers: dict[str, int] = {}
+        self._asked_s: dict[str, float] = {}
+        """The time of each member's last question, if it is recent."""
+        self._subscribers: set[str] = set()
 
     def ask(self, index: int, members: list[str]) -> None:
         """Ask *members* to report when they have applied entry *index*. Members with an outstanding
@@ -46,9 +53,14 @@ class ProgressQuestions:
                 self._open[node] = now_s
                 self._ask(node, msgspec.msgpack.encode(index))
 
-    def answered(self, node: str) -> None:
-        """Record that *node* has reported its progress."""
-        self._open.pop(node, None)
+    def answered(self, node: str, *, is_subscribed: bool = False) -> None:
+        """Record that *node* has reported its progress, and whether it will go on doing so."""
+        if not is_subscribed:
+            self._open.pop(node, None)
+
+    def has_subscriber(self, node: str) -> bool:
+        """Return whether *node* is told of every entry."""
+        return node in self._subscribers
 
     def take(self, node: str, body: bytes, applied_index: int) -> None:
         """Handle a request from *node*; raises CodecError when it is malformed."""
@@ -56,10 +68,24 @@ class ProgressQuestions:
             self._askers[node] = msgspec.msgpack.decode(body, type=Number)
         except NOT_MSGPACK as error:
             raise CodecError(f"a malformed question: {error}") from error
-        self.applied(applied_index)
-
-    def applied(self, applied_index: int) -> None:
-        """Answer all requests for entries up to *applied_index*."""
-        for node in [node for node, index in self._askers.items() if index <= applied_index]:
+        self._expire()
+        if node in self._asked_s:
+            self._subscribers.add(node)
+        self._asked_s[node] = self._seconds()
+        if self._askers[node] <= applied_index:
             del self._askers[node]
             self._answer(node)
+
+    def applied(self, applied_index: int) -> None:
+        """Answer the subscribers, and all requests for entries up to *applied_index*."""
+        self._expire()
+        due = [node for node, index in self._askers.items() if index <= applied_index]
+        for node in due:
+            del self._askers[node]
+        for node in sorted(self._subscribers.union(due)):
+            self._answer(node)
+
+    def _expire(self) -> None:
+        since_s = self._seconds() - SUBSCRIPTION_S
+        self._asked_s = {node: at_s for node, at_s in self._asked_s.items() if at_s > since_s}
+        self._subscribers.intersection_update(self._asked_s)

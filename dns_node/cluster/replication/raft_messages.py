@@ -130,6 +130,8 @@ class HealthReport(msgspec.Struct, frozen=True, array_like=True):
     index: Number
     digest: bytes
     is_disk_low: bool = False
+    is_subscribed: bool = False
+    """Whether the receiver will be told of the next entries without asking."""
 
 
 _encoder = msgspec.msgpack.Encoder()

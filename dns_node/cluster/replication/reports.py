@@ -73,7 +73,7 @@ class Reports:
             (low_on_disk.add if report.is_disk_low else low_on_disk.discard)(node)
             if self.digests.hear(node, report.index, report.digest):
                 self.is_due = True  # The leader compares digests as well.
-        self._questions.answered(node)
+        self._questions.answered(node, is_subscribed=bool(report and report.is_subscribed))
 
     def take_question(self, node: str, body: bytes, applied_index: int) -> None:
         """Handle a progress request from *node*; raises CodecError when it is malformed."""
@@ -171,5 +171,9 @@ class Reports:
         return is_told
 
     def _tell(self, node: str) -> bool:
-        report = HealthReport(*self.digests.newest, bool(self._progress.disk_alarm))
+        report = HealthReport(
+            *self.digests.newest,
+            bool(self._progress.disk_alarm),
+            self._questions.has_subscriber(node),
+        )
         return self._send(node, "status", compose_raft_frame(report))
