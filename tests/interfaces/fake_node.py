@@ -84,11 +84,13 @@ class FakeAccess:
     def register(self, method, handler):
         self._handlers.setdefault(method, []).append(handler)  # The last one leads.
 
-    async def call(self, method, arguments, timeout_s, **_):
+    async def call(self, method, arguments, timeout_s, on_result=lambda result: None, **_):
         await self.catch_up(timeout_s)
         if self.is_older:
             raise OlderLeaderError("node 1 leads, and runs an older release.")
-        return await self._handlers[method][-1](self._replica.node, arguments)
+        result = await self._handlers[method][-1](self._replica.node, arguments)
+        on_result(result)
+        return result
 
     def call_soon(self, function):
         function()

@@ -44,15 +44,17 @@ class Follower(FakeNode):
         await self.follow()
         return outcome
 
-    async def _call(self, method, arguments, timeout_s, **options):
+    async def _call(self, method, arguments, timeout_s, on_result=lambda result: None, **options):
         self.rounds.append(method)
         if method == CHANGE and self.has_older_leader:
             tag, *_ = msgspec.msgpack.decode(arguments)[2]
             if tag not in ("edits", "update"):
-                return msgspec.msgpack.encode(["delegated"])
+                on_result(result := msgspec.msgpack.encode(["delegated"]))
+                return result
         result = await self.leader.replica.access.call(method, arguments, timeout_s, **options)
         if method == CHANGE and self.losses:
             self.losses -= 1
             raise NotServedError("The leader has changed.", may_have_effect=True)
+        on_result(result)
         await self.follow()
         return result

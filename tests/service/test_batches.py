@@ -21,15 +21,23 @@ NOTHING_THEN_ADD = [f"REMOVE: {NAME} A", f"ADD: {NAME} A 192.0.2.1"]
 
 
 class Node(SignedNode):
-    """*sizes* lists the sizes of its batches. Each of the *faults* stands in for one call."""
+    """*sizes* lists the sizes of its batches. Each of the *faults* stands in for one call. After
+    a reply, the store catches up when the next of the *lags* fires."""
 
     def connect(self):
         access = self.replica.access
         self.sizes, self.faults, self._soon = [], deque(), deque()
         self._serve, access.call, access.call_soon = access.call, self._call, self._soon.append
+        self.lags = deque()
         self.session = session_at(self)
 
-    async def _call(self, method, arguments, timeout_s, **options):
+    async def _call(self, method, arguments, timeout_s, on_result=lambda result: None, **options):
+        on_result(result := await self._ask(method, arguments, timeout_s, **options))
+        if self.lags:
+            await self.lags.popleft()
+        return result
+
+    async def _ask(self, method, arguments, timeout_s, **options):
         if method == messages.CHANGE:
             self.sizes.append(len(messages.parse_batch(arguments).submissions))
             if self.faults:
@@ -103,6 +111,16 @@ def test_waiting_lines_share_calls_of_a_limited_size(node):
     lines = additions(*(f"h{n}.plain" for n in range(messages.BATCH_MAX + 2)))
     assert not any(node.pipe(["# hosts", lines[0], "", *lines[1:]]))
     assert node.sizes == [messages.BATCH_MAX, 2]
+
+
+@pytest.mark.parametrize("error", [None, NotServedError("CATCHING UP.", may_have_effect=True)])
+def test_the_next_batch_does_not_wait_for_the_local_store_but_the_replies_do(node, error):
+    node.lags.append(applied := Deferred())
+    statuses = node.pipe(additions(*(f"h{n}.plain" for n in range(messages.BATCH_MAX + 2))))
+    assert (node.sizes, statuses) == ([messages.BATCH_MAX, 2], [])
+    (applied.errback if error else applied.callback)(error)
+    node.settle()
+    assert (node.sizes, statuses) == ([messages.BATCH_MAX, 2], [0] * (messages.BATCH_MAX + 2))
 
 
 def test_a_line_that_the_leader_hands_back_keeps_its_place(node):

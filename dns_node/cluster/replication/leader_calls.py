@@ -140,9 +140,11 @@ class LeaderCalls:
         wait_s: float = 0.0,
         has_effect: bool = False,
         on_lost: Callable[[], None] = lambda: None,
+        on_result: Callable[[bytes], None] = lambda result: None,
     ) -> bytes:
         """Call *method* on the leader and return its result. A call with *has_effect* must be
-        idempotent. *on_lost* is called for each attempt whose outcome is not known.
+        idempotent. *on_lost* is called for each attempt whose outcome is not known. *on_result*
+        gets the result as soon as it arrives, when the local store may still be behind.
 
         Raises NotServedError if no leader answers within *timeout_s*, or if the local store does
         not catch up within another *timeout_s*. A leader that stays reachable is allowed an
@@ -160,6 +162,7 @@ class LeaderCalls:
                 reply = await self._send(method, arguments, is_late, has_effect)
                 if reply is not None and reply.status == "served":
                     may_have_effect = has_effect
+                    on_result(reply.body)
                     await self._wait_applied(reply.applied_index, timeout_s)
                     return reply.body
                 if reply is not None:

@@ -72,9 +72,16 @@ class Batches:
                 ensureDeferred(self._send_unordered([pending]))
         await deliver(results)
 
-    async def call(self, batch: Sequence[Pending], *, is_ordered: bool) -> Results:
+    async def call(
+        self,
+        batch: Sequence[Pending],
+        *,
+        is_ordered: bool,
+        on_decided: Callable[[Results], None] = lambda decided: None,
+    ) -> Results:
         """Return the decisions that the leader makes on *batch*; see `messages.Batch`. A batch of
-        one always gets its decision. Raises NotServedError."""
+        one always gets its decision. *on_decided* gets the leader's decisions, if there are any,
+        before this node has applied them. Raises NotServedError if no leader replies."""
         if len(batch[0].octets) > CALL_OCTETS_MAX:
             return {batch[0]: Delegated()}
 
@@ -82,15 +89,28 @@ class Batches:
             for pending in batch:
                 pending.may_have_effect = True
 
+        decided: Results = {}
+
+        def take(reply: bytes) -> None:
+            decisions = messages.parse_decisions(reply)
+            if len(batch) > 1 and decisions[0] == Delegated():
+                return  # The leader can't decide batches, for example because its release is older.
+            pairs = zip(batch, decisions, strict=True)
+            decided.update({each: found for each, found in pairs if found})
+            if decided:
+                on_decided(decided)
+
         arguments = messages.compose_batch([each.octets for each in batch], is_ordered=is_ordered)
-        reply = await self._access.calls.call(
-            messages.CHANGE, arguments, self._timeout_s(),
-            wait_s=WAIT_S_MAX, has_effect=True, on_lost=note_lost,
-        )  # fmt: skip
-        decisions = messages.parse_decisions(reply)
-        if len(batch) > 1 and decisions[0] == Delegated():
-            return {}  # The leader can't decide batches, for example because its release is older.
-        return {each: found for each, found in zip(batch, decisions, strict=True) if found}
+        try:
+            await self._access.calls.call(
+                messages.CHANGE, arguments, self._timeout_s(),
+                wait_s=WAIT_S_MAX, has_effect=True, on_lost=note_lost, on_result=take,
+            )  # fmt: skip
+        except Exception as error:
+            if not decided:
+                raise
+            return dict.fromkeys(decided, error)
+        return decided
 
 
 def first_batch(waiting: Iterable[Pending]) -> list[Pending]:

@@ -1,7 +1,8 @@
 """Pipelining: changes that don't wait for each other's replies, but are decided in order.
 
-Only one batch of a pipeline is under way at a time, and the leader decides a batch from its start.
-A change that the leader hands back holds up the later ones until its turn has ended.
+The leader decides a batch from its start. The next batch is sent when the reply arrives, so the
+leader works on it while this node applies the previous one. A change that the leader hands back
+holds up the later ones until its turn has ended.
 """
 
 from collections.abc import Iterator, Sequence
@@ -83,7 +84,13 @@ class Pipeline:
             self._batches.call_soon(lambda: ensureDeferred(self._send()))
 
     async def _send(self) -> None:
-        results = await self._decide(first_batch(self._ready()))
+        batch = first_batch(self._ready())
+        results = await self._decide(batch)
+        if next(self._ready(), None) is batch[0]:  # No leader has decided it.
+            self._go_on_after(results)
+        await deliver(results)
+
+    def _go_on_after(self, results: Results) -> None:
         for turn, result in list(zip(self._undecided, results.values(), strict=False)):
             if isinstance(result, Delegated | OlderLeaderError):
                 self._undecided[turn] = None
@@ -91,7 +98,6 @@ class Pipeline:
                 del self._undecided[turn]
         self._is_sending = False
         self._advance()
-        await deliver(results)
 
     async def _decide(self, batch: Sequence[Pending]) -> Results:
         """Return the results of the first changes in *batch*, at least one."""
@@ -99,7 +105,7 @@ class Pipeline:
             return dict.fromkeys(batch, NotServedError(_INTERRUPTED))
         results: Results
         try:
-            results = await self._batches.call(batch, is_ordered=True)
+            results = await self._batches.call(batch, is_ordered=True, on_decided=self._go_on_after)
         except OlderLeaderError as error:
             results = {batch[0]: error} if len(batch) == 1 else {}
         except NotServedError as error:
