@@ -18,6 +18,7 @@ class SharedReader(LmdbReader):
         self._enclosing: dict[WireName, tuple[WireName, ZoneHeader] | None] = {}
         self._nodes: dict[tuple[int, WireName], Node | None] = {}
         self._secrets: dict[str, str | None] = {}
+        self._settings: dict[str, str | None] = {}
         self._stages: dict[bytes, StageHeader | None] = {}
         self._cluster_uuid: str | None = None
         self._meta: Meta | None = None
@@ -42,6 +43,12 @@ class SharedReader(LmdbReader):
         if name not in self._secrets:
             self._secrets[name] = super().secret(name)
         return self._secrets[name]
+
+    def setting(self, name: str) -> str | None:
+        """Return the value of a cluster setting as JSON, None when it has its default."""
+        if name not in self._settings:
+            self._settings[name] = super().setting(name)
+        return self._settings[name]
 
     def stage(self, stage: bytes) -> StageHeader | None:
         """Return the header of the upload named *stage*, or None if there is none. A stage holds a

@@ -134,6 +134,8 @@ class WriteTransaction(BufferedSnapshot):
     def roll_back(self) -> None:
         """Like `abort`, for a trial of changes that will soon read the same rows again."""
         if self._transaction is not None:
+            if self._meta.schema != self._summary.meta.schema:
+                self.buffer.forget_decoded()
             self._transaction.roll_back()
             self._end()
 
@@ -147,7 +149,8 @@ class WriteTransaction(BufferedSnapshot):
         """Make *writes* again. The store must be exactly as it was when their capture started."""
         octets = sum(sum(map(len, filter(None, found.values()))) for _, found in writes.rows)
         self.buffer.put_all(writes.rows, octets)
-        self.buffer.forget_decoded()  # The schema may have changed.
+        if writes.summary.meta.schema != self._meta.schema:
+            self.buffer.forget_decoded()
         self._continue_from(writes.summary)
         self.concerns_cluster |= writes.concerns_cluster
 

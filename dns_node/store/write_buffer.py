@@ -70,13 +70,16 @@ class WriteBuffer(RowCache):
         """Replaced at each commit."""
         self.captured: defaultdict[Any, dict[bytes, bytes | None]] | None = None
         """The rows written since `start_capture`; None if a write has bypassed the buffer."""
-        self.forget_decoded()
         super().__init__()
+
+    def _forget(self) -> None:
+        super()._forget()
+        self.forget_decoded()
 
     def forget_decoded(self) -> None:
         """Empty `decoded`."""
         self.decoded: defaultdict[Any, dict[object, Any]] = defaultdict(dict)
-        """Values that this transaction has read from each table since it last wrote to it."""
+        """Values that have been read from each table since it was last written."""
         self.decoded[self.tables.notes] = self.decoded[self.tables.kv]  # Notes can be in either.
 
     def begin(self) -> None:
@@ -139,7 +142,6 @@ class WriteBuffer(RowCache):
         self.captured = None
         self._flush()
         self._forget()
-        self.forget_decoded()
         verified = self._transaction = self.tables.verified(self._transaction)
         try:
             for table in CHECKSUM_TAGS:
@@ -156,7 +158,6 @@ class WriteBuffer(RowCache):
     def commit(self) -> None:
         """Flush the buffered rows and commit the LMDB transaction."""
         self.version, self.captured = object(), None
-        self.forget_decoded()
         self._flush()
         try:
             self._transaction.commit()
@@ -172,7 +173,8 @@ class WriteBuffer(RowCache):
     def roll_back(self) -> None:
         """Discard everything since `begin`, but keep the cached rows that are still current."""
         self.captured = None
-        self.forget_decoded()
+        for table in (*self._changed, *self._written):
+            self.decoded[table].clear()
         for table, rows in self._changed.items():
             known = self._known[table]
             for key in rows.keys() & known.keys():

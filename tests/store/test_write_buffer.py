@@ -106,6 +106,21 @@ def test_decoded_values_follow_writes_and_end_with_a_rollback(tmp_path):
     writer.close()
 
 
+@pytest.mark.parametrize("reaches_lmdb", [False, True])
+def test_a_rollback_returns_to_the_decoded_values_of_the_last_commit(tmp_path, reaches_lmdb):
+    writer = StoreWriter(tmp_path)
+    for text, end in (("kept", "commit"), ("tried", "roll_back")):
+        transaction = writer.begin()
+        transaction.put_value("k", text)
+        if reaches_lmdb:
+            assert list(transaction.values()) == [("k", text)]
+        assert transaction.value("k") == text
+        getattr(transaction, end)()
+    with writer.begin() as transaction:
+        assert transaction.value("k") == "kept"
+    writer.close()
+
+
 def test_what_a_transaction_has_read_or_written_is_forgotten_when_it_is_aborted(tmp_path):
     writer = StoreWriter(tmp_path)
     with writer.begin() as transaction:
