@@ -240,7 +240,7 @@ class Printed(io.StringIO):
 
     def write(self, text: str) -> int:
         """Keep *text*."""
-        if text.startswith("REFUSED"):
+        if any(line.startswith("REFUSED") for line in text.splitlines()):
             reactor.callFromThread(self._on_refusal)
         return super().write(text)
 

@@ -10,7 +10,9 @@ import queue
 import signal
 import sys
 import threading
+from collections import deque
 from collections.abc import Awaitable, Callable, Iterator
+from itertools import chain
 from typing import Any, TextIO
 
 from twisted.internet.defer import ensureDeferred
@@ -37,6 +39,7 @@ from dns_node.service.actions.replies import DONE, STALE, UNKNOWN, VerbReply
 
 BACKGROUND_POLL_S = 1.0
 COMPLETION_S = 1.0
+LINES_PER_WRITE = 32
 CLOSED = (
     "The console is closed; the node keeps running until you press Ctrl-C or close",
     "this terminal. A node that is started with nohup outlives its terminal.",
@@ -72,7 +75,9 @@ class Console:
         self._script = ScriptReader(descriptor, LONG_LINE_OCTETS_MAX)
         self._failed = FailedLines()
         self._terminal_state: Any = None
-        self._replies: queue.SimpleQueue[VerbReply | None] = queue.SimpleQueue()
+        self._replies: queue.SimpleQueue[list[VerbReply]] = queue.SimpleQueue()
+        """The replies of each reactor iteration. An empty list means that the console stops."""
+        self._unsent: list[VerbReply] = []
         self._counts: queue.SimpleQueue[int] = queue.SimpleQueue()
         self._is_stopped = threading.Event()
         self._reader: LineReader | None = None
@@ -103,7 +108,7 @@ class Console:
         self._is_stopped.set()
         self._session.talk.interrupt()
         self._counts.put(1)
-        self._replies.put(None)
+        self._replies.put([])
         if self._reader is not None:
             self._reader.close()
         if self._logs is not None:
@@ -136,9 +141,16 @@ class Console:
 
     async def _reply(self, answering: Awaitable[VerbReply]) -> None:
         try:
-            self._replies.put(await answering)
+            reply = await answering
         except Exception:
-            self._replies.put(VerbReply())
+            reply = VerbReply()
+        self._unsent.append(reply)
+        if len(self._unsent) == 1:
+            self._reactor.callLater(0, self._send_replies)
+
+    def _send_replies(self) -> None:
+        replies, self._unsent = self._unsent, []
+        self._replies.put(replies)
 
     # ---- the console's thread
 
@@ -165,7 +177,7 @@ class Console:
             self._reader.close()
         if self._session.talk.transaction is not None:
             self._reactor.callFromThread(lambda: ensureDeferred(self._reply(self._session.end())))
-            self._print((self._next_reply() or VerbReply()).lines)
+            self._print_replies(self._next_replies())
         if self._is_terminal and not self._session.talk.is_silent:
             self._print(("", *CLOSED))
 
@@ -178,17 +190,19 @@ class Console:
         self._reactor.callFromThread(lambda: ensureDeferred(self._handle(lines)))
         count = self._counts.get()
         reader.skip(count - 1)
-        for line in lines[:count]:
-            reply = self._next_reply()
+        unanswered = deque(lines[:count])
+        while unanswered:
+            replies = self._next_replies()
             if talk.failed_line is not None and self._is_idle():
                 # The user sees this reply before the next line.
                 talk.failed_line = None
-            if reply is None or not self._print((STALE,) * reply.is_stale + reply.lines):
+            if not replies or not self._print_replies(replies):
                 self._reactor.callFromThread(talk.interrupt)
                 return False
-            status = reply.exit_status
-            self._failed.note(line, has_failed=status != DONE, is_unknown=status == UNKNOWN)
-            if reply.is_quit:
+            for reply in replies:
+                line, status = unanswered.popleft(), reply.exit_status
+                self._failed.note(line, has_failed=status != DONE, is_unknown=status == UNKNOWN)
+            if replies[-1].is_quit:
                 self._summarize()
                 self._reactor.callFromThread(self._on_quit)
                 return False
@@ -224,7 +238,7 @@ class Console:
         columns = terminal_columns(self._out.fileno()) if is_typed else shared_columns()
         return None if columns is None else Terminal(columns, has_colour())
 
-    def _next_reply(self) -> VerbReply | None:
+    def _next_replies(self) -> list[VerbReply]:
         with contextlib.suppress(queue.Empty):
             return self._replies.get(timeout=SHOWN_EVERY_S)
         while True:
@@ -232,9 +246,9 @@ class Console:
                 self._show(STILL_RUNNING)
             self._show_progress(self._session.talk.progress.describe())
             with contextlib.suppress(queue.Empty):
-                reply = self._replies.get(timeout=SHOWN_EVERY_S)
+                replies = self._replies.get(timeout=SHOWN_EVERY_S)
                 self._show_progress("")
-                return reply
+                return replies
 
     def _show_progress(self, text: str) -> None:
         if self._session.talk.is_silent:
@@ -246,11 +260,15 @@ class Console:
         else:
             self._progress.show(text)
 
+    def _print_replies(self, replies: list[VerbReply]) -> bool:
+        shown = ((STALE,) * each.is_stale + each.lines for each in replies)
+        return self._print(tuple(chain.from_iterable(shown)))
+
     def _print(self, lines: tuple[str, ...]) -> bool:
         """Print the lines; return False if the output is closed."""
         try:
-            for line in lines:
-                self._out.write(line + "\n")
+            for at in range(0, len(lines), LINES_PER_WRITE):
+                self._out.write("\n".join(lines[at : at + LINES_PER_WRITE]) + "\n")
             self._out.flush()
         except (OSError, ValueError):
             return False
