@@ -201,7 +201,7 @@ def _find_zone(snapshot: LmdbSnapshot, owner: WireName) -> tuple[WireName, ZoneH
 async def _carry_out(owner: WireName, change: Callable[[Options], Awaitable[Answer]]) -> Done:
     """Make the *change* of *owner*, and return when all nodes serve it. Raises DynDnsError."""
     host = plain(owner)
-    options = Options(wait="all", reason=INTERFACE, must_be_served=True)
+    options = Options(wait="all", reason=INTERFACE, must_be_served=True, is_refresh=True)
     answer = await change_with_retries(change, options)
     if isinstance(answer, Unknown):
         raise DynDnsError(TRY_LATER, f"It is not known whether {host} was changed: {answer.why}")

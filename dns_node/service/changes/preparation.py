@@ -348,10 +348,9 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
 
 
 def _answer_repetition(change: PendingChange, command: Command) -> Done | None:
-    """Return the answer to a dyndns2 request that only repeats the stored addresses. Routers send
-    these all the time, and have no operation id whose outcome would have to be recorded."""
+    """Return the answer to a refresh (see `Options`) that only repeats the stored records."""
     snapshot = change.snapshot
-    if not change.options.must_be_served:  # Only dyndns2 sets this.
+    if not change.options.is_refresh:
         return None
     for each in command.operations:
         if not isinstance(each, Replace) or not (zone := each.find_edited_zone(snapshot, set())):

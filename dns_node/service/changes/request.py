@@ -230,6 +230,8 @@ class Options(msgspec.Struct, frozen=True):
       applied at most once.
     - *is_measured*: include the change's `Extent` in the answer, as for a dry run.
     - *must_be_served*: refuse addresses that no client would get, instead of warning of them.
+    - *is_refresh*: the client repeats this request regularly, so keep it out of the log unless it
+      changes something.
     """
 
     wait: str = "node"
@@ -241,6 +243,7 @@ class Options(msgspec.Struct, frozen=True):
     operation: bytes | None = None
     is_measured: bool = False
     must_be_served: bool = False
+    is_refresh: bool = False
 
 
 NO_OPTIONS = Options()
