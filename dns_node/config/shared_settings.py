@@ -88,9 +88,12 @@ def find_setting(name: str) -> ClusterSetting:
 def is_in_file(settings: Settings, name: str) -> bool:
     """Return whether the configuration file sets the key *name*, one of its subkeys, or an
     enclosing section as a single value."""
-    return any(
-        f"{name}.".startswith(f"{key}.") or key.startswith(f"{name}.") for key in settings.given
-    )
+    return _is_among(name, settings.given)
+
+
+@lru_cache(maxsize=64)
+def _is_among(name: str, keys: tuple[str, ...]) -> bool:
+    return any(f"{name}.".startswith(f"{key}.") or key.startswith(f"{name}.") for key in keys)
 
 
 def in_force(settings: Settings, shared: Mapping[str, str]) -> Settings:

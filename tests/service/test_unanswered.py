@@ -174,6 +174,12 @@ def test_a_new_route_says_which_records_it_hides(site):
     assert site.do(route("ad.own.example"))
 
 
+def test_a_route_counts_from_the_next_change_of_records(site):
+    assert not site.do("ADD: www2.own.example A 192.0.2.1")
+    assert not site.do(route("ad.own.example"))
+    assert site.do("ADD: dc.ad.own.example A 192.0.2.1")
+
+
 def test_a_dry_run_gives_the_same_warning(site):
     site.do("ADD: www.sub.own.example A 192.0.2.1")
     assert site.do(f"{DELEGATE} dry-run") == site.do(DELEGATE) != []

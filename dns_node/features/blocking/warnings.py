@@ -20,6 +20,7 @@ from dns_node.service.changes.validation import (
     PendingChange,
     Stage,
     guard,
+    only_for,
     warning,
 )
 from dns_node.wire.names import name_text, parse_name
@@ -62,6 +63,7 @@ def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[Message]:
 
 
 @guard(Stage.EVERY_CHANGE, order=20)
+@only_for(Hide, InView)
 def check_view_rules(change: PendingChange) -> None:
     """Raise InputError if *change* adds or hides a rule of a block list in one view only. That
     would have no effect, because the resolver ignores per-view records in a policy zone."""

@@ -19,7 +19,7 @@ from dns_node.service.changes.lock_table import LockTable
 from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
 from dns_node.service.changes.preparation import ChangeContext, is_quick, is_small, prepare
 from dns_node.service.changes.read_set import are_current
-from dns_node.service.changes.request import Update
+from dns_node.service.changes.request import Actor, Update
 from dns_node.service.changes.resources import Resource, find_resources
 from dns_node.service.changes.update_message import resolve_update
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -47,6 +47,7 @@ class BatchEvaluation:
         self._node, self._batch, self._given, self._locks = node, batch, given, locks
         self.revisions: dict[int, int] = {}
         """The revision at which each submission was evaluated, by its position."""
+        self._actors: dict[object, Actor] = {}
         self._last_applied = -1
         """The position of the last submission that an earlier call has put into the log."""
 
@@ -83,7 +84,9 @@ class BatchEvaluation:
         return found
 
     def _evaluate(self, submission: Submission, snapshot: LmdbSnapshot) -> Command | Verdict:
-        actor, request, options = submission.to_actor(), submission.to_request(), submission.options
+        if (actor := self._actors.get(submission.sender)) is None:
+            actor = self._actors[submission.sender] = submission.to_actor()
+        request, options = submission.to_request(), submission.options
         if isinstance(request, Update):
             found: bytes | Outcome = resolve_update_id(snapshot, actor, request)
         else:

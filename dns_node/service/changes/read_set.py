@@ -7,7 +7,7 @@ has seen the current state.
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
-from functools import partial
+from functools import lru_cache, partial
 from hashlib import blake2b
 from typing import Any, Final, TypeVar, cast
 
@@ -84,8 +84,15 @@ def are_current(snapshot: LmdbSnapshot, reads: Iterable[Read]) -> bool:
 
 
 def _digest(method: str, result: object) -> bytes:
-    octets = msgspec.msgpack.encode(_COMPARED[method](result))
-    return blake2b(octets, digest_size=_DIGEST_OCTETS).digest()
+    return (_setting_digest if method == "setting" else _hash)(_COMPARED[method](result))
+
+
+def _hash(value: object) -> bytes:
+    return blake2b(msgspec.msgpack.encode(value), digest_size=_DIGEST_OCTETS).digest()
+
+
+_setting_digest: Final[Callable[[Any], bytes]] = lru_cache(maxsize=4)(_hash)
+"""Cached, because the changes of a batch read the same settings, which can be large."""
 
 
 class ReadSet:

@@ -157,7 +157,7 @@ class ReplicatedStore:
 
     def clear_idle_caches(self) -> None:
         """Free the memory that speeds up a series of changes, once it has ended. Call regularly."""
-        self._reports.recent.clear_if_unused()
+        self._reports.clear_idle_caches()
 
     def is_formed(self) -> bool:
         """Return whether the cluster has formed, according to this node's store."""

@@ -7,8 +7,8 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 from operator import itemgetter
-from typing import Any, Final, TypeVar
-from weakref import WeakKeyDictionary
+from pathlib import Path
+from typing import Any, Final, NamedTuple, TypeVar
 
 from msgspec import structs
 from twisted.internet import reactor as _reactor
@@ -68,6 +68,16 @@ _serial_of: Final = itemgetter(1)
 _Result = TypeVar("_Result")
 
 
+class _RoutedDomains(NamedTuple):
+    """The *domains* that follow from *settings* and from the store's last structural *revision*.
+    *path* is another object each time that a store is opened."""
+
+    path: Path
+    revision: int
+    settings: Settings
+    domains: Routes
+
+
 class Reports:
     """Reports on changes to the store *machine()*, which raises StoreError while it is closed.
     *settings()* returns the effective settings, and *now_ms()* the time of the cluster."""
@@ -82,7 +92,12 @@ class Reports:
         self._machine, self._settings, self._now_ms = machine, settings, now_ms
         self._validation = validation
         self.recent = RecentHistory()
-        self._routed = WeakKeyDictionary[LmdbReader, tuple[Settings, Routes]]()
+        self._routed: _RoutedDomains | None = None
+
+    def clear_idle_caches(self) -> None:
+        """See `ReplicatedStore.clear_idle_caches`."""
+        self.recent.clear_if_unused()
+        self._routed = None
 
     def snapshot_at(self, revision: int) -> LmdbSnapshot:
         """See `ReplicatedStore.snapshot_at`."""
@@ -146,12 +161,18 @@ class Reports:
         return await self._in_thread(examine_slowly)
 
     def _routed_domains(self, latest: LmdbReader, settings: Settings) -> Routes:
-        """Return the domains that any view forwards. They are read once for each snapshot."""
-        known = self._routed.get(latest)
-        if known is None or known[0] is not settings:
+        """Return the domains that any view forwards."""
+        known, revision = self._routed, latest.last_change()
+        if (
+            not known
+            or known.path is not latest.path
+            or known.revision != revision
+            or known.settings is not settings
+        ):
             routes = read_routes(settings, latest.setting(ROUTES), latest.setting(VIEWS))
-            known = self._routed[latest] = settings, frozenset().union(*routes.values())
-        return known[1]
+            domains: Routes = frozenset().union(*routes.values())
+            known = self._routed = _RoutedDomains(latest.path, revision, settings, domains)
+        return known.domains
 
     async def _measure(self, actor: Actor, answer: Done) -> Done:
         """Add the counts of affected zones and records to *answer*, if the history has them."""
