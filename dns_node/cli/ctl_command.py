@@ -144,7 +144,7 @@ def _run_on(data_dir: str, command: CommandLine, output: str) -> int:
     try:
         status = run_ctl(data_dir, command.words, output=output, options=command.verb_options)
     except KeyboardInterrupt:
-        say("Interrupted. The node may go on; HISTORY shows whether a change was made.", sys.stderr)
+        say("Interrupted. The node may go on; HISTORY shows which changes were made.", sys.stderr)
         import signal
 
         signal.signal(signal.SIGINT, signal.SIG_DFL)
