@@ -1,4 +1,4 @@
-"""The reading half of a write transaction, which decodes a row once for a batch of changes."""
+"""The reading half of a write transaction, which caches the rows that it has decoded."""
 
 from collections.abc import Callable
 from functools import wraps

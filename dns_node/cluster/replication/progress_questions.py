@@ -20,7 +20,7 @@ QUESTION = "applied?"
 REPEAT_S = 0.5
 """A question without an answer is asked again after this time."""
 SUBSCRIPTION_S = 2 * REPEAT_S
-"""A second question within this time subscribes its sender to all entries for as long again."""
+"""The length of a subscription. A member gets one by asking twice within this time."""
 
 
 class ProgressQuestions:

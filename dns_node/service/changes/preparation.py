@@ -410,8 +410,8 @@ def _refresh_actor(snapshot: LmdbSnapshot, actor: Actor) -> tuple[Actor, tuple[P
 
 
 def _edits_for(snapshot: LmdbSnapshot, request: Edits | Undo | BringBack) -> Edits:
-    """Return the edits for *request*. Raises InputError if a revision can't be undone or there are
-    too many edits."""
+    """Return the edits for *request*. Raises InputError if the revision can't be undone, or if the
+    request has more than `EDITS_MAX` edits."""
     if isinstance(request, Undo):
         operations, preconditions = undo_command_parts(snapshot, request.revision)
         return Edits(operations, preconditions, f"undo of revision {request.revision}")

@@ -231,7 +231,7 @@ class Options(msgspec.Struct, frozen=True):
     - *is_measured*: include the change's `Extent` in the answer, as for a dry run.
     - *must_be_served*: refuse addresses that no client would get, instead of warning of them.
     - *is_refresh*: the client repeats this request regularly, so keep it out of the log unless it
-      changes something.
+      changes something. Only for clients that can't retry by operation id, as with dyndns2.
     """
 
     wait: str = "node"
