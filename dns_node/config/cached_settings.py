@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from dns_node.config.cluster_settings import CONFIRMED, RECURSION
 from dns_node.config.list_changes import common_ends
 from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 
@@ -20,9 +21,11 @@ FILE_NAME: Final = "cluster-settings.json"
 CHANGES_NAME: Final = "cluster-settings.changes"
 """The file with a line of JSON for each later change: the checksum of the copy, and for each
 changed setting either null or the slice of its text to replace."""
-WHILE_DAMAGED: Final = {"access.query": "[]", "access.recursion": "[]"}
+WHILE_DAMAGED: Final = {"access.query": "[]", RECURSION: "[]" + CONFIRMED}
 """The values that stand in for a damaged copy. The defaults might admit clients that the cluster
 refuses."""
+_IS_CONFIRMED: Final = f"{RECURSION} is confirmed"
+"""The key of the copy that stands for `CONFIRMED`, which a parsed value can't hold."""
 _INDENTED_CHARACTERS_MAX: Final = 100_000
 
 
@@ -58,7 +61,10 @@ def _apply_changes(shared: dict[str, str], checksum: int, changes: bytes) -> Non
 def parse_cached_settings(copy: bytes) -> dict[str, str]:
     """Return the values in *copy*, the contents of `FILE_NAME`, as JSON by name."""
     values = json.loads(strip_checksum(copy))
-    return {name: json.dumps(value, separators=(",", ":")) for name, value in values.items()}
+    shared = {name: json.dumps(value, separators=(",", ":")) for name, value in values.items()}
+    if shared.pop(_IS_CONFIRMED, None) and RECURSION in shared:
+        shared[RECURSION] += CONFIRMED
+    return shared
 
 
 def compose_cached_settings(shared: Mapping[str, str]) -> bytes:
@@ -69,6 +75,8 @@ def compose_cached_settings(shared: Mapping[str, str]) -> bytes:
             values[name] = json.loads(text)
         except (ValueError, RecursionError):
             continue
+    if shared.get(RECURSION, "").endswith(CONFIRMED):
+        values[_IS_CONFIRMED] = True
     # With indentation, `json` takes ten times as long.
     indent = 2 if sum(map(len, shared.values())) <= _INDENTED_CHARACTERS_MAX else None
     return add_checksum(json.dumps(values, indent=indent).encode() + b"\n")

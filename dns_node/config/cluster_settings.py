@@ -33,6 +33,11 @@ DEFAULT = "default"
 """The word that resets a setting to its default."""
 VALUE_CHARACTERS_MAX = 60_000
 
+RECURSION = "access.recursion"
+CONFIRMED = " "
+"""Ends each stored value of `access.recursion`, unless a release up to 1.2 wrote it: see
+`recursion_default`. It is whitespace, so that those releases can still read the JSON."""
+
 VIEWS = "views"
 LARGE = {
     VIEWS: 3,
@@ -168,6 +173,8 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
         raw = _with_stored_forms(raw, setting.name, reading)
     stored = json.dumps(raw, separators=(",", ":"))
     check_size(setting.name, len(stored))
+    if setting.name == RECURSION:
+        return stored + CONFIRMED  # Even the built-in default is stored: a node may have another.
     return None if raw == setting.default else stored
 
 
@@ -223,4 +230,4 @@ def read_setting(setting: ClusterSetting, stored: str | None) -> Any:
 
 def shown_value(setting: ClusterSetting, stored: str | None) -> str:
     """Return the current value in the form that `parse_setting` reads."""
-    return json.dumps(setting.default) if stored is None else stored
+    return json.dumps(setting.default) if stored is None else stored.removesuffix(CONFIRMED)

@@ -12,7 +12,8 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Any, Final, get_args, get_type_hints
 
-from dns_node.config.cluster_settings import parse_stored
+from dns_node.config.cluster_settings import RECURSION, parse_stored
+from dns_node.config.recursion_default import find_unconfirmed
 from dns_node.config.schema import Settings
 from dns_node.config.section import join_path
 from dns_node.config.shared_settings import LIVE, in_force, is_in_file
@@ -33,7 +34,8 @@ def find_ineffective(settings: Settings, shared: Mapping[str, str]) -> list[Prob
         if name in LIVE and not is_in_file(settings, name)
         for warning in _value_warnings(name, text)
     )
-    return [*settings.warnings, *stored, *find_unmet_dependencies(settings)]
+    unconfirmed = find_unconfirmed(settings, shared.get(RECURSION))
+    return [*settings.warnings, *stored, *unconfirmed, *find_unmet_dependencies(settings)]
 
 
 def find_new_warnings(name: str, before: str | None, after: str) -> list[Problem]:

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from dns_node.config.address import parse_address
+from dns_node.config.cluster_settings import RECURSION
 from dns_node.config.consistency import check_consistency, find_tcp_listener
 from dns_node.config.nodes import NodeEntry
 from dns_node.config.other_programs import DIRECTDNSONLY, name_by_keys, name_by_text
@@ -146,6 +147,10 @@ def parse_settings(
         warnings=tuple(reading.warnings),
         written=general_keys,
     )
+    clients = settings.access.recursion_default
+    if clients is not None and RECURSION not in settings.given:
+        access = dataclasses.replace(settings.access, recursion=clients)
+        settings = dataclasses.replace(settings, access=access)
     problems, advice = check_consistency(settings)
     if problems:
         raise InputError(_in_file(source, problems))

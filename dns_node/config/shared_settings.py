@@ -19,6 +19,7 @@ from dns_node.config.cluster_settings import (
     ClusterSetting,
     parse_stored,
 )
+from dns_node.config.recursion_default import stored_or_own_default
 from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.schema import General, Settings
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8
@@ -28,7 +29,7 @@ from dns_node.diagnostics.messages import Hint
 
 _NODE_LOCAL_KEYS = (
     "zone_files", "zone_dir", "cluster", "http", "recursion.root_hints",
-    "logging.query_log", "logging.dnstap",
+    "logging.query_log", "logging.dnstap", "access.recursion_default",
     "recursion.trust_anchors", "recursion.policy.zones", "recursion.shared_cache",
     "limits.disk_reserve_mib", "geo_database", "kerberos",
     "encrypted_dns.certificate", "encrypted_dns.key",
@@ -105,7 +106,7 @@ def in_force(settings: Settings, shared: Mapping[str, str]) -> Settings:
     for name, setting in LIVE.items():
         if is_in_file(settings, name):
             continue
-        value, _ = _read(setting, shared.get(name))
+        value, _ = _read(setting, stored_or_own_default(settings, name, shared.get(name)))
         path = name.split(".")
         old = value_at(settings, path)
         # Even an equal long list is replaced, because identical entries are faster to compare.
@@ -132,7 +133,7 @@ def effective_value(settings: Settings, name: str, text: str | None) -> Any:
     *text*, behind which *settings* may lag."""
     if is_in_file(settings, name):
         return value_at(settings, name.split("."))
-    return read_shared(name, text)
+    return read_shared(name, stored_or_own_default(settings, name, text))
 
 
 def find_unreadable(settings: Settings, shared: Mapping[str, str]) -> dict[str, str]:

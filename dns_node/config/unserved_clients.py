@@ -13,9 +13,10 @@ from dns_node.diagnostics.suggestions import did_you_mean
 
 def find_unserved_clients(access: Access, views: Sequence[ViewSection]) -> Iterator[Problem]:
     """Yield the networks of `access.recursion` and the keys of *views* that apply to no client."""
-    if "any" not in access.query and access.recursion != Access().recursion:
+    if "any" not in access.query:
+        defaults = (*Access().recursion, *(access.recursion_default or ()))
         for network in access.recursion:
-            if not _overlap((network,), access.query) and network not in ("127.0.0.0/8", "::1/128"):
+            if not _overlap((network,), access.query) and network not in defaults:
                 what = f"{network} gets no answers, because access.query does not include it."
                 yield Problem("access.recursion", what, "Add it to access.query.")
     for view in views:

@@ -81,6 +81,13 @@ class Access:
         ["127.0.0.0/8", "::1"],
         is_live=True,
     )
+    recursion_default: Networks | None = setting(
+        optional(list_of(_client())),
+        "This node's default for `access.recursion`. Unlike that key in a file, it yields to the "
+        "cluster's setting. The container image lists the private networks here.",
+        None,
+        is_live=True,
+    )
     proxy: Networks = setting(
         list_of(client_network()),
         "Proxies that may name the client in a PROXY header, version 1 or 2; others are refused.",

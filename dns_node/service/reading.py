@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from dns_node.config.cluster_settings import ClusterSetting
+from dns_node.config.recursion_default import uses_own_default, with_own_default
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import ALL, is_in_file
 from dns_node.dns.zone.owner import Owner, owner_of
@@ -77,10 +78,15 @@ def list_settings(
     """Return the state of all cluster settings, or only of the one called *name*. *settings* are
     this node's own, and tell which settings its configuration file contains."""
     wanted = ALL.values() if name is None else [ALL[name]]
-    return [
-        SettingState(each, snapshot.setting(each.name), is_in_file(settings, each.name))
-        for each in wanted
-    ]
+    return [_setting_state(each, snapshot.setting(each.name), settings) for each in wanted]
+
+
+def _setting_state(setting: ClusterSetting, stored: str | None, settings: Settings) -> SettingState:
+    return SettingState(
+        with_own_default(settings, setting),
+        None if uses_own_default(settings, setting.name, stored) else stored,
+        is_in_file(settings, setting.name),
+    )
 
 
 def list_members(snapshot: StoreSnapshot, known: Iterable[MemberStatus]) -> list[MemberSummary]:

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.shared_settings import LIVE
 from dns_node.diagnostics.errors import DamageError
 from dns_node.diagnostics.printable import printable
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, name_row_hash
@@ -153,7 +155,7 @@ def _repair_settings(
             command = f"VIEW remove {HIDING_VIEW} force"
             yield f"ALL ZONES ARE PRIVATE until you correct the views, and run {command}"
         elif name in ("access.query", "access.recursion"):
-            transaction.put_setting(name, json.dumps(_LOOPBACK))
+            transaction.put_setting(name, parse_setting(LIVE[name], json.dumps(_LOOPBACK)))
             yield f"{name} admits ONLY THIS MACHINE until you set it again"
 
 

@@ -15,6 +15,7 @@ from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import PREFIX, parse_delegation_key
 from dns_node.cluster.operations.settings import ANCHOR, FLUSH, ORDERS, UPDATE_LISTS
 from dns_node.cluster.operations.undo import can_undo
+from dns_node.config.schema import Settings
 from dns_node.config.setting_changes import describe_setting_change
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.pool_choices import POOLS
@@ -35,6 +36,7 @@ from dns_node.service.actions.messages import (
 )
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import make
+from dns_node.service.changes.replaced import as_in_force
 from dns_node.service.changes.request import Undo
 from dns_node.service.slices import Slices, run_step
 from dns_node.store.history import (
@@ -94,7 +96,7 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
             name = parse_name(query.entry)
     wanted = HistoryFilter(apex, name, query.automatic, may_be_name, query.entry)
     is_bounded, scanned = name is not None or not query.automatic, 0
-    shown = call.read_filter()
+    shown, settings = call.read_filter(), call.api.settings
     with call.api.store.snapshot() as snapshot:
         for step in search_history(snapshot, wanted, shown, query.before):
             await slices.rest()
@@ -104,7 +106,7 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
                 if len(found.revisions) == query.limit:
                     found.next = found.revisions[-1].revision
                     break
-                describe = partial(_describe, step.row, step.part, shown, query.lines)
+                describe = partial(_describe, step.row, step.part, shown, query.lines, settings)
                 entry = await run_step(describe, is_slow=is_slow_to_describe(step.row))
                 entry.undoable = entry.undoable and can_undo(snapshot, step.row)
                 found.revisions.append(entry)
@@ -140,13 +142,15 @@ def _describe(
     part: HistoryRow,
     shown: ReadFilter,
     lines_max: int | None,
+    settings: Settings,
 ) -> Revision:
     """Return the entry for *row* in a history listing. *part* is the portion of *row* that matches
     the request's filter. The caller has yet to check `can_undo`."""
     found = revision_of(part, lines_max)
     readable, is_whole = shown.filter_revision(row) or part, shown.may_read_revision(row)
     found.zones = [name_text(apex) for apex in zones_of(readable)]
-    found.description = list(islice(map(display_text, _in_words(part)), lines_max))
+    in_force = replace(part, settings=tuple(as_in_force(each, settings) for each in part.settings))
+    found.description = list(islice(map(display_text, _in_words(in_force)), lines_max))
     found.partial = not is_whole or (part is not row and _has_more(readable, part))
     found.undoable = is_whole and not found.automatic
     return found

@@ -69,7 +69,7 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
 
 
 def _values(setting: KeyDiff) -> str:
-    before, after = setting.before or "default", setting.after or "default"
+    before, after = ((each or "default").rstrip() for each in (setting.before, setting.after))
     is_unreadable = setting.key in PRIVATE or setting.key == LEARNT_KEYS
     if is_unreadable or len(before) + len(after) > SETTING_SHOWN_MAX:
         return "has changed"

@@ -1,6 +1,5 @@
 """Converts the edits in an API request to the operations of a store command."""
 
-import json
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TypeVar
@@ -28,7 +27,7 @@ from dns_node.cluster.operations.record_notes import disabled_records, disabled_
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.zones import DropZone
-from dns_node.config.cluster_settings import LARGE, LARGE_TEXT_MAX, parse_setting, shown_value
+from dns_node.config.cluster_settings import LARGE, LARGE_TEXT_MAX, parse_setting
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
@@ -42,6 +41,7 @@ from dns_node.service.actions import messages
 from dns_node.service.actions.arguments import refuse_address
 from dns_node.service.actions.errors import ActionError, items_of
 from dns_node.service.actions.messages import ProblemItem
+from dns_node.service.actions.settings_draft import stored_value
 from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.known_views import check_view, find_sections
 from dns_node.service.reading import find_holder
@@ -241,9 +241,8 @@ class EditReader:
                 setting = self._read(find_setting, condition.name, f"{at}/name")
                 if setting is None:
                     continue
-                stored = snapshot.setting(setting.name)
-                if json.loads(shown_value(setting, stored)) == condition.value:
-                    found.append(SettingIs(setting.name, stored))
+                if stored_value(snapshot, settings, setting.name) == condition.value:
+                    found.append(SettingIs(setting.name, snapshot.setting(setting.name)))
                 else:
                     what = f"The setting {setting.name} has changed in the meantime."
                     unmet.append(ProblemItem(what, at))

@@ -157,7 +157,8 @@ async def change_setting(call: Call[BareItems | None, Change]) -> Answer:
     warnings = []
     if call.query is not None:
         with suppress(StoreError), call.api.store.snapshot() as snapshot:
-            warnings = call.query.warnings(stored_value(snapshot, call.path["name"]))
+            before = stored_value(snapshot, call.api.settings, call.path["name"])
+            warnings = call.query.warnings(before)
     answer = await submit_change(call)
     return answer.with_notes(*warnings) if isinstance(answer, Done) else answer
 
@@ -185,7 +186,7 @@ async def change_list(call: Call, name: str, edit: Callable[[SettingsDraft], Edi
 def value_in_force(api: NodeApi, snapshot: StoreSnapshot, name: str) -> Any:
     """Return the JSON value that the setting *name* has on this node."""
     own = find_override(api.launch, find_setting(name))
-    return stored_value(snapshot, name) if own is None else own.value
+    return stored_value(snapshot, api.settings, name) if own is None else own.value
 
 
 def apply_edit(

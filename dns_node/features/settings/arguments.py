@@ -152,7 +152,7 @@ def present_items(context: Completing) -> Iterator[str]:
     """Complete an item that a list has."""
     if (target := _target_of(context)) is None:
         return
-    value = stored_value(context.snapshot, target.setting)
+    value = stored_value(context.snapshot, context.api.settings, target.setting)
     with suppress(InputError):
         if target.key:
             value = value[find_view(value, target.view_name)].get(target.key)

@@ -9,8 +9,6 @@ from dns_node.dns.zone.owner import File, owner_of
 from dns_node.service.node import NodeApi
 
 _SAMPLE_FILE: Final = re.compile(r"/zone-files/zf[0-2]\.txt$")
-_IN_IMAGE: Final = ("127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
-"""The value of `access.recursion` that the container image comes with."""
 
 
 def is_first_run(api: NodeApi) -> bool:
@@ -22,7 +20,7 @@ def is_first_run(api: NodeApi) -> bool:
             return False
         settings = in_force(api.settings, dict(snapshot.settings()))
     recursion, policy = settings.recursion, settings.recursion.policy
-    shipped = (Access().recursion, *([_IN_IMAGE] if api.store.host.is_container else []))
+    shipped = (Access().recursion, settings.access.recursion_default)
     return (
         settings.access.recursion in shipped
         and all(_SAMPLE_FILE.search(each.file) for each in api.launch.node.zone_files)

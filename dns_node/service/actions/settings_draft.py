@@ -22,12 +22,15 @@ from dns_node.service.actions.results import options_of
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
+from dns_node.service.reading import list_settings
 from dns_node.store.rows import StoreSnapshot
 
 
-def stored_value(snapshot: StoreSnapshot, name: str) -> Any:
-    """Return the cluster's JSON value of the setting *name*, which may be its default."""
-    return parse_value(shown_value(find_setting(name), snapshot.setting(name)))
+def stored_value(snapshot: StoreSnapshot, settings: Settings, name: str) -> Any:
+    """Return the cluster's JSON value of the setting *name*, or else its default on the node that
+    has the *settings*."""
+    (state,) = list_settings(snapshot, settings, name)
+    return parse_value(shown_value(state.setting, state.stored))
 
 
 class SettingsDraft:
@@ -42,7 +45,7 @@ class SettingsDraft:
 
     def __getitem__(self, name: str) -> Any:
         if name not in self._values:
-            self._values[name] = stored_value(self.snapshot, name)
+            self._values[name] = stored_value(self.snapshot, self.settings, name)
         return self._values[name]
 
     def __setitem__(self, name: str, value: object) -> None:

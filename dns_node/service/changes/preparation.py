@@ -343,7 +343,7 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
             *find_hiding_ahead(snapshot, history, change.settings, options),
             *validation.mistakes(reviewed),
         ),
-        replaced=find_replaced(snapshot, history, shown, options),
+        replaced=find_replaced(snapshot, history, shown, options, change.settings),
     )
 
 

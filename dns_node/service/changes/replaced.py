@@ -11,7 +11,9 @@ from dns_node.cluster.operations.note_keys import need_of, parse_key, split_vari
 from dns_node.cluster.operations.note_values import disabled_in, text_of
 from dns_node.cluster.operations.wording import rrset_text, shortened
 from dns_node.config.cluster_settings import shown_value
+from dns_node.config.recursion_default import stored_or_own_default
 from dns_node.config.rule_changes import Addition
+from dns_node.config.schema import Settings
 from dns_node.config.setting_changes import describe_setting_change
 from dns_node.config.shared_settings import ALL
 from dns_node.service.access.read_filter import ReadFilter
@@ -42,7 +44,7 @@ class Replaced(Struct, frozen=True):
 
 
 def find_replaced(
-    snapshot: LmdbSnapshot, row: HistoryRow, shown: ReadFilter, options: Options
+    snapshot: LmdbSnapshot, row: HistoryRow, shown: ReadFilter, options: Options, settings: Settings
 ) -> Replaced | None:
     """Return what the change in *row* removed or replaced, as far as it passes *shown*; None
     if there is nothing to say. Records are left out if *options* ask for the change's `Extent`.
@@ -65,7 +67,7 @@ def find_replaced(
         (
             line
             for each in row.setting_changes()
-            for line in _describe_setting(each, shown, options)
+            for line in _describe_setting(as_in_force(each, settings), shown, options)
         ),
         (line for each in row.keys for line in _describe_key(each, shown)),
     )
@@ -134,6 +136,12 @@ def _describe_key(diff: KeyDiff, shown: ReadFilter) -> Iterator[str]:
 
 def _quoted(text: str) -> str:
     return json.dumps(text[:LINE_CHARACTERS_MAX], ensure_ascii=False)
+
+
+def as_in_force(diff: KeyDiff, settings: Settings) -> KeyDiff:
+    """Return the change of a setting with the node's own default filled in, if it has one."""
+    values = (stored_or_own_default(settings, diff.key, each) for each in (diff.before, diff.after))
+    return KeyDiff(diff.key, *values)
 
 
 def _describe_setting(diff: KeyDiff, shown: ReadFilter, options: Options) -> Iterator[str]:

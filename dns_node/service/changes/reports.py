@@ -42,7 +42,7 @@ from dns_node.service.changes.domain_guard import may_make_zones
 from dns_node.service.changes.extent import Extent, compute_extent
 from dns_node.service.changes.hiding_warnings import describe_hiding
 from dns_node.service.changes.large_signing import SIGNER
-from dns_node.service.changes.replaced import find_replaced
+from dns_node.service.changes.replaced import as_in_force, find_replaced
 from dns_node.service.changes.request import Actor, Options
 from dns_node.service.changes.routed_names import ROUTES, read_routes
 from dns_node.service.changes.unanswered import find_hiding, is_harmless, is_quick
@@ -136,7 +136,8 @@ class Reports:
                 )
             found += self._validation.mistakes(change)
             if is_detailed:
-                replaced = find_replaced(snapshot, row, actor.read_filter(now_ms), options)
+                shown = actor.read_filter(now_ms)
+                replaced = find_replaced(snapshot, row, shown, options, settings)
             has_effect = None
             if options.wait != "node" and actor.interface != "dns":
                 has_effect = has_changed_answers(snapshot, row)
@@ -225,7 +226,8 @@ class Reports:
         with self._machine().writer.reader() as snapshot:
             recursion = in_force(settings, dict(snapshot.settings())).recursion
             row = snapshot.history(done.revision) if done.changed else None
-            gone = find_items_gone(row.setting_changes() if row else ())
+            changes = row.setting_changes() if row else ()
+            gone = find_items_gone([as_in_force(each, settings) for each in changes])
             whole = row and snapshot.with_whole_settings(row)
             accepted = AcceptedChange(snapshot, command, whole, settings)
             declared = self._validation.warnings(Occasion.SETTINGS_CHANGED, accepted)

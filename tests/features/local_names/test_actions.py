@@ -33,7 +33,7 @@ def undo(node):
 
 def stored(node):
     with node.store.snapshot() as snapshot:
-        return stored_value(snapshot, "local_names")
+        return stored_value(snapshot, node.settings, "local_names")
 
 
 def test_records_are_added_once_removed_singly_and_restored_by_undo(node):

@@ -28,7 +28,7 @@ def do(node, *lines):
 
 def stored(node, name):
     with node.store.snapshot() as snapshot:
-        return stored_value(snapshot, name)
+        return stored_value(snapshot, node.settings, name)
 
 
 def revision(node):
