@@ -9,6 +9,7 @@ from dns_node.config.address import Address, parse_address
 from dns_node.config.budget import Budget, read_budget
 from dns_node.config.cached_settings import read_cached_settings
 from dns_node.config.environment import FromEnvironment, read_environment
+from dns_node.config.image import image_name
 from dns_node.config.load import STANDALONE_DATA_DIR, embedded, is_node_id, load, parse_settings
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, member_role
 from dns_node.config.schema import Settings
@@ -90,17 +91,22 @@ class Launch:
 def prepare(arguments: Arguments) -> Launch:
     """Build a node's startup configuration from its command line *arguments*.  Raises InputError
     with every problem in the command line and in the configuration file."""
+    if arguments.node_id is None and arguments.config is not None and image_name():
+        arguments = replace(arguments, node_id="0")
     settings = _settings(arguments)
     node_id = arguments.node_id if arguments.node_id is not None else "0"
     is_in_file = node_id in settings.nodes
     if not is_in_file:
         entry = _joining_entry(arguments, settings)
         settings = replace(settings, nodes={**settings.nodes, node_id: entry})
+        if image_name() and entry.query_loc == (parse_address(JOINER_QUERY_LOC),):
+            advice = "other machines can't query this node. Set DNS_NODE_QUERY_LOC=0.0.0.0:53."
+            settings = replace(settings, advice=(*settings.advice, advice))
     elif arguments.config is not None and _addresses(arguments):
-        raise _refusal(
-            f"--node {node_id}", "its addresses are in the configuration already.",
-            "Leave out --raft-loc and --query-loc, or change the file.",
-        )  # fmt: skip
+        hint = "Leave out --raft-loc and --query-loc, or change the file."
+        if image_name():
+            hint = "Set DNS_NODE_RAFT_LOC and DNS_NODE_QUERY_LOC in place of the options."
+        raise _refusal(f"--node {node_id}", "its addresses are in the configuration already.", hint)
     node = _override(settings.node(node_id), arguments)
     if arguments.workers is not None:
         given = (*settings.given, "workers")  # so that the cluster-wide setting doesn't override it
@@ -223,10 +229,10 @@ def _check_reachable(own: Address, member: Address, place: str) -> None:
     the existing *member* is not. The node would join and get a vote, but the other nodes could
     never connect to it."""
     if own.is_loopback and not member.is_loopback:
-        raise _refusal(
-            place, f"the cluster at {member} cannot reach this node at {own}.",
-            f"Use an address of this machine, for example 192.0.2.4:{own.port}.",
-        )  # fmt: skip
+        hint = f"Use an address of this machine, for example 192.0.2.4:{own.port}."
+        if image_name():
+            hint = "Set DNS_NODE_RAFT_LOC to the address and port of the container's host."
+        raise _refusal(place, f"the cluster at {member} cannot reach this node at {own}.", hint)
 
 
 def _override(node: NodeSettings, arguments: Arguments) -> NodeSettings:

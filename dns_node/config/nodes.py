@@ -84,8 +84,8 @@ class NodeEntry:
     )
     raft_listen: Address | None = setting(
         optional(address(is_wildcard_allowed=True)),
-        "Where the node listens for the other nodes, if not at `raft_loc`. In a container, for "
-        "example, `0.0.0.0:4321`.",
+        "Where the node listens for the other nodes, if not at `raft_loc`. Behind NAT, for "
+        "example, `0.0.0.0:4321`. The container image falls back to all addresses by itself.",
         None,
     )
     tls_loc: tuple[Address, ...] = setting(

@@ -13,8 +13,10 @@ from typing import Final
 
 from dns_node.cluster.members.join_options import TOKEN
 from dns_node.config.address import Address, parse_address
+from dns_node.config.image import is_in_docker
 from dns_node.config.launch import Launch
 from dns_node.config.setting_origin import config_path
+from dns_node.service import docker_commands as docker
 from dns_node.store.rows import Member
 from dns_node.system.local_addresses import socket_address
 from dns_node.system.running_nodes import LOCK_NAME
@@ -37,7 +39,8 @@ class Restoring:
 
 def export_command(launch: Launch, file: str = KEY_FILE) -> str:
     """Return the command that exports the cluster key of this node to *file*."""
-    return f"{_program()} key export {quote(file)} {_node_options(launch)}"
+    command = f"{_program()} key export {quote(file)} {_node_options(launch)}"
+    return f"{command} && {docker.copy_from_volume(file)}" if is_in_docker() else command
 
 
 def restore_commands(launch: Launch, backup: Path) -> Restoring:
@@ -52,10 +55,13 @@ def restore_commands(launch: Launch, backup: Path) -> Restoring:
         join(["mkdir", "-m", "700", str(data)]),
         join(["chown", f"--reference={old}", str(data)]),
     )
+    set_aside = " &&\n".join(steps)
+    if is_in_docker():
+        set_aside = f"{docker.on_stopped_node('--entrypoint sh')} -c {quote(set_aside)}"
     return Restoring(
         f"{program} backup verify {quote(str(backup))} --key {KEY_FILE}",
-        " &&\n".join(steps),
-        f"{program} restore {quote(str(moved))} --key {KEY_FILE} {options}",
+        set_aside,
+        f"{_offline_program()} restore {quote(str(moved))} --key {KEY_FILE} {options}",
         f"{program} ctl {options} SETTINGS quiet false &&\n"
         + export_command(launch, f"cluster-key-after-{backup.stem}.json"),
     )
@@ -63,18 +69,20 @@ def restore_commands(launch: Launch, backup: Path) -> Restoring:
 
 def recover_command(launch: Launch) -> str:
     """Return the command that says how to make a new cluster from this node's store."""
-    return f"{_program()} recover --force-new-cluster {_node_options(launch)}"
+    return f"{_offline_program()} recover --force-new-cluster {_node_options(launch)}"
 
 
 def ctl_command(launch: Launch, line: str) -> str:
     """Return the command that runs the console *line* on this node."""
+    if is_in_docker():
+        return f"{_program()} ctl {line}"
     return f"{_program()} ctl --data-dir {quote(launch.node.data_dir)} {line}"
 
 
 def start_command(launch: Launch, node: str) -> str:
     """Return the command that starts *node* of the same configuration file, on this machine and in
     the working directory."""
-    program = _program()
+    program = _executable()
     config = config_path(launch)
     with suppress(OSError):  # The working directory may have been deleted.
         if program == quote(os.path.abspath("dns-node")):
@@ -114,6 +122,8 @@ def join_command(launch: Launch, members: Iterable[Member], node: str, token: st
     now.  Otherwise it is for another machine, and has `ADDRESS` in place of that one's address.
     """
     own = launch.node.raft_loc
+    if is_in_docker() and not own.is_loopback:
+        return docker.join_as_voter(str(own), token, node, Address(ADDRESS, own.port))
     start, joining = f"{TOKEN.variable}={token}", join(["-n", node, "--join", str(own)])
     if not own.is_loopback:
         places = f"--raft-loc {ADDRESS}:{own.port} --query-loc {ADDRESS}:53"
@@ -129,7 +139,7 @@ def join_command(launch: Launch, members: Iterable[Member], node: str, token: st
     query = next(_free_addresses(host, first + 10 * number, taken | {raft.port}))
     words = ["--raft-loc", str(raft), "--query-loc", str(query), *_config_option(launch)]
     words += ["--data-dir", _data_dir_beside(launch, node)]
-    return f"{start} {_program()} {joining} {join(words)}"
+    return f"{start} {_executable()} {joining} {join(words)}"
 
 
 def _free_addresses(host: str, first: int, taken: set[int]) -> Iterator[Address]:
@@ -164,6 +174,16 @@ def _config_option(launch: Launch) -> list[str]:
 
 
 def _program() -> str:
+    """Return the command that runs a subcommand beside the running node."""
+    return docker.EXEC if is_in_docker() else _executable()
+
+
+def _offline_program() -> str:
+    """Return the command that runs a subcommand on the data of the stopped node."""
+    return docker.on_stopped_node() if is_in_docker() else _executable()
+
+
+def _executable() -> str:
     """Return the command that starts this installation, which may not be on the shell's PATH."""
     homes = (os.environ.get("DNS_NODE_HOME"), os.path.dirname(sys.executable))
     for home in filter(None, homes):

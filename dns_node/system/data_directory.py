@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
+from dns_node.config.image import is_in_docker
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.system.privileges import User, acting_as
 from dns_node.system.running_nodes import LOCK_NAME
@@ -156,5 +157,8 @@ def has_store(path: str) -> bool:
 
 def _problem(path: str, what: str, error: OSError) -> InputError:
     hint = _HINTS.get(error.errno or 0, "Choose another directory with --data-dir.")
+    if error.errno in (errno.EACCES, errno.EPERM) and is_in_docker():
+        owner = f"{os.geteuid()}:{os.getegid()}"
+        hint = f"Use a named volume, or run this on the container's host: chown -R {owner} FOLDER"
     reason = (error.strerror or str(error)).lower()
     return InputError([Problem(f"data directory {path}", f"{what}: {reason}.", hint)])

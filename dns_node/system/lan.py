@@ -7,7 +7,7 @@ import errno
 import select
 import socket
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from ipaddress import ip_network
 from itertools import chain, islice
 from typing import Any, Final, NamedTuple
@@ -31,13 +31,15 @@ _EVENTS_MAX: Final = 1024
 @dataclass(frozen=True, slots=True)
 class ConnectedNetwork:
     """A *network* that this machine reaches without a router, on the *interface* with the number
-    *index*. *address* is the machine's address in it, or ''. *has_macs* is false for a tunnel."""
+    *index*. *address* is the machine's address in it, or ''. *has_macs* is false for a tunnel.
+    *kind* is the type of a virtual interface, such as ``veth``."""
 
     network: str
     address: str
     interface: str
     index: int
     has_macs: bool
+    kind: str = field(default="", compare=False)
 
     @property
     def is_public_ipv4(self) -> bool:
@@ -65,6 +67,7 @@ def read_connected_networks() -> list[ConnectedNetwork]:
 class _Link(NamedTuple):
     name: str
     has_macs: bool
+    kind: str
 
 
 class _Prefix(NamedTuple):
@@ -100,7 +103,7 @@ class _NetworkTables:
         routed = {(prefix.network, index) for prefix, index in self._routes}
         found += [(network, "", index) for network, index in sorted(routed - known)]
         return [
-            ConnectedNetwork(network, address, link.name, index, link.has_macs)
+            ConnectedNetwork(network, address, link.name, index, link.has_macs, link.kind)
             for network, address, index in found
             if (link := self._links.get(index))
         ]
@@ -121,7 +124,8 @@ class _NetworkTables:
         index = message["index"]
         before = self._links.pop(index, None)
         if exists and message["flags"] & (_IFF_UP | _IFF_LOOPBACK) == _IFF_UP:
-            self._links[index] = _Link(message.get_attr("IFLA_IFNAME"), _has_macs(message))
+            kind = message.get_nested("IFLA_LINKINFO", "IFLA_INFO_KIND") or ""
+            self._links[index] = _Link(message.get_attr("IFLA_IFNAME"), _has_macs(message), kind)
         else:
             # With skip_notify_on_dev_down, the kernel removes these routes silently.
             self._routes = {each for each in self._routes if each[1] != index}

@@ -11,6 +11,7 @@ import stat
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
+from dns_node.config.image import IMAGE_UID, image_name
 from dns_node.system.unix_socket import NAME
 
 LOCK_NAME: Final = "lock"
@@ -66,6 +67,8 @@ def is_trusted(path: str) -> bool:
     """Return whether only root, the service's user and this user can have created or can replace
     the absolute *path*. A path through a symbolic link is not trusted."""
     owners = {0, os.geteuid()}
+    if image_name():
+        owners.add(IMAGE_UID)
     with suppress(KeyError):
         owners.add(pwd.getpwnam(SERVICE_USER).pw_uid)
     # From the root down, so that nobody can exchange a part after it has been checked.

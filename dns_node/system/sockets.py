@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 
 from dns_node.config.address import lacks_interface
+from dns_node.config.image import is_in_docker
 from dns_node.diagnostics.errors import InputError, Problem, UnavailableError
 from dns_node.system.local_addresses import (
     location,
@@ -352,10 +353,18 @@ def _refusal(failed: list[tuple[Problem, OSError]]) -> InputError:
 
 def _problem(host: str, port: int, error: OSError, key: str = "query_loc") -> Problem:
     reason = (error.strerror or str(error)).lower()
+    if is_in_docker():
+        key += f" (the variable DNS_NODE_{key.upper()})"
     if error.errno == errno.EADDRINUSE:
         hint = (f"Another program holds the port: `ss -lunp 'sport = :{port}'` (UDP) and "
                 f"`ss -ltnp 'sport = :{port}'` (TCP) show which. Stop that program, or "
                 f"choose another address or port in {key}.")  # fmt: skip
+    elif error.errno in (errno.EACCES, errno.EPERM) and is_in_docker():
+        hint = (
+            "On the host's network, create the container with --user root; the node opens its "
+            "ports and then switches to the owner of its volume. On another network, add "
+            f"--sysctl net.ipv4.ip_unprivileged_port_start={port}."
+        )
     elif error.errno in (errno.EACCES, errno.EPERM):
         hint = (f"Ports below 1024 need root or CAP_NET_BIND_SERVICE; or set {key} to a port "
                 "above 1023.")  # fmt: skip

@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from dns_node.config.image import image_name
 from dns_node.config.launch import UNNAMED, Arguments, JoinOptions, Launch, prepare
 from dns_node.config.secret_input import SecretSpec, find_secret, read_secret
 from dns_node.diagnostics.errors import InputError, Problem
@@ -40,6 +41,8 @@ def with_name(arguments: Arguments) -> Arguments:
     """
     if arguments.node_id is not None or not arguments.join:
         return arguments
+    if _joins_as_node_0(arguments):
+        return replace(arguments, node_id="0")
     from dns_node.cluster.members.edge_names import is_site, make_edge_name
     from dns_node.cluster.members.identity import find_node
 
@@ -51,6 +54,22 @@ def with_name(arguments: Arguments) -> Arguments:
     data_dir = prepare(arguments).node.data_dir
     name = find_node(Path(data_dir)) or make_edge_name(secrets.token_bytes, site)
     return replace(arguments, node_id=name, data_dir=data_dir)
+
+
+def _joins_as_node_0(arguments: Arguments) -> bool:
+    """Return whether a joining node without an id has the image's default id. It does if node 0
+    has an address for other nodes, or has joined before."""
+    if not image_name() or "DNS_NODE_ID" in os.environ:
+        return False
+    try:
+        node = prepare(replace(arguments, node_id="0", join="")).node
+    except InputError:
+        return False
+    from dns_node.cluster.members.identity import find_node, open_identity
+
+    path = Path(node.data_dir)
+    has_joined = find_node(path) == "0" and not open_identity(path).has_begun_alone
+    return has_joined or not node.raft_loc.is_loopback
 
 
 def check_alone(launch: Launch) -> Launch:
@@ -79,7 +98,7 @@ def for_ctl(arguments: Arguments) -> Arguments:
     configures a join, select the edge on this machine."""
     if arguments.node_id is not None or not _is_in_environment(JOIN):
         return arguments
-    return replace(arguments, node_id=UNNAMED)
+    return replace(arguments, node_id="0" if _joins_as_node_0(arguments) else UNNAMED)
 
 
 def with_token(launch: Launch, file: str | None, given: str = "") -> Launch:

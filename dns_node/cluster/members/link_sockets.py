@@ -14,7 +14,8 @@ from twisted.internet.protocol import Factory
 from twisted.protocols.tls import TLSMemoryBIOFactory, TLSMemoryBIOProtocol
 from twisted.python.failure import Failure
 
-from dns_node.cluster.members.location import split_location
+from dns_node.cluster.members.location import join_location, split_location
+from dns_node.config.image import image_name
 from dns_node.diagnostics.errors import InputError, Problem
 
 CONNECT_TIMEOUT_S = 3.0
@@ -101,6 +102,10 @@ def _listen(reactor: Any, address: str, port: int, factory: Any) -> Any:
     try:
         return reactor.listenTCP(port, factory, backlog=BACKLOG, interface=address)
     except CannotListenError as error:
+        is_foreign = error.socketError.errno == errno.EADDRNOTAVAIL
+        if is_foreign and image_name() and address != _wildcard(address):
+            # This is the address of the container's host or of a NAT, which forwards the port.
+            return _listen(reactor, _wildcard(address), port, factory)
         if address != "::" or error.socketError.errno != errno.EAFNOSUPPORT:
             raise
         # [::] means all addresses, including IPv4, and this kernel supports only IPv4.
@@ -128,19 +133,24 @@ def _is_address(host: str) -> bool:
     return ":" in host or host.replace(".", "").isdigit()
 
 
+def _wildcard(host: str) -> str:
+    return "::" if ":" in host else "0.0.0.0"
+
+
 def _explain(failure: Failure, location: str) -> None:
-    if failure.check(CannotListenError):
-        cause = failure.value.socketError
-        why = str(getattr(cause, "strerror", None) or cause)
-    else:
-        why = failure.getErrorMessage()
-    port = location.rpartition(":")[2]
-    raise InputError(
-        [
-            Problem(
-                f"raft_loc {location}",
-                f"cannot listen here: {why.lower()}.",
-                f"Find the program with `ss -ltnp 'sport = :{port}'`, stop it, or change raft_loc.",
+    host, port = split_location(location)
+    cause = failure.value.socketError if failure.check(CannotListenError) else failure.value
+    match getattr(cause, "errno", None):
+        case errno.EADDRINUSE:
+            hint = (
+                f"Find the program with `ss -ltnp 'sport = :{port}'`, stop it, or change raft_loc."
             )
-        ]
-    )
+        case errno.EACCES:
+            hint = "Choose a port above 1023."
+        case _:
+            hint = (
+                "Correct the address. If it belongs to a NAT or a container's host that forwards "
+                f"the port, set raft_listen to {join_location(_wildcard(host), port)}."
+            )
+    why = str(getattr(cause, "strerror", None) or cause).lower().rstrip(".")
+    raise InputError([Problem(f"raft_loc {location}", f"cannot listen here: {why}.", hint)])

@@ -12,6 +12,8 @@ from typing import Annotated, Final
 from msgspec import structs
 
 from dns_node.config.address import Address
+from dns_node.config.image import is_in_docker
+from dns_node.config.nodes import NodeSettings
 from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.messages import warning_line
@@ -48,6 +50,7 @@ from dns_node.service.actions.verb import (
     if_missing,
 )
 from dns_node.service.changes.request import Actor
+from dns_node.service.local_networks import NetworkReader
 from dns_node.service.node import NodeApi
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import ParseError, name_text, parse_name
@@ -438,8 +441,8 @@ def print_link(account: Account = ADMINISTRATOR) -> Invocation:
 class LoginLinks:
     """Prints links with which people log in to the web page."""
 
-    def __init__(self, logins: Logins):
-        self._logins = logins
+    def __init__(self, logins: Logins, networks: NetworkReader):
+        self._logins, self._networks = logins, networks
 
     @action(right=Need("accounts"))
     async def login(self, call: Call) -> VerbReply:
@@ -452,6 +455,11 @@ class LoginLinks:
                 f"{config_path(call.api.launch) or 'its file'}, and restart it. For a browser on "
                 "another machine, write this machine's address instead of 127.0.0.1"
             )
+            if is_in_docker():
+                why = (
+                    "this node has no HTTP interface. Create its container again with "
+                    "-e DNS_NODE_HTTP_LOC=0.0.0.0:8080 -p 8080:8080"
+                )
             return refused("LOGIN", why)
         name = call.path["name"]
         with call.api.store.snapshot() as snapshot:
@@ -472,9 +480,23 @@ class LoginLinks:
                 return reply_to(made, f"ACCOUNT {name}")
         code = self._logins.make_link(name)
         return VerbReply((
-            f"{_base_url(places[0])}/#/login/{code}",
+            *await self._link_lines(call.api.launch.node, f"/#/login/{code}"),
             f"OK the link logs you in as {name}, once, within {LINK_S // 60} minutes",
         ))  # fmt: skip
+
+    async def _link_lines(self, node: NodeSettings, path: str) -> list[str]:
+        """Return the link to *path*, and for a container also the link for other machines."""
+        place = node.http_loc[0]
+        lines = [_base_url(place) + path]
+        if place.is_wildcard and is_in_docker():
+            lan = await self._networks.read()
+            hosts = [] if lan.is_behind_host else lan.addresses
+            if not (node.raft_loc.is_loopback or node.raft_loc.is_name):
+                hosts.append(node.raft_loc.host)
+            outside = Address(hosts[0] if hosts else "HOST", place.port)
+            condition = f", if port {place.port} is published" if lan.is_behind_host else ""
+            lines.append(f"From another machine{condition}: https://{outside}{path}")
+        return lines
 
 
 def _base_url(place: Address) -> str:

@@ -10,15 +10,17 @@ from msgspec import structs
 from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.join_options import TOKEN
 from dns_node.cluster.operations.join_tokens import read_limits
-from dns_node.config.address import parse_address
+from dns_node.config.address import Address, parse_address
 from dns_node.config.consistency import advise_voters
+from dns_node.config.image import is_in_docker
 from dns_node.config.load import is_node_id
-from dns_node.diagnostics.messages import Message
+from dns_node.diagnostics.messages import Message, warning_line
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import is_ttl
 from dns_node.features.members import actions
 from dns_node.features.monitoring.status_lines import describe_member
+from dns_node.service import docker_commands as docker
 from dns_node.service.actions.arguments import read_seconds
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -282,7 +284,7 @@ def _render_token(
     end = until if expires_at_ms else "you run REVOKE-TOKENS"
     yield made.token.token
     yield f"{who} may join with it until {end}. On the new node:"
-    yield from command(made.token, made.limits.role)
+    yield from (_docker_command if is_in_docker() else command)(made.token, made.limits.role)
     yield f"OK revision {made.revision}"
 
 
@@ -317,6 +319,28 @@ def _join_command(made: JoinToken, role: str) -> tuple[str, ...]:
         "ID is a name that no member has, ADDRESS is an address of the new node's machine.",
         hint,
     )
+
+
+def _docker_command(made: JoinToken, role: str) -> Sequence[str]:
+    """Like `_complete_command`, for a node in a container."""
+    member = parse_address(made.member, may_be_name=True)
+    raft_loc = Address(ADDRESS, member.port)
+    if member.is_loopback:
+        what = (
+            f"other containers can't reach this node at {member}. Create its container again with "
+            f"{docker.raft_options(raft_loc)}, where {ADDRESS} is the address of its host. Then "
+            "make a new token."
+        )
+        return [*_complete_command(made, role), warning_line(what)]
+    network = "For the host's network, replace the -p options with: --network host --user root"
+    if role == "edge":
+        return [f"  {docker.join_as_edge(made.member, made.token)}", network]
+    return [
+        f"  {docker.join_as_voter(made.member, made.token, made.id or 'ID', raft_loc)}",
+        *([] if made.id else ["ID is a name that no member has."]),
+        f"{ADDRESS} is the address at which the other nodes reach the new machine.",
+        network,
+    ]
 
 
 def _render_removal(subject: str, removal: actions.MemberRemoval, call: Call) -> VerbReply:

@@ -12,7 +12,6 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.setup.edits import EDITED, QUERY, AdBlocking, SetupEditor, suggested_networks
 from dns_node.features.setup.first_run import is_first_run
 from dns_node.features.setup.instructions import Instruction, listening_steps, router_steps
-from dns_node.features.setup.networks import Lan, NetworkReader
 from dns_node.features.setup.refusals import (
     CLIENTS_SHOWN,
     RefusalWatch,
@@ -29,6 +28,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.changes.answer import Answer
+from dns_node.service.local_networks import Lan, NetworkReader
 
 _CHANGE: dict[str, Any] = {"right": Need("settings"), "query": ChangeOptions}
 

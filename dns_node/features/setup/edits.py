@@ -16,9 +16,9 @@ from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.setup.instructions import describe_override
-from dns_node.features.setup.networks import LINK_LOCAL, Lan, is_private
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.settings_draft import SettingsDraft
+from dns_node.service.local_networks import LINK_LOCAL, Lan, is_private
 
 QUERY, RECURSION, IGNORED = "access.query", "access.recursion", "alarms.ignored_networks"
 MODE, UPSTREAMS = "recursion.mode", "recursion.upstreams"
@@ -56,6 +56,10 @@ class AdBlocking(Struct, forbid_unknown_fields=True):
 
 def suggested_networks(launch: Launch, lan: Lan) -> list[str]:
     """Return the networks that may ask unless the user names others."""
+    if lan.is_behind_host:  # The node can't see the LAN, so it suggests those that may ask now.
+        access = launch.settings.access
+        networks = (each for each in access.recursion if each not in ("any", CONNECTED))
+        return [each for each in networks if is_private(each) and lan.includes(access.query, each)]
     # Link-local clients are too rare to make somebody edit a file for them.
     is_fixed = any(find_override(launch, find_setting(name)) for name in (QUERY, RECURSION))
     return [n for n in lan.local if is_private(n) and not (is_fixed and n == LINK_LOCAL)]
@@ -74,6 +78,8 @@ class SetupEditor:
         networks = wanted.networks or suggested_networks(self._launch, self._lan)
         if not networks:
             what = "This machine is not connected to a private network."
+            if self._lan.is_behind_host:
+                what = "The container can't see the networks of its host."
             raise ActionError.of(Code.INVALID, what, "Name the networks that may ask.")
         self.allow(networks)
         present = self._items(LISTS)

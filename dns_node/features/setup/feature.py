@@ -2,8 +2,8 @@
 
 from dns_node.features.setup import verbs
 from dns_node.features.setup.actions import SetupActions
-from dns_node.features.setup.networks import NetworkReader
 from dns_node.features.setup.refusals import RefusalWatch
 from dns_node.service.features import Feature
+from dns_node.service.local_networks import NetworkReader
 
 FEATURE = Feature("setup", (NetworkReader, RefusalWatch, SetupActions, verbs))

@@ -10,10 +10,11 @@ from typing import Final
 from msgspec import Struct
 
 from dns_node.config.address import Address
+from dns_node.config.image import image_name
 from dns_node.config.launch import Launch
 from dns_node.config.setting_origin import config_path, find_override
 from dns_node.config.shared_settings import find_setting
-from dns_node.features.setup.networks import LINK_LOCAL, Lan
+from dns_node.service.local_networks import LINK_LOCAL, Lan
 from dns_node.service.node import NodeApi
 
 DNS_PORT: Final = 53
@@ -53,8 +54,9 @@ def listening_steps(api: NodeApi, lan: Lan) -> Iterator[Instruction]:
     )
     hosts = [] if api.store.host.is_container else lan.addresses
     wanted = list(map(str, _proposed_addresses(node.query_loc, hosts, lan)))
-    if launch.arguments.environment.get(_VARIABLE) and not launch.arguments.query_loc:
-        yield Instruction("Change this environment variable:", f"{_VARIABLE}={','.join(wanted)}")
+    uses_variable = launch.arguments.environment.get(_VARIABLE) or image_name()
+    if uses_variable and not launch.arguments.query_loc:
+        yield Instruction("Set this environment variable:", f"{_VARIABLE}={','.join(wanted)}")
     elif launch.arguments.config and not launch.arguments.query_loc:
         text = f'In {config_path(launch)}, replace "query_loc" of node "{node.id}" with this'
         code = f'"query_loc": {json.dumps(wanted)}'
@@ -102,7 +104,7 @@ def router_steps(api: NodeApi, lan: Lan) -> Iterator[Instruction]:
     """Yield the steps that send the queries of a network to the node."""
     addresses = server_addresses(api.launch, lan) or lan.addresses[:1]
     which = "this" if addresses else "the address of this machine"
-    if api.store.host.is_container:
+    if lan.is_behind_host or (api.store.host.is_container and not image_name()):
         addresses, which = [], "the address of the container's host"
         yield Instruction(
             "Publish port 53 at the host's address in your network, not at 127.0.0.1:",
@@ -128,7 +130,8 @@ def describe_override(launch: Launch, name: str, value: object, added: Sequence[
     if override.origin == "file":
         where, then = f"in {override.place or 'the configuration file'}", "run dns-node ctl RELOAD"
     else:
-        where, then = f"by {override.place}", "restart the node"
+        where = f"by {override.place}"
+        then = "create the container again" if image_name() else "restart the node"
     edit = f"Add {json.dumps(added)[1:-1]}" if added else f"Set it to {json.dumps(value)}"
     return (
         f"{name} is set {where}, which takes precedence on node {launch.node.id}. {edit} there, "

@@ -17,9 +17,9 @@ from dns_node.config.devices_section import Devices
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.dns.answer.views import Views, unknown_place
 from dns_node.features.setup.instructions import describe_override
-from dns_node.features.setup.networks import Lan, NetworkReader, is_private
 from dns_node.features.statistics.cluster_statistics import MemberStatistics
 from dns_node.features.statistics.messages import parse_message
+from dns_node.service.local_networks import Lan, NetworkReader, is_private
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports

@@ -34,6 +34,7 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
+from dns_node.config.image import image_name
 from dns_node.diagnostics.printable import say
 from dns_node.interfaces.console.ctl_output import Output
 from dns_node.interfaces.console.ctl_words import find_flag, join_words, with_options
@@ -299,6 +300,11 @@ def _describe_connect_error(data_dir: str, error: OSError) -> str:
         return (
             f"cannot ask the node on data directory {data_dir}: permission denied. Only root and "
             "the user that runs the node may."
+        )
+    if image_name():
+        return (
+            f"no node answers on data directory {data_dir}. Try again in a few seconds, or read "
+            "the container's log."
         )
     if not os.path.isdir(data_dir):
         return (

@@ -12,6 +12,7 @@ from argparse import Namespace
 from collections.abc import Sequence
 from typing import Final
 
+from dns_node.config.image import image_name
 from dns_node.config.option_parser import home
 from dns_node.system.running_nodes import RunningNode, is_trusted, running_nodes
 
@@ -30,6 +31,8 @@ def select_data_dir(options: Namespace, running: Sequence[RunningNode] | None = 
     if options.data_dir is not None:
         return str(os.path.abspath(options.data_dir))
     running = running_nodes() if running is None else running
+    if node := _container_node(options, running):
+        return node.data_dir
     if default := _default_data_dir(options, running):
         return default
     node = _find_running(options, running)
@@ -39,10 +42,13 @@ def select_data_dir(options: Namespace, running: Sequence[RunningNode] | None = 
 def with_running_node(options: Namespace) -> Namespace:
     """Return *options* with the -n, -c and --data-dir of the running node that they select, for
     commands that need its configuration. Raises AmbiguousNodeError."""
-    if options.data_dir is not None or _is_explicit(options):
+    if options.data_dir is not None:
         return options
     running = running_nodes()
-    if _default_data_dir(options, running) or not (node := _find_running(options, running)):
+    node = _container_node(options, running)
+    if not (node or _is_explicit(options) or _default_data_dir(options, running)):
+        node = _find_running(options, running)
+    if node is None:
         return options
     found = {"node": node.id, "config": node.config or None, "data_dir": node.data_dir}
     return Namespace(**vars(options) | found)
@@ -51,6 +57,17 @@ def with_running_node(options: Namespace) -> Namespace:
 def describe_nodes(nodes: Sequence[RunningNode]) -> str:
     """Return a line for each node, with the options that select it."""
     return "\n".join(f"  -n {node.id} --data-dir {shlex.quote(node.data_dir)}" for node in nodes)
+
+
+def _container_node(options: Namespace, running: Sequence[RunningNode]) -> RunningNode | None:
+    """Return the only node of this container, unless *options* name another. Its id and data
+    directory may be in the container's command line, which `docker exec` does not repeat."""
+    if not image_name() or len(running) != 1:
+        return None
+    (node,) = running
+    has_same_variable = node.data_dir_variable == os.environ.get(DATA_DIR_VARIABLE, "")
+    has_same_file = options.config in (None, node.config, os.environ.get("DNS_NODE_CONFIG"))
+    return node if options.node in (None, node.id) and has_same_variable and has_same_file else None
 
 
 def _is_explicit(options: Namespace) -> bool:

@@ -1,18 +1,16 @@
 """The first run, and clients of the local network that are refused."""
 
 import json
-from pathlib import Path
 
 import pytest
 
-from dns_node.config.launch import Arguments, prepare, with_shared
-from dns_node.service.actions.replies import DONE, REFUSED
+from dns_node.service.actions.replies import REFUSED
 from dns_node.service.changes.host import Host
 from dns_node.system.lan import ConnectedNetwork
+from tests.features.setup.conftest import DEPLOY, start_with, state, stored
 from tests.interfaces.fake_node import ask
 from tests.interfaces.http.conftest import Client
 
-DEPLOY = Path(__file__).parents[3] / "deploy"
 HOME, TABLET = "192.168.1.0/24", "192.168.1.20"
 
 
@@ -24,33 +22,6 @@ def at_home(node):
         ConnectedNetwork("2001:db8::/64", "2001:db8::2", "eth0", 2, True),
         ConnectedNetwork("fe80::/64", "fe80::2", "eth0", 2, True),
     ]
-
-
-def stored(node):
-    with node.store.snapshot() as snapshot:
-        return dict(snapshot.settings())
-
-
-@pytest.fixture
-def run(node, console):
-    """Run a line that must succeed, and put the settings into force."""
-
-    def run(line):
-        reply = ask(console, line)
-        assert reply.exit_status == DONE, reply.lines
-        node.launch = with_shared(node.launch, stored(node))
-        return "\n".join(reply.lines)
-
-    return run
-
-
-def start_with(node, **arguments):
-    folder = node.launch.node.data_dir
-    node.launch = prepare(Arguments(data_dir=folder, home=folder, **arguments))
-
-
-def state(client):
-    return client.ask("GET", "/v1/setup")[1]
 
 
 def refuse(node, *addresses):

@@ -5,7 +5,7 @@ import { t } from "../texts";
 import { Command } from "./command";
 import { time } from "./revision";
 
-const PLACE = / ADDRESS:/g;
+const PLACE = /\bADDRESS:/g;
 const focus = (field: HTMLElement | null) => field?.focus();
 
 /** Return *text* as it stands before a port in a shell; undefined if it is no IP address. */
@@ -40,7 +40,7 @@ export function NewNode({ token, members, onClose }: { token: JoinToken; members
           {(!isElsewhere || host) && (
             <>
               <p>{isElsewhere ? t.cluster.runThere : t.cluster.runHere}</p>
-              <Command text={command.replace(PLACE, ` ${host}:`)} isNext={!isElsewhere} />
+              <Command text={command.replace(PLACE, `${host}:`)} isNext={!isElsewhere} />
               <p class="dim">{t.cluster.token(time(expires_at_ms))}</p>
             </>
           )}

@@ -7,6 +7,7 @@ from typing import Final
 
 from twisted.internet.threads import deferToThread
 
+from dns_node.config.image import image_name
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.dns.answer.access import Networks
 from dns_node.system.lan import ConnectedNetwork, read_connected_networks
@@ -57,6 +58,12 @@ class Lan:
         found = [each for each in self.private if each.address]
         physical = [each for each in found if not each.interface.startswith(_VIRTUAL)]
         return list(dict.fromkeys(each.address for each in physical or found))
+
+    @property
+    def is_behind_host(self) -> bool:
+        """Whether these are the inner networks of a container, and not those of its clients."""
+        is_virtual = all(each.kind in ("veth", "netkit", "tun") for each in self.connected)
+        return is_virtual and bool(image_name())
 
     def is_own(self, address: str) -> bool:
         """Return whether *address* belongs to the machine itself."""

@@ -1,0 +1,53 @@
+"""The commands that JOIN-TOKEN prints in the image start nodes that join and can be found.
+
+tests/image runs them with the real image, published ports and NAT.
+"""
+
+import io
+import shlex
+from itertools import pairwise
+
+import pytest
+
+from dns_node.interfaces.console.ctl import run_ctl
+from tests.deploy.containers import IMAGE, Containers, ctl
+from tests.end_to_end.cluster import ROOT
+from tests.end_to_end.dns_client import NOT_YET
+from tests.end_to_end.waiting import eventually
+
+NAMES = ["first", "voter", "edge"]
+
+
+def printed_variables(data_dir, line, address):
+    out = io.StringIO()
+    assert run_ctl(str(data_dir), [line], out, out) == 0
+    (command,) = (each for each in out.getvalue().splitlines() if "docker run" in each)
+    words = shlex.split(command.replace("ADDRESS", address))
+    return dict(value.split("=", 1) for option, value in pairwise(words) if option == "-e")
+
+
+@pytest.mark.slow
+def test_a_voter_and_an_edge_join_with_the_printed_variables(cleanup, tmp_path):
+    configs = [{"source": "image", "target": IMAGE["DNS_NODE_CONFIG"]}]
+    variables = {name: {"DNS_NODE_WORKERS": "1"} for name in NAMES}
+    services = {name: {"configs": configs, "environment": variables[name]} for name in NAMES}
+    content = (ROOT / "deploy/docker/dns-config.json").read_text()
+    project = {"services": services, "configs": {"image": {"content": content}}}
+    containers = Containers(project, NAMES, tmp_path, cleanup)
+    variables["first"]["DNS_NODE_RAFT_LOC"] = f"{containers.address('first')}:4321"
+    containers.start("first")
+    first = tmp_path / "volumes/of-first/node-0"
+    eventually(lambda: ctl(first, "ADD: www.example.com A 192.0.2.7"), 90)
+
+    variables["edge"] |= printed_variables(first, "JOIN-TOKEN many edge", "")
+    variables["voter"] |= printed_variables(first, "JOIN-TOKEN", containers.address("voter"))
+    # The health check does not see the container's command line.
+    services["voter"]["command"] = ["-n", variables["voter"].pop("DNS_NODE_ID")]
+    for name in NAMES[1:]:
+        containers.start(name)
+
+    def all_answer():
+        return all(containers.ask(name, "www.example.com") == ["192.0.2.7"] for name in NAMES)
+
+    eventually(all_answer, 90, ignore=NOT_YET)
+    eventually(lambda: not any(map(containers.find_illness, NAMES)), 60)
