@@ -22,6 +22,8 @@ from pathlib import Path
 PYTHONS = os.environ.get("TEST_PYTHONS", "").split(":")
 """The paths of the oldest and the newest supported Python."""
 
+NGINX_STREAM_MODULE = Path("/usr/lib/nginx/modules/ngx_stream_module.so")
+
 PACKAGES = {
     "adduser": "adduser",
     "bash": "bash",
@@ -223,6 +225,12 @@ CONDITIONS = {
         "allow network namespaces (in a container: --privileged)",
         lambda: _root_can("unshare", "--net", "true"),
         ("ip", "nsenter", "unshare"),
+    ),
+    "nginx-stream": Condition(
+        "install libnginx-mod-stream",
+        NGINX_STREAM_MODULE.exists,
+        ("nginx",),
+        package="libnginx-mod-stream",
     ),
     "npm": _program("npm", "install Node.js with npm"),
     "nspawn": Condition(

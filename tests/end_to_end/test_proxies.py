@@ -1,4 +1,4 @@
-"""A node behind nginx, Caddy and HAProxy, with the configurations in docs/certificates.md."""
+"""A node behind nginx, Caddy, HAProxy and dnsdist, with the recipes in docs/certificates.md."""
 
 import base64
 import http.client
@@ -15,6 +15,8 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+import dns.edns
+import dns.exception
 import dns.message
 import dns.query
 import dns.rcode
@@ -26,6 +28,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.pages.page import read_examples
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.needs import NGINX_STREAM_MODULE
 from tests.transports.secure_client import make_certificate
 
 PAGE = read_examples((Path(__file__).parents[2] / "docs" / "certificates.md").read_text())
@@ -35,7 +38,11 @@ INSIDER, STRANGER = "127.0.0.20", "127.0.0.30"
 FORGED = (
     {}, {"X-Forwarded-For": INSIDER}, {"X-Forwarded-For": "127.0.0.1"},
     {"Forwarded": f"for={INSIDER}"}, {"X-Real-IP": INSIDER},
+    {"Connection": "X-Forwarded-For, X-Forwarded-Proto, X-Forwarded-Host", "Via": "1.1 client"},
 )  # fmt: skip
+DEVICE_ID = "0123456789abcdef01234567"
+BLOCKED = "games.example"
+"""A name that is blocked only for the roaming device with `DEVICE_ID`."""
 TIMEOUT_S = 20
 UNVERIFIED = ssl._create_unverified_context()
 
@@ -44,6 +51,11 @@ http { access_log off; client_body_temp_path temp; proxy_temp_path temp; fastcgi
 uwsgi_temp_path temp; scgi_temp_path temp;
 %s
 }"""
+NGINX_CONNECTIONS = 32
+NGINX_STREAM = f"""load_module {NGINX_STREAM_MODULE};
+daemon off; master_process off; pid nginx.pid; error_log stderr;
+events {{ worker_connections {NGINX_CONNECTIONS}; }}
+%s"""
 CADDY = """{
 admin off
 auto_https off
@@ -52,10 +64,13 @@ default_bind 127.0.0.1
 %s"""
 PROGRAMS = {
     "nginx": (NGINX, "nginx -e stderr -p . -c proxy.conf"),
+    "nginx-stream": (NGINX_STREAM, "nginx -e stderr -p . -c proxy.conf"),
+    "dnsdist": ('setSecurityPollSuffix("")\n%s', "dnsdist --supervised -C proxy.conf"),
     "caddy": (CADDY, "caddy run --adapter caddyfile --config proxy.conf"),
     "haproxy": ("global\n maxconn 100\n nbthread 1\n%s", "haproxy -db -f proxy.conf"),
 }
 """What surrounds the page's text in each program's configuration, and the program's command."""
+UDP_PROGRAMS = ("nginx-stream", "dnsdist")
 
 
 def example(language: str, number: int = 0) -> str:
@@ -72,6 +87,7 @@ class Node:
     token: str = ""
     """That of the account `local`, which may act only from 127.0.0.1 and `INSIDER`."""
     key: str = ""
+    administrator_token: str = ""
 
 
 @pytest.fixture(scope="module")
@@ -84,6 +100,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     shown = {key: int(place.rpartition(":")[2]) for key, place in places.items()}
     ports = dict(zip(shown.values(), free_ports(len(shown)), strict=True))
     streams["access"]["kv"] = ["127.0.0.1", INSIDER]
+    streams["access"]["recursion"] = ["127.0.0.1", INSIDER]
     office = {"name": "office", "networks": ["127.0.0.1", INSIDER], "zones": ["example.com"]}
     cluster = Cluster(
         tmp_path_factory.mktemp("proxies"), nodes=1, settings={**web, **streams},
@@ -96,6 +113,9 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
         found.token = cluster.done(0, "ACCOUNT", "local", rule).lines[0]
         found.key = "c2VjcmV0IHRoYXQgb25seSB0aGlzIHRlc3Qga25vd3M="
         cluster.done_with_keys(0, "ACCOUNT", "ddns", "tsig", f"hmac-sha256:{found.key}", rule)
+        found.administrator_token = cluster.done(0, "ACCOUNT", "anna", "administrator").lines[0]
+        cluster.done(0, "DEVICE", "add", "Phone", f"id={DEVICE_ID}", "roaming")
+        cluster.done(0, "BLOCK", "add", BLOCKED, "device=Phone")
         cluster.done(0, "SETTINGS", "views", json.dumps([office]))
         query, port = question(), cluster.ports[0]
 
@@ -123,6 +143,8 @@ def proxy(program: str, text: str, node: Node, folder: Path) -> Iterator[dict[in
     replaced = {
         "/etc/ssl/": f"{folder}/",
         "listen 443": f"listen 127.0.0.1:{ports[443]}",
+        "listen 53": f"listen 127.0.0.1:{ports[53]}",
+        "0.0.0.0:53": f"127.0.0.1:{ports[53]}",
         f"{HOST} {{": f"{HOST}:{ports[443]} {{",
         **{f"127.0.0.1:{shown}": f"127.0.0.1:{real}" for shown, real in node.ports.items()},
         **{f"bind :{shown}": f"bind 127.0.0.1:{real}" for shown, real in ports.items()},
@@ -135,7 +157,8 @@ def proxy(program: str, text: str, node: Node, folder: Path) -> Iterator[dict[in
     with subprocess.Popen(command.split(), cwd=folder, env=variables) as process:
         try:
             for port in (each for each in ports.values() if f":{each}" in text):
-                eventually(partial(is_listening, process, port), TIMEOUT_S)
+                is_ready = forwards_udp if program in UDP_PROGRAMS else is_listening
+                eventually(partial(is_ready, process, port), TIMEOUT_S)
             yield ports
         finally:
             process.kill()
@@ -147,8 +170,22 @@ def is_listening(process: subprocess.Popen[bytes], port: int) -> bool:
         return link.connect_ex(("127.0.0.1", port)) == 0
 
 
-def question() -> dns.message.Message:
-    return dns.message.make_query("example.com", "SOA")
+def forwards_udp(process: subprocess.Popen[bytes], port: int) -> bool:
+    assert process.poll() is None, "the proxy refuses its configuration"
+    try:
+        dns.query.udp(question(), "127.0.0.1", 0.2, port)
+    except dns.exception.Timeout:
+        return False
+    return True
+
+
+def question(name: str = "example.com", rrtype: str = "SOA") -> dns.message.Message:
+    return dns.message.make_query(name, rrtype, use_edns=True)
+
+
+def is_blocked(reply: dns.message.Message) -> bool:
+    codes = dns.edns.EDECode.BLOCKED, dns.edns.EDECode.FILTERED
+    return any(error.code in codes for error in reply.extended_errors())
 
 
 def connect(port: int, source: str, is_secure: bool = True) -> http.client.HTTPConnection:
@@ -169,12 +206,28 @@ def request(
         return response, response.read()
 
 
-def has_view(port: int, source: str, headers: dict[str, str]) -> bool:
-    """Return whether a query over HTTPS is answered from the private zone."""
-    headers = {"Content-Type": "application/dns-message", **headers}
-    response, body = request(port, source, "POST", "/dns-query", headers, question().to_wire())
-    assert response.status == 200, body
-    return bool(dns.message.from_wire(body).answer)
+def ask(
+    port: int,
+    source: str,
+    query: dns.message.Message,
+    headers: dict[str, str],
+    method: str = "POST",
+    target: str = "/dns-query",
+) -> dns.message.Message:
+    """Return the reply to *query* over HTTPS."""
+    body = query.to_wire()
+    if method == "GET":
+        target += f"?dns={base64.urlsafe_b64encode(body).decode().rstrip('=')}"
+        body = b""
+    else:
+        headers = {"Content-Type": "application/dns-message", **headers}
+    response, reply = request(port, source, method, target, headers, body)
+    assert response.status == 200, reply
+    return dns.message.from_wire(reply)
+
+
+def as_administrator(node: Node) -> dict[str, str]:
+    return {"Authorization": f"Bearer {node.administrator_token}"}
 
 
 def log_in(node: Node, port: int, source: str) -> dict[str, str]:
@@ -196,34 +249,96 @@ def may_change(port: int, source: str, headers: dict[str, str], is_secure: bool 
     return response.status == 200
 
 
-@pytest.mark.parametrize(
-    ("program", "language"),
-    [
-        pytest.param("nginx", "nginx", marks=pytest.mark.needs("nginx")),
-        pytest.param("caddy", "caddyfile", marks=pytest.mark.needs("caddy")),
-        pytest.param("haproxy", "haproxy", marks=pytest.mark.needs("haproxy")),
+@pytest.fixture(
+    scope="module",
+    params=[
+        pytest.param(("nginx", "nginx"), marks=pytest.mark.needs("nginx"), id="nginx"),
+        pytest.param(("caddy", "caddyfile"), marks=pytest.mark.needs("caddy"), id="caddy"),
+        pytest.param(("haproxy", "haproxy"), marks=pytest.mark.needs("haproxy"), id="haproxy"),
     ],
 )
-def test_dns_over_https_and_the_page_see_the_proxys_client(node, tmp_path, program, language):
-    with proxy(program, example(language), node, tmp_path) as ports:
-        port = ports[443]
-        session = log_in(node, port, INSIDER)
+def https_port(
+    request: pytest.FixtureRequest, node: Node, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[int]:
+    """Run each recipe for DNS over HTTPS and the web page; return the proxy's port."""
+    program, language = request.param
+    with proxy(program, example(language), node, tmp_path_factory.mktemp(program)) as ports:
+        yield ports[443]
+
+
+@pytest.mark.parametrize("method", ["GET", "POST"])
+def test_views_and_the_resolver_follow_the_real_client(https_port, method):
+    for query in (question(), question("localhost", "A")):
         for forged in FORGED:
-            assert has_view(port, INSIDER, forged) and not has_view(port, STRANGER, forged)
-            assert not may_change(port, STRANGER, session | forged)
-        assert may_change(port, INSIDER, session)
-        assert not may_change(port, INSIDER, session | {"Sec-Fetch-Site": "cross-site"})
-        assert request(port, STRANGER, "GET", "/", {})[0].status == 200
+            assert ask(https_port, INSIDER, query, forged, method).answer
+            assert ask(https_port, STRANGER, query, forged, method).rcode() == dns.rcode.REFUSED
 
-        zone = "@ 60 SOA ns hostmaster 1 1 1 1 1\n@ 60 NS ns\n" + "; a comment\n" * 200_000
-        upload = session | {"Content-Type": "text/dns"}
-        _, reply = request(port, INSIDER, "PUT", "/v1/zones/big.test/file", upload, zone.encode())
-        assert json.loads(reply)["status"] == 403, "the node decides, and not the proxy"
 
-        with closing(connect(port, INSIDER)) as connection:
-            connection.sock.settimeout(8)
-            connection.request("GET", "/v1/events", headers=session)
-            assert connection.getresponse().readline(), "events are not held back"
+@pytest.mark.parametrize("method", ["GET", "POST"])
+def test_a_device_with_its_id_in_the_path_gets_its_own_rules(https_port, method):
+    query = question(BLOCKED, "A")
+    for target in (f"/dns-query/{DEVICE_ID}", f"/dns-query/{DEVICE_ID}/"):
+        assert is_blocked(ask(https_port, STRANGER, query, {}, method, target))
+        assert ask(https_port, STRANGER, question("localhost", "A"), {}, method, target).answer
+    reply = ask(https_port, STRANGER, query, {}, method, "/dns-query/unknown")
+    assert reply.rcode() == dns.rcode.REFUSED
+
+
+@pytest.mark.needs("kdig")
+@pytest.mark.parametrize("method", ["+https-get", "+nohttps-get"])
+def test_a_device_can_use_http_2(https_port, method):
+    command = f"kdig -b {STRANGER} @127.0.0.1 -p {https_port} +https=/dns-query/{DEVICE_ID}"
+    command += f" {method} +tls-sni={HOST} +timeout={TIMEOUT_S} +short localhost"
+    assert subprocess.check_output(command.split(), text=True).split() == ["127.0.0.1"]
+
+
+def test_sessions_and_tokens_have_the_rights_of_the_real_client(node, https_port):
+    assert request(https_port, STRANGER, "GET", "/", {})[0].status == 200
+    session = log_in(node, https_port, INSIDER)
+    for credentials in (session, {"Authorization": f"Bearer {node.token}"}):
+        assert may_change(https_port, INSIDER, credentials)
+        for forged in FORGED:
+            assert not may_change(https_port, STRANGER, credentials | forged)
+    assert not may_change(https_port, INSIDER, session | {"Sec-Fetch-Site": "cross-site"})
+
+
+def test_the_api_and_the_metrics_need_a_token(https_port):
+    for target in ("/v1/zones", "/metrics"):
+        for forged in FORGED:
+            assert request(https_port, STRANGER, "GET", target, forged)[0].status == 401
+
+
+def test_dyndns2_publishes_the_address_of_the_real_client(node, https_port):
+    headers = as_administrator(node) | {"X-Forwarded-For": "192.0.2.9"}
+    target = "/nic/update?hostname=home.example.com"
+    _, reply = request(https_port, STRANGER, "GET", target, headers)
+    assert reply.decode().split()[1:] == [STRANGER]
+
+
+def test_a_zone_file_of_megabytes_arrives_whole(node, https_port):
+    zone = "@ 60 SOA ns.example.net. hostmaster 1 1 1 1 1\n@ 60 NS ns.example.net.\n"
+    zone += f"; {'x' * 1000}\n" * 3000 + "last 60 A 192.0.2.77\n"
+    target, headers = f"/v1/zones/big{https_port}.test/file", as_administrator(node)
+    upload = headers | {"Content-Type": "text/dns"}
+    response, reply = request(https_port, STRANGER, "PUT", target, upload, zone.encode())
+    assert response.status == 200, reply
+    assert b"192.0.2.77" in request(https_port, STRANGER, "GET", target, headers)[1]
+
+
+def test_an_escaped_slash_stays_part_of_a_name(node, https_port):
+    """Names of classless reverse zones have slashes (RFC 2317)."""
+    target, body = "/v1/rrsets/0%2F25.example.com/TXT", b'{"records": ["text"]}'
+    response, reply = request(https_port, STRANGER, "PUT", target, as_administrator(node), body)
+    assert response.status == 200, reply
+
+
+def test_events_are_not_held_back(node, https_port):
+    with closing(connect(https_port, INSIDER)) as connection:
+        connection.sock.settimeout(8)
+        connection.request("GET", "/v1/events", headers=log_in(node, https_port, INSIDER))
+        response = connection.getresponse()
+        assert response.status == 200
+        assert response.readline()
 
 
 @pytest.mark.needs("nginx")
@@ -238,7 +353,7 @@ def test_a_bare_proxy_pass_allows_a_login_but_has_no_rights_of_loopback(node, tm
     log = node.cluster.processes[0].err
     position = log.position()
     with proxy("nginx", text, node, tmp_path) as ports:
-        assert not has_view(ports[443], STRANGER, {})
+        assert not ask(ports[443], STRANGER, question(), {}).answer
         assert not may_change(ports[443], STRANGER, log_in(node, ports[443], STRANGER))
     log.wait_for(rf"{address} .*http\.proxies", position)
 
@@ -261,6 +376,39 @@ def test_tcp_and_tls_see_the_client_in_the_proxy_header(node, tmp_path, version)
                 question(), "127.0.0.1", TIMEOUT_S, ports[853], source, ssl_context=UNVERIFIED
             )
             assert reply.rcode() == expected
+
+
+@pytest.mark.needs("haproxy")
+def test_a_device_with_its_id_in_the_server_name_gets_its_own_rules(node, tmp_path):
+    with proxy("haproxy", example("haproxy", 1), node, tmp_path) as ports:
+        tls = {"ssl_context": UNVERIFIED, "server_hostname": f"{DEVICE_ID}.{HOST}"}
+        query = question(BLOCKED, "A")
+        assert is_blocked(dns.query.tls(query, "127.0.0.1", TIMEOUT_S, ports[853], STRANGER, **tls))
+
+
+@pytest.mark.needs("nginx-stream")
+def test_nginx_names_the_client_in_every_datagram_and_frees_its_connections(node, tmp_path):
+    with proxy("nginx-stream", example("nginx", 1), node, tmp_path) as ports:
+        for source in (INSIDER, STRANGER):
+            with socket.socket(type=socket.SOCK_DGRAM) as link:
+                link.bind((source, 0))
+                link.settimeout(TIMEOUT_S)
+                for _ in range(NGINX_CONNECTIONS):
+                    # Stub resolvers send two queries from one port without waiting.
+                    for _ in range(2):
+                        link.sendto(question().to_wire(), ("127.0.0.1", ports[53]))
+                    for _ in range(2):
+                        reply = dns.message.from_wire(link.recv(4096))
+                        assert bool(reply.answer) == (source == INSIDER)
+
+
+@pytest.mark.needs("dnsdist")
+def test_dnsdist_names_the_client_over_udp_and_tcp(node, tmp_path):
+    with proxy("dnsdist", example("lua"), node, tmp_path) as ports:
+        for send in (dns.query.udp, dns.query.tcp):
+            for source in (INSIDER, STRANGER):
+                reply = send(question(), "127.0.0.1", TIMEOUT_S, ports[53], source)
+                assert bool(reply.answer) == (source == INSIDER)
 
 
 @pytest.mark.parametrize(

@@ -125,6 +125,8 @@ PLANS = {
             "upstream": "test_proxies.py has it",
             "dns.example.net {": "test_proxies.py has it",
             "defaults": "test_proxies.py has it",
+            "stream {": "test_proxies.py has it",
+            "setLocal": "test_proxies.py has it",
         },
     ),
     "backup.md": Plan(
