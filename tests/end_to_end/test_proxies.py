@@ -37,7 +37,7 @@ INSIDER, STRANGER = "127.0.0.20", "127.0.0.30"
 """The addresses from which the tests ask the proxies, which are at 127.0.0.1."""
 FORGED = (
     {}, {"X-Forwarded-For": INSIDER}, {"X-Forwarded-For": "127.0.0.1"},
-    {"Forwarded": f"for={INSIDER}"}, {"X-Real-IP": INSIDER},
+    {"Forwarded": f"for={INSIDER}"}, {"Forwarded": "for=127.0.0.1"}, {"X-Real-IP": INSIDER},
     {"Connection": "X-Forwarded-For, X-Forwarded-Proto, X-Forwarded-Host", "Via": "1.1 client"},
 )  # fmt: skip
 DEVICE_ID = "0123456789abcdef01234567"
