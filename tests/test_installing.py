@@ -12,12 +12,14 @@ import zipfile
 from contextlib import contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
 from uv import find_uv_bin
 
 from scripts.lib.lock_files import ROOT, versions
+from tests.needs import PYTHONS
 
 pytestmark = pytest.mark.long
 
@@ -122,8 +124,8 @@ class Machine:
         return versions("".join(path.read_text() for path in self.locks.iterdir()))[name]
 
     def launch(self, **variables):
-        python = os.path.realpath(sys.executable)
-        done = self.run(self.checkout / "dns-node", "-h", DNS_NODE_PYTHON=python, **variables)
+        variables.setdefault("DNS_NODE_PYTHON", os.path.realpath(sys.executable))
+        done = self.run(self.checkout / "dns-node", "-h", **variables)
         self.advice = done.stderr.strip().rpartition("\n")[2]
         return done.returncode, done.stdout.strip()
 
@@ -263,6 +265,17 @@ def test_the_launcher_installs_the_locked_file_however_pip_is_configured(
 
 
 @pytest.mark.needs("venv")
+@pytest.mark.needs("pythons")
+def test_the_launcher_survives_a_change_of_pythons_version(machine):
+    machine.lock().check_returncode()
+    prefix = machine.home / "usr"
+    for python in PYTHONS:
+        prefix.unlink(missing_ok=True)
+        prefix.symlink_to(Path(python).parents[1])
+        assert machine.launch(DNS_NODE_PYTHON=str(prefix / "bin/python3")) == (0, "1")
+        assert machine.checkout.joinpath(".venv/bin/python").samefile(python)
+
+
 def test_the_launcher_blames_the_network_only_if_the_index_is_unreachable(machine, dead_url):
     machine.lock().check_returncode()
     for url, cause in (dead_url, "network"), (f"{machine.url}/empty", "version"):

@@ -64,6 +64,7 @@ PLANS = {
         after={"systemctl kill": "soon is_ready_dns-node dns-node"},
         checked={
             "/opt/dns-node/bin/pip": Check("the package index can't be reached"),
+            "/usr/bin/python3 -m venv": Check("pip can't fill it again", "check_program"),
             "git pull": Check("there is no other repository"),
         },
     ),
