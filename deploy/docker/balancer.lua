@@ -9,7 +9,7 @@ function maintenance()
   if os.time() < next_look then return end
   next_look = os.time() + 3
   local found = {}
-  local answer = io.popen("getent ahostsv4 dns-worker cached-worker")
+  local answer = io.popen("getent ahostsv4 edges") -- their alias in the network "balancing"
   for line in answer:lines() do found[line:match("%S+")] = true end
   answer:close()
   if next(found) == nil then return end

@@ -9,6 +9,15 @@
 # docs/install.md.
 name: dns-node
 
+# The balancer tells the edges who the client is, and they trust only its address in this network.
+# If the subnet is already in use on your machine or in your LAN, change all three values.
+x-balancer-address: &balancer-address 172.16.213.254
+networks:
+  balancing:
+    internal: true
+    ipam:
+      config: [{subnet: 172.16.213.0/24, ip_range: 172.16.213.0/25}]
+
 x-node: &node
   image: dns-node
   build: {context: ../.., dockerfile: deploy/docker/Dockerfile, target: dns-node}
@@ -43,7 +52,8 @@ x-worker: &worker
   <<: *node
   profiles: [distributed]
   depends_on: {edge-token: {condition: service_completed_successfully}}
-  ports: ["${ADDRESS:-127.0.0.1}:10053-10152:53/udp"]
+  ports: ["127.0.0.1:10053-10152:53/udp"]
+  networks: {default: {}, balancing: {aliases: [edges]}}
   volumes: ["edge-token:/run/edge-token:ro"]
   environment: &worker-environment
     DNS_NODE_ID: ""
@@ -51,8 +61,7 @@ x-worker: &worker
     DNS_NODE_JOIN_FILE: /run/edge-token/join
     DNS_NODE_QUERY_LOC: 0.0.0.0:53
     DNS_NODE_ACCESS_RECURSION: 127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7
-    # The balancer says who the client is.
-    DNS_NODE_ACCESS_PROXY: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7
+    DNS_NODE_ACCESS_PROXY: *balancer-address
     DNS_NODE_WORKERS: "1"
     DNS_NODE_LEAVE_ON_STOP: "true"
 
@@ -85,6 +94,7 @@ services:
     security_opt: ["no-new-privileges:true"]
     sysctls: {net.ipv4.ip_unprivileged_port_start: 0}
     ports: ["${ADDRESS:-127.0.0.1}:53:53/udp", "${ADDRESS:-127.0.0.1}:53:53/tcp"]
+    networks: {default: {}, balancing: {ipv4_address: *balancer-address}}
     entrypoint: [dnsdist, --supervised, --disable-syslog, --config, /etc/dnsdist.lua]
     configs: [{source: balancer, target: /etc/dnsdist.lua}]
 

@@ -8,6 +8,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+from ipaddress import ip_network
 from pathlib import Path
 from typing import Any
 
@@ -57,7 +58,10 @@ class Containers:
         self._addresses = {name: self._network.address(n) for n, name in enumerate(services)}
         self._processes: dict[str, NodeProcess] = {}
         self._cleanup = cleanup
-        (folder / "hosts").write_text("127.0.0.1 localhost\n" + "".join(self._hosts()))
+        hosts = ["127.0.0.1 localhost\n", *self._hosts()]
+        for network in project.get("networks", ()):
+            hosts += self._connect(network)
+        (folder / "hosts").write_text("".join(hosts))
 
     @property
     def outside(self) -> str:
@@ -75,6 +79,21 @@ class Containers:
             networks = self._project["services"][service].get("networks", {})
             aliases = networks.get("default", {}).get("aliases", [])
             lines += [f"{address} {each}\n" for each in dict.fromkeys((name, service, *aliases))]
+        return lines
+
+    def _connect(self, network: str) -> list[str]:
+        """Give the containers of the internal *network* a second address, to which this machine has
+        no route.  Return the lines of /etc/hosts for their aliases."""
+        (pool,) = self._project["networks"][network]["ipam"]["config"]
+        prefix_length = ip_network(pool["subnet"]).prefixlen
+        lines = []
+        for n, name in enumerate(self._names):
+            networks = self._project["services"][name.partition(".")[0]].get("networks", {})
+            if network in networks:
+                address = networks[network].get("ipv4_address", ip_network(pool["ip_range"])[n + 2])
+                inside = ("ip", "-n", self._network.namespace(n), "addr")
+                run(*inside, "add", f"{address}/{prefix_length}", "dev", "eth0")
+                lines += [f"{address} {each}\n" for each in networks[network].get("aliases", ())]
         return lines
 
     def start(self, name: str) -> NodeProcess:

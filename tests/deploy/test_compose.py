@@ -1,8 +1,12 @@
 """deploy/docker/compose.yaml: its parts fit together, and the clusters that it describes run."""
 
 import io
+import socket
+import struct
+from ipaddress import ip_address, ip_network
 from pathlib import Path
 
+import dns.message
 import pytest
 
 from dns_node.config.environment import read_environment
@@ -44,6 +48,44 @@ def test_configurations_and_variables_are_good():
         read_environment(service.get("environment", {}), "/base")
 
 
+@pytest.mark.parametrize("name", ["dns-worker", "cached-worker"])
+def test_edges_trust_only_an_address_that_is_reserved_for_the_balancer(name):
+    project = read_project(FILE)
+    services, network = project["services"], project["networks"]["balancing"]
+    trusted = services[name]["environment"]["DNS_NODE_ACCESS_PROXY"]
+    assert trusted == services["balancer"]["networks"]["balancing"]["ipv4_address"]
+    (pool,) = network["ipam"]["config"]
+    assert ip_address(trusted) in ip_network(pool["subnet"])
+    assert ip_address(trusted) not in ip_network(pool["ip_range"])
+    assert network["internal"]
+
+
+def ask_as(client, server, qname):
+    """Return the answer section from *server* for a query whose PROXY header names *client*."""
+    addresses = socket.inet_aton(client) + socket.inet_aton(server) + struct.pack("!HH", 4000, 53)
+    header = b"\r\n\r\n\0\r\nQUIT\n\x21\x12\0\x0c" + addresses
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        udp.settimeout(2)
+        udp.sendto(header + dns.message.make_query(qname, "A").to_wire(), (server, 53))
+        try:
+            return dns.message.from_wire(udp.recv(4096)).answer
+        except TimeoutError:
+            return []
+
+
+def check_that_views_follow_the_real_address(containers, data_dir, servers):
+    for line in (
+        "VIEW add office 192.0.2.0/24",
+        f"VIEW add lan {containers.outside}/32",
+        "ADD: office.example.com 60 A 192.0.2.1 view=office",
+        "ADD: lan.example.com 60 A 192.0.2.2 view=lan wait=all",
+    ):
+        assert ctl(data_dir, line)
+    for name in servers:
+        eventually(lambda name=name: containers.ask(name, "lan.example.com"), 20, ignore=NOT_YET)
+        assert not ask_as("192.0.2.5", containers.address(name), "office.example.com")
+
+
 def members(data_dir):
     """Return the list of members that the node at *data_dir* has."""
     out = io.StringIO()
@@ -82,6 +124,7 @@ def test_voters_and_edges_find_each_other_without_preparation(cleanup, tmp_path)
 
     eventually(reaches_all, 60, "port 53 to reach all edges", 0.1, ignore=NOT_YET)
     assert containers.ask("balancer", "www.example.com") == ["192.0.2.7"]
+    check_that_views_follow_the_real_address(containers, data_dir, ["balancer", workers[0]])
     moving = workers[0]
     eventually(lambda: containers.find_illness(moving) == "", 30, "its health check", 0.5)
     address = containers.move(moving)
