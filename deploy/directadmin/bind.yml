@@ -4,12 +4,14 @@ name: dns-node-bind
 
 x-image: &image
   image: dns-node-bind
-  build: {context: ../.., dockerfile: deploy/docker/Dockerfile, target: with-bind}
+  pull_policy: never
   restart: unless-stopped
 
 services:
   dns-node:
     <<: *image
+    # Only one service builds the image: parallel builds of one name can fail.
+    build: {context: ../.., dockerfile: deploy/docker/Dockerfile, target: with-bind}
     ports: ["2222:2222"]
     volumes: ["data:/var/lib/dns-node", "fed:/var/lib/fed"]
     configs: [{source: dns-node, target: /etc/dns-node/dns-config.json}]
@@ -20,6 +22,7 @@ services:
     depends_on: [dns-node]
     user: root
     entrypoint: ["named", "-g", "-u", "bind", "-c", "/etc/named.conf"]
+    healthcheck: {test: [CMD, rndc, status], start_period: 30s}
     ports: ["53:53/udp", "53:53/tcp"]
     volumes: ["fed:/var/lib/fed:ro"]
     configs: [{source: bind, target: /etc/named.conf}]

@@ -4,7 +4,7 @@ name: dns-node-coredns
 
 x-node: &node
   image: dns-node
-  build: {context: ../.., dockerfile: deploy/docker/Dockerfile, target: dns-node}
+  pull_policy: never
   restart: unless-stopped
   # In one volume the nodes find each other; on several machines they join by tokens.
   volumes: ["data:/var/lib/dns-node"]
@@ -19,6 +19,8 @@ x-coredns: &coredns
 services:
   node-0:
     <<: *node
+    # Only one service builds the image: parallel builds of one name can fail.
+    build: {context: ../.., dockerfile: deploy/docker/Dockerfile, target: dns-node}
     environment: {DNS_NODE_ID: "0"}
     ports: ["2222:2222"]
     volumes: ["data:/var/lib/dns-node", "fed-a:/var/lib/fed"]

@@ -18,9 +18,13 @@ networks:
     ipam:
       config: [{subnet: 172.16.213.0/24, ip_range: 172.16.213.0/25}]
 
+# Only one service of each profile builds the image: parallel builds of one name can fail.
+x-build: &build {context: ../.., dockerfile: deploy/docker/Dockerfile, target: dns-node}
+
 x-node: &node
   image: dns-node
-  build: {context: ../.., dockerfile: deploy/docker/Dockerfile, target: dns-node}
+  pull_policy: never
+  healthcheck: {test: [CMD, dns-node, health], start_period: 30s} # an OCI image has none
   restart: unless-stopped
   read_only: true
   tmpfs: [/tmp]
@@ -68,12 +72,14 @@ x-worker: &worker
 services:
   dns-node:
     <<: *node
+    build: *build
     profiles: [standalone]
     ports: *ports
     volumes: ["standalone:/var/lib/dns-node"]
 
   voter-0:
     <<: *voter
+    build: *build
     ports: ["${ADDRESS:-127.0.0.1}:8080:8080"]
     environment: {DNS_NODE_ID: "0"}
   voter-1:
@@ -86,6 +92,7 @@ services:
   # Has port 53, and spreads queries over all edges that there are.
   balancer:
     image: dns-node-balancer
+    pull_policy: never
     build: {context: ../.., dockerfile: deploy/docker/Dockerfile, target: balancer}
     profiles: [distributed, hybrid]
     restart: unless-stopped
@@ -102,7 +109,11 @@ services:
   edge-token:
     <<: *node
     profiles: [distributed, hybrid]
-    depends_on: {voter-0: {condition: service_healthy}}
+    # This also stops the voters after the edges, which need a majority to leave the cluster.
+    depends_on:
+      voter-0: {condition: service_healthy}
+      voter-1: {condition: service_started}
+      voter-2: {condition: service_started}
     restart: on-failure
     healthcheck: {disable: true}
     volumes: ["voters:/voters", "edge-token:/var/lib/dns-node"]
@@ -132,6 +143,7 @@ services:
 
   paris:
     <<: *site
+    build: *build
     ports: *ports
     environment: {DNS_NODE_ID: paris}
   rome:

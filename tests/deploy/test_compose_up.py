@@ -14,6 +14,34 @@ DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
 VOTERS = "voter-0 voter-1 voter-2 edge-token balancer"
 
 
+@pytest.fixture
+def engine():
+    with running_engine() as running:
+        yield running
+
+
+@pytest.fixture
+def compose(engine, tmp_path):
+    """Runs a Compose command in a copy of the files, which keeps the build context small."""
+    for folder in ("docker", "directadmin"):
+        shutil.copytree(DEPLOY / folder, tmp_path / "deploy" / folder)
+
+    def run(command):
+        subprocess.run(
+            [shutil.which("docker-compose"), *command.split()],
+            cwd=tmp_path / "deploy" / "docker",
+            env={"DOCKER_HOST": engine.address, "HOME": tmp_path, "PATH": tmp_path},
+            check=True,
+            timeout=60,
+        )
+
+    return run
+
+
+def services_of(containers):
+    return [each["Labels"]["com.docker.compose.service"] for each in containers]
+
+
 @pytest.mark.parametrize(
     ("command", "services"),
     [
@@ -25,17 +53,22 @@ VOTERS = "voter-0 voter-1 voter-2 edge-token balancer"
         ("-f ../directadmin/coredns.yml up", "node-0 node-1 node-2 coredns-a coredns-b"),
     ],
 )
-def test_compose_starts_all_containers_with_files_that_exist(tmp_path, command, services):
-    with running_engine() as engine:
-        subprocess.run(
-            [shutil.which("docker-compose"), *command.split(), "--detach", "--no-build"],
-            cwd=DEPLOY / "docker",
-            env={"DOCKER_HOST": engine.address, "HOME": tmp_path, "PATH": tmp_path},
-            check=True,
-            timeout=60,
-        )
-    started = [each["Labels"]["com.docker.compose.service"] for each in engine.started]
-    assert sorted(started) == sorted(services.split())
+def test_compose_builds_each_image_once_and_starts_all_containers(
+    engine, compose, command, services
+):
+    compose(f"{command} --detach")
+    assert sorted(services_of(engine.started)) == sorted(services.split())
+    ours = {each["Image"] for each in engine.started if each["Image"].startswith("dns-node")}
+    assert sorted(engine.built) == sorted(ours)
+    assert ours.isdisjoint(engine.pulled)
     for container in engine.started:
         for mount in container["HostConfig"].get("Mounts", ()):
             assert mount["Type"] != "bind" or Path(mount["Source"]).is_file()
+
+
+def test_the_containers_of_voters_stop_after_the_edges_have_left(engine, compose):
+    compose("--profile distributed up --detach")
+    compose("--profile distributed stop")
+    stopped = services_of(engine.stopped)
+    assert {"voter-0", "voter-1", "voter-2"} <= set(stopped[stopped.index("edge-token") :])
+    assert stopped.index("dns-worker") < stopped.index("edge-token")

@@ -37,3 +37,9 @@ def test_the_configurations_of_the_nodes_are_good(path):
         assert node["directadmin_loc"] == "0.0.0.0:2222"
     found = parse_settings(settings, base_dir="/base")
     assert {server.host for server in found.backends.servers} <= project["services"].keys()
+
+
+@each_file
+def test_a_service_that_runs_another_program_has_its_own_health_check(path):
+    for service in YAML(typ="safe").load(path)["services"].values():
+        assert "entrypoint" not in service or "healthcheck" in service
