@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from dns_node.cluster.members.join_service import REMOVED
 from tests.end_to_end.cluster import Cluster, environment
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import NOT_YET, ask, values
@@ -169,6 +170,26 @@ def test_an_edge_that_changes_its_release_stays_the_same_member(
     assert list(edges_of(cluster)) == [name]
     edge.end()
     eventually(lambda: not edges_of(cluster), 30, "the edge to leave")
+
+
+def test_an_edge_that_has_left_rejoins_without_advice_to_repair_it(
+    cluster_of: ClusterOf, edge_of: Callable[[int, str], Edge]
+) -> None:
+    cluster = cluster_of(nodes=1)
+    cluster.start_all()
+    edge = edge_of(0, join_of(cluster))
+    for start in ("first", "second"):
+        cluster.done(0, f"ADD: {start}.example.com 60 A 192.0.2.9")
+        edge.start(DNS_NODE_LEAVE_ON_STOP="true")
+        edge.has(f"{start}.example.com", "192.0.2.9")
+        [name] = edges_of(cluster)
+        process = edge.process
+        assert process is not None
+        edge.end()
+        output = "\n".join(process.out.since() + process.err.since())
+        assert REMOVED.format(node=name) not in output
+        assert "revision=" not in output
+        assert not edges_of(cluster)
 
 
 def test_a_forgotten_edge_comes_back_by_itself_until_its_token_is_revoked(

@@ -244,7 +244,6 @@ class MembershipDriver:
         if refusal.code == "removed" and self._is_refused_by_voters(self._refused_s, now_s):
             self.is_removed = True
             self._links.set_peers({})
-            log.error("{text}", text=refusal.text)
             self.removed.emit(refusal.text)
 
     def _refused_as_clone(self, fingerprint: str, text: str, now_s: float) -> None:

@@ -358,7 +358,9 @@ class PeerLinks:
         """Log that the peer has refused this node, end any side channel on *connection*, and call
         the `on_refused` callback."""
         who = self._name_of(connection)
-        self.faults.report("refused_us", who, f"refused this node: {refusal.text!r}")
+        # The advice to a removed node is wrong for an edge that can rejoin by itself.
+        text = refusal.text.partition(";")[0] if refusal.code == "removed" else refusal.text
+        self.faults.report("refused_us", who, f"refused this node: {text!r}")
         self._sides.ended(connection, refusal.text)
         self._callbacks.on_refused(connection.fingerprint, refusal)
 

@@ -22,24 +22,28 @@ class EdgeRejoin:
     ):
         self._member, self._removal, self._say = member, removal, say
         self._join = api.launch.join if api.launch.node.role == "edge" else None
+        self._is_stopping = False
         member.members.removed.add_listener(self.begin)
 
     @on(NodeEvent.STOPPING)
     def disable_rejoin(self) -> None:
         """Disable rejoining when the node shuts down. A stopping node may remove itself from the
         cluster on purpose."""
-        self._join = None
+        self._is_stopping = True
 
     def begin(self, text: str) -> None:
         """Try to rejoin; *text* is the cluster's notice that this node is no longer a member."""
         if self._join is None or not self._join.token:
             self._give_up(text)
             return
-        log.info("{text}: this edge joins again", text=text)
+        if self._is_stopping:
+            return
+        log.info("this edge is no longer a member of the cluster, and joins again")
         back = Deferred.fromCoroutine(self._member.join_again(self._join.member, self._join.token))
         back.addErrback(lambda failure: self._give_up(f"{text}. {failure.getErrorMessage()}"))
 
     def _give_up(self, text: str) -> None:
+        log.error("{text}", text=text)
         what = f"REMOVED: {text}. Stop this node: until then it answers DNS with its last records."
         self._removal.begin(what)
         self._say(what, is_always=True)

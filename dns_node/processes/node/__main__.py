@@ -65,8 +65,8 @@ from dns_node.processes.node.startup import (
     waiting_text,
 )
 from dns_node.service.actions.replies import OkLine
-from dns_node.service.alarms import AlarmKind
-from dns_node.service.changes.answer import Refused, Unknown
+from dns_node.service.alarms import AlarmKind, refusal_text
+from dns_node.service.changes.answer import Done, Refused, Unknown
 from dns_node.service.changes.host import read_host
 from dns_node.service.changes.request import Actor
 from dns_node.service.changes.validation import Validation
@@ -372,8 +372,7 @@ class NodeProcess:
     async def _stop(self, by: int) -> None:
         self._hooks.run(NodeEvent.STOPPING)
         if by != signal.SIGUSR2 and self._launch.settings.leave_on_stop and self._startup.has_begun:
-            answer = await self._api.remove_member(self._launch.node.id, Actor("stop"))
-            self._print(f"leaving the cluster: {answer}", is_always=True)
+            self._print(await self._leave_cluster(), is_always=True)
         self._files.stop()
         self._hooks.run(NodeEvent.STOP)
         self._api.store.large_signing.stop()
@@ -383,6 +382,13 @@ class NodeProcess:
         await self._features.get(Listeners).stop()
         await self._listener.stop()
         await self._member.stop()
+
+    async def _leave_cluster(self) -> str:
+        """Remove this node from its cluster, and return a message with the outcome."""
+        answer = await self._api.remove_member(self._launch.node.id, Actor("stop"))
+        if not isinstance(answer, Done):
+            return f"This node may still be a member of the cluster: {refusal_text(answer)}"
+        return " ".join(note.text for note in answer.notes) or "This node has left the cluster."
 
     def _end(self) -> None:
         if reactor.running:
