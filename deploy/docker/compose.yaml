@@ -102,6 +102,7 @@ services:
     sysctls: {net.ipv4.ip_unprivileged_port_start: 0}
     ports: ["${ADDRESS:-127.0.0.1}:53:53/udp", "${ADDRESS:-127.0.0.1}:53:53/tcp"]
     networks: {default: {}, balancing: {ipv4_address: *balancer-address}}
+    init: true # as process 1, dnsdist would ignore SIGTERM
     entrypoint: [dnsdist, --supervised, --disable-syslog, --config, /etc/dnsdist.lua]
     configs: [{source: balancer, target: /etc/dnsdist.lua}]
 
