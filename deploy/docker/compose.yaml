@@ -60,11 +60,12 @@ x-worker: &worker
   networks: {default: {}, balancing: {aliases: [edges]}}
   volumes: ["edge-token:/run/edge-token:ro"]
   environment: &worker-environment
+    # The path of the data directory depends on these two being empty.
     DNS_NODE_ID: ""
     DNS_NODE_CONFIG: ""
     DNS_NODE_JOIN_FILE: /run/edge-token/join
     DNS_NODE_QUERY_LOC: 0.0.0.0:53
-    DNS_NODE_ACCESS_RECURSION: 127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7
+    DNS_NODE_ACCESS_RECURSION_DEFAULT: 127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7
     DNS_NODE_ACCESS_PROXY: *balancer-address
     DNS_NODE_WORKERS: "1"
     DNS_NODE_LEAVE_ON_STOP: "true"

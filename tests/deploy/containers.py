@@ -28,7 +28,7 @@ IMAGE = {
     "PYTHONPATH": str(ROOT),
     "PYTHONUNBUFFERED": "1",
     "DNS_NODE_CONFIG": "/etc/dns-node/dns-config.json",
-    "DNS_NODE_ID": "0",
+    "DNS_NODE_IMAGE": "dns-node",
     "container": "oci",
     "TEST_NATIVE_BUILD": "1",
 }

@@ -7,6 +7,8 @@ from ipaddress import ip_address, ip_network
 from pathlib import Path
 
 import dns.message
+import dns.query
+import dns.rcode
 import pytest
 
 from dns_node.config.environment import read_environment
@@ -86,6 +88,17 @@ def check_that_views_follow_the_real_address(containers, data_dir, servers):
         assert not ask_as("192.0.2.5", containers.address(name), "office.example.com")
 
 
+def check_that_the_cluster_decides_who_may_ask(containers, data_dir, servers):
+    def refusing():
+        query = dns.message.make_query("name.invalid", "A")
+        replies = {name: dns.query.udp(query, containers.address(name), 2) for name in servers}
+        return [name for name, reply in replies.items() if reply.rcode() == dns.rcode.REFUSED]
+
+    assert refusing() == []
+    assert ctl(data_dir, "SETTINGS access.recursion 192.0.2.0/24")
+    eventually(lambda: refusing() == servers, 20, "all nodes to refuse", 0.2, ignore=NOT_YET)
+
+
 def members(data_dir):
     """Return the list of members that the node at *data_dir* has."""
     out = io.StringIO()
@@ -125,6 +138,7 @@ def test_voters_and_edges_find_each_other_without_preparation(cleanup, tmp_path)
     eventually(reaches_all, 60, "port 53 to reach all edges", 0.1, ignore=NOT_YET)
     assert containers.ask("balancer", "www.example.com") == ["192.0.2.7"]
     check_that_views_follow_the_real_address(containers, data_dir, ["balancer", workers[0]])
+    check_that_the_cluster_decides_who_may_ask(containers, data_dir, ["balancer", "voter-1"])
     moving = workers[0]
     eventually(lambda: containers.find_illness(moving) == "", 30, "its health check", 0.5)
     address = containers.move(moving)
@@ -155,3 +169,4 @@ def test_two_sites_and_a_witness_form_a_cluster(cleanup, tmp_path, names, volume
             0.2,
             ignore=NOT_YET,
         )
+    check_that_the_cluster_decides_who_may_ask(containers, data_dir, names[:2])
