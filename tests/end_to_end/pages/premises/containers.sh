@@ -8,7 +8,8 @@ check_docker() {
             test -f $file
             IMAGES+=" $4 "
             ;;
-        push | run) [[ $IMAGES = *" ${!#} "* ]] ;;
+        push | run) [[ $IMAGES = *" ${!#} "* ]] && STARTED+=" $* " ;;
+        stop | rm) [[ $STARTED = *" --name $3 "* ]] ;;
         exec) "${@:4}" ;;
         volume) docker-compose --profile '*' config | grep -x " *name: $4" ;;
         *) echo "docker $2 is not known here"; return 1 ;;
