@@ -7,8 +7,7 @@ without Twisted, LMDB and dnspython.
 import sys
 from collections.abc import Sequence
 
-from dns_node.cli.subcommands import COMMANDS, run_subcommand
-from dns_node.diagnostics.printable import flush_output, say, tolerate_encoding
+from dns_node.system.held_signals import hold_during_start
 
 EXIT_CONFIGURATION = 78
 """The configuration, the data directory or an address can't be used (EX_CONFIG)."""
@@ -19,7 +18,14 @@ EXIT_UNAVAILABLE = 75
 
 def main(words: Sequence[str] | None = None) -> int:
     """Run one command line (without the program's name); returns the exit status."""
-    words = list(sys.argv[1:] if words is None else words)
+    if words is None:
+        words = sys.argv[1:]
+        if not words or words[0].startswith("-"):
+            hold_during_start()  # Before the imports, which take time.
+    from dns_node.cli.subcommands import COMMANDS, run_subcommand
+    from dns_node.diagnostics.printable import flush_output, say, tolerate_encoding
+
+    words = list(words)
     tolerate_encoding(sys.stdout)
     tolerate_encoding(sys.stderr)
     try:

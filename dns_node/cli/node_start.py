@@ -76,7 +76,8 @@ def _call_in_child(function: Callable[[], bytes]) -> bytes:
             except KeyboardInterrupt:
                 os._exit(128 + signal.SIGINT)
             os._exit(0)
-        handler = signal.signal(signal.SIGINT, signal.SIG_IGN)  # The child may be at a prompt.
+        # The child may be at a prompt. SIG_IGN would discard a signal that is held.
+        handler = signal.signal(signal.SIGINT, lambda *_: None)
         status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
         signal.signal(signal.SIGINT, handler)
         result = read_memory_file(file.fileno())

@@ -102,8 +102,11 @@ def _detach(is_foreground: bool, stderr: int) -> None:
     for number in signal.valid_signals():
         if callable(signal.getsignal(number)):
             signal.signal(number, signal.SIG_DFL)
+    # A signal that is meant for the supervisor may be sent to all of its processes.
+    signal.signal(signal.SIGHUP, signal.SIG_IGN)
     os.dup2(stderr, 2)
     if not is_foreground:
+        signal.signal(signal.SIGUSR2, signal.SIG_IGN)
         os.setpgid(0, 0)
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
 

@@ -27,6 +27,8 @@ EXIT_DAMAGED = 74
 """Exit status of a node process that can't go on with its store. The next one tries a repair."""
 EXIT_REPAIRED = 76
 """Exit status of a node process that has replaced an unusable store, and must start again."""
+EXIT_RESTART = 77
+"""Exit status of a node process that SIGUSR2 has stopped. The node as a whole goes on."""
 EXIT_CONFIGURATION = 78
 """EX_CONFIG of sysexits(3): the node has reported the problem, and a restart can't help."""
 

@@ -1,6 +1,7 @@
 """Slots: the resources of each child process that survive its restarts."""
 
 import os
+import signal
 from dataclasses import dataclass, field
 
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
@@ -30,6 +31,21 @@ class NodeSlot:
     due_s: float = 0.0
     starts: int = 0
     last_returncode: int = 0
+    has_reported: bool = False
+    """Whether the current process has sent a message. Until then, it may still ignore SIGHUP."""
+    is_reload_pending: bool = False
+
+    def reload(self) -> None:
+        """Have the node process read its files again, now or as soon as it has started."""
+        self.is_reload_pending = not self.has_reported
+        if self.child is not None:
+            self.child.send_signal(signal.SIGHUP)
+
+    def note_report(self) -> None:
+        """Note a message from the node process, and repeat a reload that it may have missed."""
+        self.has_reported = True
+        if self.is_reload_pending:
+            self.reload()
 
     @property
     def name(self) -> str:

@@ -50,6 +50,16 @@ class Predecessors:
         self._channels = channels or {}
         self._deadline_s = float("inf")
 
+    @property
+    def is_any_running(self) -> bool:
+        """Whether an old worker has yet to be reaped."""
+        return bool(self._channels)
+
+    @property
+    def due_s(self) -> float:
+        """The time at which `reap` has to kill the remaining workers."""
+        return self._deadline_s if self._channels else float("inf")
+
     def retire(self, successors: Iterable[WorkerSlot], stop_s: float) -> None:
         """Wait until all *successors* have finished loading, then signal the old workers to finish
         their pending queries and exit. `reap` kills any that still run after *stop_s*."""
@@ -75,6 +85,8 @@ class Predecessors:
                 self._channels.pop(pid).close()
             elif now_s >= self._deadline_s:
                 os.kill(pid, signal.SIGKILL)
+        if now_s >= self._deadline_s:
+            self._deadline_s = float("inf")
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,13 +29,13 @@ from dns_node.processes.supervisor.upgrade_check import UpgradeCheck
 from dns_node.processes.supervisor.worker_pool import WorkerPool
 from dns_node.system import data_directory, out_of_memory, pipe, privileges, process
 from dns_node.system.forking import start_child
-from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_REPAIRED, SupervisedNode
+from dns_node.system.held_signals import RELOADING, STOPPING, hold_across_exec, read_signals
+from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_REPAIRED, EXIT_RESTART, SupervisedNode
 from dns_node.system.memory_file import create_memory_file
 
 __all__ = ["EXIT_CONFIGURATION", "SupervisedNode", "run"]
 
-_STOPPING = (signal.SIGTERM, signal.SIGINT)
-_HANDLED = (*_STOPPING, signal.SIGHUP, signal.SIGUSR2, signal.SIGCHLD, out_of_memory.REPORT)
+_HANDLED = (*STOPPING, *RELOADING, signal.SIGCHLD, out_of_memory.REPORT)
 _TERMINAL_CLOSED = "its terminal was closed. To prevent that, start it with nohup or as a service"
 
 
@@ -108,6 +108,7 @@ class Supervisor:
         wake_read, wake_write = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
         old_wakeup = signal.set_wakeup_fd(wake_write, warn_on_full_buffer=False)
         old = {number: signal.signal(number, lambda *_: None) for number in _HANDLED}
+        old_mask = signal.pthread_sigmask(signal.SIG_UNBLOCK, _HANDLED)
         try:
             for advice in self._launch.advice:
                 self._notes.say("warning", advice)
@@ -115,12 +116,14 @@ class Supervisor:
                 self._notes.say("info", f"this node last stopped because {_TERMINAL_CLOSED}")
             if self._workers.running:
                 self._code.load(name for name, places in self._launch.encrypted.items() if places)
+            self._on_signals(read_signals(wake_read))
             self._start_workers(time.monotonic())
             self._await_first_worker(wake_read)
             self._predecessors.retire(self._workers, self._launch.stop_workers_s)
             self._start_due(time.monotonic())
             self._loop(wake_read)
             if self._has_successor:
+                hold_across_exec(wake_read)
                 succession.hand_over(
                     self._lock, self._addresses, self._workers, self._node.listeners,
                     self._files.read_invocation().environment,
@@ -129,6 +132,7 @@ class Supervisor:
         finally:
             self._kill_all()
             self._terminal.restore()
+            signal.pthread_sigmask(signal.SIG_SETMASK, old_mask)
             signal.set_wakeup_fd(old_wakeup)
             for number, handler in old.items():
                 signal.signal(number, handler)
@@ -145,11 +149,11 @@ class Supervisor:
         poll = select.poll()
         poll.register(wake, select.POLLIN)
         poll.register(channel, select.POLLIN)
+        timeout_s = 0.0  # A child may have ended before the loop began.
         while self._stop_stage != "ended":
-            timeout_s = self._next_due_s() - time.monotonic()
             for descriptor, _ in poll.poll(max(0.0, min(timeout_s, 60.0)) * 1000 + 1):
                 if descriptor == wake:
-                    self._on_signals(os.read(wake, 512))
+                    self._on_signals(read_signals(wake))
                 else:
                     self._on_node_messages(channel)
             now_s = time.monotonic()
@@ -158,6 +162,7 @@ class Supervisor:
             self._start_due(now_s)
             self._report_incidents(now_s)
             self._advance_stop(now_s)
+            timeout_s = self._next_due_s() - time.monotonic()
 
     @property
     def _slots(self) -> tuple[NodeSlot | WorkerSlot, ...]:
@@ -169,7 +174,7 @@ class Supervisor:
             due.append(self._stop_deadline_s)
         if self._upgrade_check is not None:
             due.append(self._upgrade_check.deadline_s)
-        return min(due, default=time.monotonic() + 60.0)
+        return min(*due, self._predecessors.due_s, time.monotonic() + 60.0)
 
     # ---- starting
 
@@ -305,6 +310,7 @@ class Supervisor:
     def _on_node_end(self, returncode: int, now_s: float) -> None:
         self._on_node_messages(self._node.pair.near)
         self._node.child, self._node.last_returncode = None, returncode
+        self._node.has_reported = False
         self._terminal.restore()
         if self._stop_stage:
             return
@@ -313,6 +319,9 @@ class Supervisor:
         if returncode == 0 or (returncode == EXIT_CONFIGURATION and is_first):
             self._exit_status = returncode
             self._begin_stop(now_s)
+            return
+        if returncode in (EXIT_RESTART, -signal.SIGUSR2):  # The whole process group was signalled.
+            self._notes.say("info", "restarting the node process, which got SIGUSR2")
             return
         if returncode == EXIT_REPAIRED:
             self._incidents.forget_deaths()
@@ -343,6 +352,7 @@ class Supervisor:
     def _on_node_messages(self, channel: socket.socket) -> None:
         while (received := pipe.receive_with_attachment(channel)) is not None:
             message, attachment = received
+            self._node.note_report()
             if attachment is not None and message.get("keep_for") in self._files.parts:
                 self._files.replace_part(message["keep_for"], attachment)
             elif attachment is not None:
@@ -368,7 +378,7 @@ class Supervisor:
 
     def _on_signals(self, numbers: bytes) -> None:
         for number in numbers:
-            if number in _STOPPING:
+            if number in STOPPING:
                 if self._has_successor:
                     self._has_successor = False  # the node is stopping already
                 elif self._stop_stage:
@@ -382,15 +392,16 @@ class Supervisor:
                 # SIGHUP means "reload", but also "the terminal window was closed", and a node must
                 # not outlive its window.
                 self._on_terminal_closed()
-            elif number == signal.SIGHUP and self._node.child is not None:
-                self._node.child.send_signal(number)
+            elif number == signal.SIGHUP and not self._stop_stage:
+                self._node.reload()  # During a switch, the successor reads all files anyway.
             elif number == signal.SIGUSR2 and not self._stop_stage:
                 self._begin_upgrade(time.monotonic())
             elif number == out_of_memory.REPORT:
                 self._incidents.note_report(time.monotonic())
 
     def _on_terminal_closed(self) -> None:
-        if not self._stop_stage:
+        if self._has_successor or not self._stop_stage:
+            self._has_successor = False
             self._notes.say("warning", f"this node stops because {_TERMINAL_CLOSED}")
             self._terminal.record_loss(self._launch.data_dir)
             self._begin_stop(time.monotonic())
@@ -409,6 +420,8 @@ class Supervisor:
     def _advance_upgrade(self, now_s: float) -> None:
         check = self._upgrade_check
         if check is None or not check.is_over(now_s):
+            return
+        if self._predecessors.is_any_running:  # The next release would not know of them.
             return
         self._upgrade_check = None
         if problem := check.finish():
@@ -473,7 +486,8 @@ class Supervisor:
                 if worker.child is not None:
                     worker.child.terminate()
         if self._stop_stage == "workers":
-            if any(worker.child is not None for worker in self._workers):
+            has_workers = any(worker.child is not None for worker in self._workers)
+            if has_workers or self._predecessors.is_any_running:
                 self._kill_late(self._workers, now_s)
                 return
             self._stop_stage = "ended"

@@ -1,7 +1,9 @@
 """The terminal in which a node was started."""
 
 import contextlib
+import errno
 import os
+import signal
 import termios
 from pathlib import Path
 from typing import Any
@@ -18,8 +20,12 @@ class Terminal:
 
     def __init__(self) -> None:
         self._state: list[Any] | None = None
-        with contextlib.suppress(termios.error, ValueError):
+        self._was_lost_during_start = False
+        try:
             self._state = termios.tcgetattr(0)
+        except termios.error as error:
+            has_hangup = signal.SIGHUP in signal.sigpending()
+            self._was_lost_during_start = has_hangup and error.args[0] == errno.EIO
 
     def route_logs(self, data_dir: str) -> None:
         """Have this process and its children send their log lines to the console, if they would
@@ -30,7 +36,7 @@ class Terminal:
     def is_lost(self) -> bool:
         """Return whether the terminal's window was closed."""
         if self._state is None:
-            return False
+            return self._was_lost_during_start
         try:
             os.tcgetpgrp(0)
         except OSError:

@@ -208,6 +208,17 @@ def test_sighup_reaches_the_node(supervised: Supervised) -> None:
     supervised.wait("node-signal", signal="HUP")
 
 
+def test_sighup_during_the_start_reaches_the_node_afterwards(supervised: Supervised) -> None:
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})
+    try:
+        supervised.start()
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    os.kill(supervised.pid, signal.SIGHUP)
+    supervised.serve()
+    supervised.wait("node-signal", signal="HUP")
+
+
 def test_the_installed_release_takes_over_without_a_lost_query(supervised: Supervised) -> None:
     place = "127.0.0.1", *free_ports(1)
     # The variable was removed from the environment of the supervisor: it has a secret.
