@@ -68,6 +68,7 @@ class ServerCertificate:
             replace_damaged(self_signed, _make(names))
             _log.warning("the self-signed certificate is new; clients must accept it again")
         self._stamp: Stamp = ()
+        self._source = ""
         self.problem = ""
         """Why the operator's certificate is not in use."""
         self.fingerprint = ""
@@ -92,7 +93,10 @@ class ServerCertificate:
             self._options, self.problem = self._read(paths), ""
         except _UNUSABLE as error:
             why = error.strerror if isinstance(error, OSError) else str(error) or "invalid PEM"
-            problem = f"the certificate {paths[0]} can't be used: {why}. Keeping the previous one."
+            instead = f"Using the certificate from {self._source} instead."
+            if self._source == paths[0]:
+                instead = "Keeping the previous one."
+            problem = f"the certificate {paths[0]} can't be used: {why}. {instead}"
             if problem != self.problem:
                 _log.error("%s", problem)
             self.problem = problem
@@ -106,7 +110,7 @@ class ServerCertificate:
             acceptableProtocols=PROTOCOLS,
         )  # fmt: skip
         options.getContext().check_privatekey()
-        self.certificate = chain[0]
+        self.certificate, self._source = chain[0], paths[0]
         self.fingerprint = sha256(chain[0].public_bytes(serialization.Encoding.DER)).hexdigest()
         return options
 
