@@ -51,6 +51,20 @@ def test_check_names_a_certificate_that_cannot_be_used(tmp_path, text, section):
     assert "good" not in done.stdout.splitlines()[-1]
 
 
+@pytest.mark.parametrize("node", ["1", ""])
+def test_check_sees_the_variables_of_a_joining_node_that_is_not_in_the_file(tmp_path, node):
+    (tmp_path / "c.json").write_text("{}")
+    variables = {"DNS_NODE_CONFIG": "c.json", "DNS_NODE_ID": node, "DNS_NODE_JOIN": "127.0.0.1:1/t"}
+    assert run("check", cwd=tmp_path, **variables).returncode == 0
+    variables |= {"DNS_NODE_QUERY_LOC": "127.0.0.1:5300", "DNS_NODE_HTTP_LOC": "127.0.0.1:5300"}
+    assert run("check", cwd=tmp_path, **variables).returncode == 78
+    assert os.listdir(tmp_path) == ["c.json"]
+
+
+def test_check_refuses_an_unknown_node_that_has_not_joined():
+    assert run("check", "-n", "9", "-c", "dns-config.json").returncode == 78
+
+
 def test_check_says_every_problem_with_its_file_and_path_and_starts_nothing(tmp_path):
     (tmp_path / "c.json").write_text('{"nodes": {"0": {"raft_lok": 1}}, "workers": -1}')
     done = run("check", "-c", "c.json", cwd=tmp_path)

@@ -1,4 +1,4 @@
-"""The commands that start a node or a resolver, or check a configuration."""
+"""The commands that start a node or a resolver."""
 
 import os
 import sys
@@ -15,7 +15,7 @@ from dns_node.cluster.members.join_options import (
 )
 from dns_node.config.address import places
 from dns_node.config.child_arguments import private_parts
-from dns_node.config.environment import drop_unknown, read_environment
+from dns_node.config.environment import drop_unknown
 from dns_node.config.launch import (
     JOINER_QUERY_LOC,
     JOINER_RAFT_LOC,
@@ -24,10 +24,8 @@ from dns_node.config.launch import (
 )
 from dns_node.config.node_options import node_arguments
 from dns_node.config.option_parser import SUBCOMMANDS, add_node_options, new_parser
-from dns_node.config.schema import Settings
 from dns_node.config.worker_count import slot_count, worker_count
-from dns_node.diagnostics.errors import InputError
-from dns_node.diagnostics.printable import counted, say
+from dns_node.diagnostics.printable import say
 from dns_node.processes.supervisor.private_files import PrivateFiles
 from dns_node.system.launch import SupervisedNode
 from dns_node.system.sockets import without_unavailable_ipv6
@@ -137,62 +135,6 @@ def describe_node(words: list[str], files: PrivateFiles) -> SupervisedNode:
             f"{settings.source}: {advice}".removeprefix(": ") for advice in settings.advice
         ),
     )
-
-
-def check_command(words: list[str]) -> int:
-    """Check a configuration file; return the exit status."""
-    parser = new_parser(
-        "dns-node check",
-        "Check a configuration and list all mistakes, without starting anything. For a node with\n"
-        "data on this machine, also list the upgrade steps that apply to it.\n"
-        "Exit status: 0 no mistakes, 78 mistakes.",
-    )
-    add_node_options(parser)
-    options = parser.parse_args(words)
-    if options.config is None:
-        parser.error("-c FILE is required")
-    from dns_node.config.ineffective import find_ineffective
-    from dns_node.config.load import load
-
-    settings = load(options.config, above=read_environment(os.environ, os.getcwd()).general)
-    ineffective = find_ineffective(settings, {})
-    has_records_or_rules = settings.zone_templates or settings.transfers.rules
-    if has_records_or_rules or settings.openid.groups:
-        from dns_node.features.settings.validation import (
-            find_ineffective_rules,
-            find_unusable_settings,
-        )
-
-        if (problems := find_unusable_settings(settings)) and has_records_or_rules:
-            raise InputError(problems)
-        ineffective += [*problems, *find_ineffective_rules(settings)]
-    if options.node is None:
-        data_dirs = [settings.node(name).data_dir for name in settings.nodes]
-    else:
-        data_dirs = [prepare(node_arguments(options)).node.data_dir]
-    warnings = [*settings.advice, *map(str, ineffective)]
-    from dns_node.transports.certificate import certificate_warnings
-
-    # Only advice: the check may run on another machine, or as another user.
-    warnings += certificate_warnings(settings)
-    warnings += dict.fromkeys(step for each in data_dirs for step in _steps_for(settings, each))
-    verdict = f"no mistakes, {counted(len(warnings), 'warning')}" if warnings else "good"
-    for line in (*warnings, f"{verdict}, {counted(len(settings.nodes), 'node')}."):
-        say(f"{options.config}: {line}")
-    return 0
-
-
-def _steps_for(settings: Settings, data_dir: str) -> list[str]:
-    try:
-        os.stat(os.path.join(data_dir, "store", "CURRENT"))
-    except PermissionError:
-        say(f"To see the upgrade steps for {data_dir}, run this command with sudo.", sys.stderr)
-        return []
-    except OSError:
-        return []
-    from dns_node.cli.upgrade_steps import upgrade_steps
-
-    return upgrade_steps(settings, data_dir)
 
 
 def resolver_command(words: list[str]) -> int:

@@ -9,7 +9,7 @@ COMMANDS: Final = {
     "": ("dns_node.cli.node_start", "run_command"),
     "ctl": ("dns_node.cli.ctl_command", "run"),
     "health": ("dns_node.cli.health_check", "health_command"),
-    "check": ("dns_node.cli.node_commands", "check_command"),
+    "check": ("dns_node.cli.check_command", "check_command"),
     "key": ("dns_node.cli.backup_commands", "key_command"),
     "backup": ("dns_node.cli.backup_commands", "backup_command"),
     "restore": ("dns_node.cli.backup_commands", "restore_command"),

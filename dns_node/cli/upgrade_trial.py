@@ -18,6 +18,7 @@ from dns_node.config.address import places
 from dns_node.config.environment import drop_unknown
 from dns_node.config.launch import Launch
 from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.features.configuration.acceptance import accept_configuration
 from dns_node.processes.trial_worker import try_worker
 from dns_node.system import data_directory, privileges
 from dns_node.system.running_nodes import LOCK_NAME
@@ -45,6 +46,7 @@ def _try(words: list[str], environment: dict[str, str], passes_files: bool) -> N
         os.environ[name] = environment[name]
     drop_unknown(os.environ)
     launch = read_launch(words)
+    accept_configuration(launch.settings, successor=launch.node)
     data_dir = launch.node.data_dir
     if not _is_locked_by_parent(data_dir):
         raise DnsNodeError(f"the new data directory {data_dir} takes a restart.")

@@ -71,23 +71,16 @@ class Certificate:
 
 
 def certificate_warnings(settings: "Settings") -> list[str]:
-    """Return a warning for each certificate in *settings* that can't be loaded, or whose key type
-    QUIC can't use although QUIC needs it."""
+    """Return a warning if QUIC is configured in *settings*, but can't use the type of the
+    certificate's key."""
     from dns_node.transports.quic_keys import explain_unusable_key
 
     has_quic = any(node.quic_loc or node.http3_loc for node in settings.nodes.values())
-    section_for_dns = "encrypted_dns" if settings.encrypted_dns.certificate else "http"
-    warnings = []
-    for section in ("encrypted_dns", "http"):
-        named = getattr(settings, section)
-        if not named.certificate:
-            continue
-        paths = [path for path in (named.certificate, named.key) if path]
-        if problem := check_certificate(paths):
-            warnings.append(f"{section}: can't use {' and '.join(paths)}: {problem}.")
-        elif has_quic and section == section_for_dns and (why := explain_unusable_key(paths[0])):
-            warnings.append(f"{section}: {why}")
-    return warnings
+    section = "encrypted_dns" if settings.encrypted_dns.certificate else "http"
+    path = getattr(settings, section).certificate
+    if has_quic and path and (why := explain_unusable_key(path)):
+        return [f"{section}: {why}"]
+    return []
 
 
 def check_certificate(paths: Sequence[str]) -> str:

@@ -1,5 +1,6 @@
 """A node keeps working if the installed release or the configuration file could not run it."""
 
+import json
 import signal
 
 import pytest
@@ -9,6 +10,7 @@ from tests.end_to_end.cluster import READY, ROOT, Cluster
 from tests.end_to_end.waiting import eventually
 
 DEADLINE_S = 90
+MISTYPED = {"rules": ["allow transfer from 192.0.2.300"]}
 IN_WORKERS = "import sys, os\nif 'worker_start' in sys.orig_argv[-1]:\n    "
 
 
@@ -37,9 +39,24 @@ def test_a_refused_reload_is_an_alarm_until_the_file_is_corrected(one):
     assert "wokers" not in one.say(0, "STATUS", "full").out
 
 
-@pytest.mark.parametrize(("key", "cause"), [("acess", "acess"), ("data_dir", "elsewhere")])
-def test_an_upgrade_is_refused_for_a_configuration_that_it_could_not_use(one, key, cause):
-    one.config[key] = "elsewhere"
+def test_reload_and_its_dry_run_refuse_a_rule_that_check_refuses(one):
+    one.config_file.write_text(json.dumps(one.config | {"transfers": MISTYPED}))
+    assert main(["check", "-c", str(one.config_file)]) == 78
+    assert one.say(0, "RELOAD", "dry-run").status == one.say(0, "RELOAD").status == 1
+    one.write_config()
+    one.done(0, "RELOAD")
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "cause"),
+    [
+        ("acess", "elsewhere", "acess"),
+        ("data_dir", "elsewhere", "elsewhere"),
+        ("transfers", MISTYPED, "192.0.2.300"),
+    ],
+)
+def test_an_upgrade_is_refused_for_a_configuration_that_it_could_not_use(one, key, value, cause):
+    one.config[key] = value
     one.write_config()
     del one.config[key]
     signal_and_expect(one, signal.SIGUSR2, cause)

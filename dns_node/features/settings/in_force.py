@@ -6,7 +6,7 @@ from typing import Final
 
 from dns_node.config.cached_settings import FILE_NAME, WHILE_DAMAGED, read_cached_settings
 from dns_node.config.launch import Launch, with_shared
-from dns_node.config.reload import plan, reread
+from dns_node.config.reload import plan
 from dns_node.config.shared_settings import (
     LIVE,
     find_unreadable,
@@ -17,10 +17,11 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, warning_line
 from dns_node.diagnostics.printable import printable
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
+from dns_node.features.configuration.acceptance import find_unusable_settings, prepare_reload
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.features.serving.worker_keeper import WorkerManager
 from dns_node.features.settings.cache_writer import CacheWriter
-from dns_node.features.settings.validation import find_unusable_settings, find_warnings
+from dns_node.features.settings.validation import find_warnings
 from dns_node.service.alarms import AlarmKind, Place, Urgency
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
@@ -79,7 +80,7 @@ class SettingsManager:
         """Reread the configuration file, and return messages for the user.  Raises InputError
         for an invalid file, which changes nothing."""
         try:
-            new, changes = reread(self._api.launch)
+            new, changes, warnings = prepare_reload(self._api.launch)
         except InputError as error:
             text = AlarmText.of(
                 "the configuration file is refused: ",
@@ -94,7 +95,7 @@ class SettingsManager:
         self._note_unreadable(self._shared)
         lines = [f"changed: {change}" for change in changes.live]
         lines += [f"takes a restart: {change}" for change in changes.restart]
-        lines += [warning_line(warning) for warning in self._warnings]
+        lines += [warning_line(warning) for warning in (*warnings, *self._warnings)]
         return [*lines, left] if left else lines
 
     @on(NodeEvent.CAUGHT_UP)

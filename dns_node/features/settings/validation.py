@@ -17,9 +17,9 @@ from dns_node.config.typed_values import first_problems
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.stored_messages import Reason
-from dns_node.features.accounts.openid.people import find_bad_roles, rules_of
+from dns_node.features.accounts.openid.people import rules_of
+from dns_node.features.configuration.acceptance import find_unusable_settings
 from dns_node.service.access.rule_warnings import find_late_denials, find_rule_warnings
-from dns_node.service.access.rules import find_bad_rules
 from dns_node.service.changes.validation import (
     AcceptedChange,
     Occasion,
@@ -28,16 +28,6 @@ from dns_node.service.changes.validation import (
     guard,
     warning,
 )
-from dns_node.service.changes.zone_templates import find_bad_templates
-
-
-def find_unusable_settings(settings: Settings) -> list[Problem]:
-    """Return the problems of *settings* that have a valid shape but still can't be used."""
-    return [
-        *find_bad_templates(settings),
-        *find_bad_rules(settings.transfers.rules, "transfers.rules"),
-        *find_bad_roles(settings.openid.groups),
-    ]
 
 
 def find_warnings(settings: Settings, shared: Mapping[str, str]) -> list[Problem]:

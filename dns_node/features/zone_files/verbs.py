@@ -13,11 +13,11 @@ import msgspec
 from msgspec import structs
 from twisted.internet.threads import deferToThread
 
-from dns_node.config.reload import reread
 from dns_node.diagnostics.errors import InputError, NeedsForce, NeedsReplace, StoreError
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
+from dns_node.features.configuration.acceptance import prepare_reload
 from dns_node.features.delegations.state import offer_delegation
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
@@ -184,12 +184,12 @@ def _is_readable(path: str) -> bool:
 def _with_preview(report: LoadReport, call: Call) -> LoadReport:
     """Return *report* with the effects that reading the configuration again would have."""
     try:
-        _, changes = reread(call.api.launch)
+        _, changes, warnings = prepare_reload(call.api.launch)
     except InputError as error:
         return replace(report, configuration_problems=tuple(error.problems))
     live = (f"would change: {each}" for each in changes.live)
     restart = (f"takes a restart: {each}" for each in changes.restart)
-    return replace(report, settings=(*live, *restart))
+    return replace(report, settings=(*live, *restart, *map(warning_line, warnings)))
 
 
 def _read_path(text: str) -> str:

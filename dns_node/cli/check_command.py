@@ -1,0 +1,96 @@
+"""The command ``dns-node check``, which checks a configuration without starting anything."""
+
+import os
+import sys
+from argparse import Namespace
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from dns_node.cluster.members.join_options import JOIN, ROLE
+from dns_node.config.environment import read_environment
+from dns_node.config.ineffective import find_ineffective
+from dns_node.config.launch import UNNAMED, Arguments, Launch, prepare
+from dns_node.config.load import load
+from dns_node.config.node_options import node_arguments
+from dns_node.config.option_parser import add_node_options, new_parser
+from dns_node.config.schema import Settings
+from dns_node.config.shared_settings import in_force
+from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.printable import counted, say
+from dns_node.features.configuration.acceptance import accept_configuration
+from dns_node.transports.certificate import certificate_warnings
+
+
+def check_command(words: list[str]) -> int:
+    """Check a configuration file; return the exit status."""
+    parser = new_parser(
+        "dns-node check",
+        "Check a configuration and list all mistakes, without starting anything. For a node with\n"
+        "data on this machine, also list the upgrade steps that apply to it.\n"
+        "Exit status: 0 no mistakes, 78 mistakes.",
+    )
+    add_node_options(parser)
+    options = parser.parse_args(words)
+    if options.config is None:
+        parser.error("-c FILE is required")
+    settings, data_dirs = _read_configuration(options)
+    problems = accept_configuration(settings)
+    settings = in_force(settings, {})
+    problems += find_ineffective(settings, {})
+    if settings.transfers.rules or settings.openid.groups:
+        from dns_node.features.settings.validation import find_ineffective_rules  # slow to import
+
+        problems += find_ineffective_rules(settings)
+    warnings = [*settings.advice, *map(str, problems), *certificate_warnings(settings)]
+    warnings += dict.fromkeys(step for each in data_dirs for step in _steps_for(settings, each))
+    verdict = f"no mistakes, {counted(len(warnings), 'warning')}" if warnings else "good"
+    for line in (*warnings, f"{verdict}, {counted(len(settings.nodes), 'node')}."):
+        say(f"{options.config}: {line}")
+    return 0
+
+
+def _read_configuration(options: Namespace) -> tuple[Settings, list[str]]:
+    """Return the settings and the data directory of the selected node, or else those of all nodes
+    in the file. Raises InputError."""
+    arguments = node_arguments(options)
+    if os.environ.get(JOIN.variable) or os.environ.get(f"{JOIN.variable}_FILE"):
+        arguments = replace(arguments, join="")
+        if arguments.node_id is None:
+            environment = {ROLE: "edge", **arguments.environment}
+            arguments = replace(arguments, node_id=UNNAMED, environment=environment)
+    elif arguments.node_id is None:
+        variables = read_environment(os.environ, os.getcwd())
+        settings = load(options.config, above=variables.general)
+        if not variables.node or len(settings.nodes) > 1:
+            return settings, [settings.node(name).data_dir for name in settings.nodes]
+        arguments = replace(arguments, node_id=next(iter(settings.nodes)))
+    launch = _prepare_member(arguments)
+    return launch.settings, [launch.node.data_dir]
+
+
+def _prepare_member(arguments: Arguments) -> Launch:
+    """Like `prepare`, but the file need not list a node whose data shows that it has joined."""
+    try:
+        return prepare(arguments)
+    except InputError:
+        from dns_node.cluster.members.identity import has_joined
+
+        with suppress(InputError, OSError):
+            launch = prepare(replace(arguments, join=""))
+            if has_joined(Path(launch.node.data_dir)):
+                return launch
+        raise
+
+
+def _steps_for(settings: Settings, data_dir: str) -> list[str]:
+    try:
+        os.stat(os.path.join(data_dir, "store", "CURRENT"))
+    except PermissionError:
+        say(f"To see the upgrade steps for {data_dir}, run this command with sudo.", sys.stderr)
+        return []
+    except OSError:
+        return []
+    from dns_node.cli.upgrade_steps import upgrade_steps
+
+    return upgrade_steps(settings, data_dir)

@@ -1,0 +1,1 @@
+"""The checks of a configuration that go beyond parsing it."""
