@@ -81,7 +81,13 @@ from dns_node.service.scheduler import BackgroundTasks, Scheduler
 from dns_node.service.status import NodeStatus, ReportedFields, describe_copying, describe_lag
 from dns_node.service.workers import Workers
 from dns_node.system import gc_pauses, out_of_memory, unused_memory
-from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_DAMAGED, EXIT_REPAIRED, read_start
+from dns_node.system.launch import (
+    EXIT_CONFIGURATION,
+    EXIT_DAMAGED,
+    EXIT_REPAIRED,
+    EXIT_RESTART,
+    read_start,
+)
 from dns_node.system.process import has_crashed, set_title
 from dns_node.transports.control_channel import Channel
 
@@ -203,8 +209,10 @@ class NodeProcess:
 
     def run(self) -> int:
         """Start everything, and return when it has stopped."""
-        for number in (signal.SIGTERM, signal.SIGINT, signal.SIGUSR2):
+        for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda which, _: reactor.callFromThread(self.stop, which))
+        restart = partial(self._restart, EXIT_RESTART)
+        signal.signal(signal.SIGUSR2, lambda *_: reactor.callFromThread(restart))
         signal.signal(signal.SIGHUP, lambda *_: reactor.callFromThread(self._on_hangup))
         reactor.callWhenRunning(lambda: self._watch(ensureDeferred(self._start())))
         gc_pauses.exclude_existing_objects()
@@ -421,7 +429,8 @@ class NodeProcess:
         return self._api.settings.cluster.snapshot_rate_mib_s << 20
 
     def _on_hangup(self) -> None:
-        self._watch(ensureDeferred(self._reload()))
+        if self._member.has_opened_store and not self._is_stopping:
+            self._watch(ensureDeferred(self._reload()))
 
     async def _reload(self) -> None:
         await self._follow_files(await self._files.reload(None))
