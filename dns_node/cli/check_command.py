@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from dns_node.cluster.members.join_options import JOIN, ROLE
+from dns_node.cluster.members.join_options import JOIN, ROLE, for_ctl
 from dns_node.config.environment import read_environment
 from dns_node.config.ineffective import find_ineffective
 from dns_node.config.launch import UNNAMED, Arguments, Launch, prepare
@@ -55,10 +55,9 @@ def _read_configuration(options: Namespace) -> tuple[Settings, list[str]]:
     in the file. Raises InputError."""
     arguments = node_arguments(options)
     if os.environ.get(JOIN.variable) or os.environ.get(f"{JOIN.variable}_FILE"):
-        arguments = replace(arguments, join="")
-        if arguments.node_id is None:
-            environment = {ROLE: "edge", **arguments.environment}
-            arguments = replace(arguments, node_id=UNNAMED, environment=environment)
+        arguments = replace(for_ctl(arguments), join="")
+        if options.node is None and arguments.node_id == UNNAMED:
+            arguments = replace(arguments, environment={ROLE: "edge", **arguments.environment})
     elif arguments.node_id is None:
         variables = read_environment(os.environ, os.getcwd())
         settings = load(options.config, above=variables.general)

@@ -99,7 +99,11 @@ def prepare(arguments: Arguments) -> Launch:
     if not is_in_file:
         entry = _joining_entry(arguments, settings)
         settings = replace(settings, nodes={**settings.nodes, node_id: entry})
-        if image_name() and entry.query_loc == (parse_address(JOINER_QUERY_LOC),):
+        if (
+            image_name()
+            and arguments.join
+            and entry.query_loc == (parse_address(JOINER_QUERY_LOC),)
+        ):
             advice = "other machines can't query this node. Set DNS_NODE_QUERY_LOC=0.0.0.0:53."
             settings = replace(settings, advice=(*settings.advice, advice))
     elif arguments.config is not None and _addresses(arguments):
