@@ -71,6 +71,9 @@ pub struct Access {
     /// or REFUSED. If `127.0.0.1` is among them, so are the addresses in `query_loc`: they are
     /// those of the machine itself.
     pub recursion: Networks,
+    /// This node's default for `access.recursion`. Unlike that key in a file, it yields to the
+    /// cluster's setting. The container image lists the private networks here.
+    pub recursion_default: Option<Networks>,
     /// Proxies that may name the client in a PROXY header, version 1 or 2; others are refused.
     pub proxy: Networks,
     /// Resolvers whose EDNS Client Subnet option (RFC 7871) chooses the view's records and the
@@ -89,6 +92,7 @@ impl Default for Access {
         Access {
             query: Networks::of(&["any"]),
             recursion: Networks::of(&["127.0.0.0/8", "::1/128"]),
+            recursion_default: None,
             proxy: Networks::of(&[]),
             client_subnet: Networks::of(&[]),
             routers: Networks::of(&[]),
