@@ -1,1 +1,76 @@
-deploy/docker/Dockerfile
+# Made by `scripts/generate` from deploy/docker/Dockerfile.  Edit that file.
+#
+# The container image: see docs/install.md.  Build it in the root of the checkout:
+#
+#   docker build -t dns-node .
+#
+# SYSTEM is an image of Debian 13.  If the checkout has a folder `wheels`, the wheel that
+# scripts/release has put there is used.  Otherwise, the wheel is built here, and takes its version
+# from .git, which does not become part of the image.
+ARG SYSTEM=debian:trixie-slim
+
+FROM $SYSTEM AS build
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends ca-certificates python3-pip python3-venv
+COPY . /src
+WORKDIR /src
+ENV PATH=/uv/bin:$PATH \
+    SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt \
+    UV_BUILD_CONSTRAINT="/src/deploy/requirements/build.txt /src/deploy/requirements/node.js.txt"
+RUN python3 -m pip install --target /uv --require-hashes -r deploy/requirements/installer.txt
+# This runs no shell script of the checkout, which may have lost its mode and line ends on Windows.
+RUN [ -d wheels ] || { \
+        apt-get install -y --no-install-recommends cargo gcc git libc6-dev \
+        && uv build --wheel --out-dir wheels \
+        && ls dns_node/page/page.js; \
+    }
+# Bytecode is checked by hash, because builders round or replace the times of files.
+RUN python3 -m venv --without-pip /opt/dns-node \
+    && uv pip install --python /opt/dns-node --no-deps --require-hashes -r deploy/requirements/run.txt \
+    && uv pip install --python /opt/dns-node --no-index wheels/dns_node-*.whl \
+    && find /opt/dns-node -type d -name test -prune -exec rm -rf {} + \
+    && /opt/dns-node/bin/python -m compileall -q -f --invalidation-mode checked-hash /opt/dns-node/lib
+
+FROM $SYSTEM AS dns-node
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends ca-certificates libstdc++6 python3 \
+    && rm -rf /var/lib/apt/lists/* /var/cache/* /var/log/* /usr/share/doc/* \
+    && install -d -o 65532 -g 65532 -m 700 /var/lib/dns-node \
+    && install -d -o 65532 -g 65532 /var/lib/fed
+COPY --from=build /opt/dns-node /opt/dns-node
+COPY deploy/docker/dns-config.json /etc/dns-node/
+# COPY keeps the modes of the checkout, which depend on its umask.
+RUN chmod -R a=rX,u+w /etc/dns-node
+ENV PATH=/opt/dns-node/bin:/usr/bin:/bin \
+    DNS_NODE_CONFIG=/etc/dns-node/dns-config.json \
+    DNS_NODE_IMAGE=dns-node \
+    container=oci
+USER 65532:65532
+WORKDIR /var/lib/dns-node
+VOLUME /var/lib/dns-node
+EXPOSE 53/udp 53/tcp 443/tcp 443/udp 853/tcp 853/udp 8080/tcp
+HEALTHCHECK --start-period=30s CMD ["dns-node", "health"]
+ENTRYPOINT ["dns-node"]
+
+# With BIND and the programs that control it, for deploy/directadmin/bind.yml.  BIND reads what
+# dns-node writes: both are the same user.
+FROM dns-node AS with-bind
+ENV PATH=$PATH:/usr/sbin:/sbin
+USER root
+RUN groupadd --gid 65532 bind \
+    && useradd --uid 65532 --gid bind --home-dir /var/cache/bind --shell /usr/sbin/nologin bind \
+    && apt-get update \
+    && apt-get install -y --no-install-recommends bind9 bind9-utils \
+    && rm -rf /var/lib/apt/lists/*
+USER bind
+VOLUME /var/lib/fed
+
+# What spreads queries over the edges in deploy/docker/compose.yaml.
+FROM $SYSTEM AS balancer
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends dnsdist \
+    && rm -rf /var/lib/apt/lists/* /var/cache/* /var/log/*
+USER 65532:65532
+ENTRYPOINT ["dnsdist", "--supervised", "--disable-syslog", "--config", "/etc/dnsdist.lua"]
+
+FROM dns-node

@@ -14,18 +14,20 @@ COPY . /src
 WORKDIR /src
 ENV PATH=/uv/bin:$PATH \
     SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt \
-    UV_BUILD_CONSTRAINT=/src/deploy/requirements/build.txt
+    UV_BUILD_CONSTRAINT="/src/deploy/requirements/build.txt /src/deploy/requirements/node.js.txt"
 RUN python3 -m pip install --target /uv --require-hashes -r deploy/requirements/installer.txt
+# This runs no shell script of the checkout, which may have lost its mode and line ends on Windows.
 RUN [ -d wheels ] || { \
         apt-get install -y --no-install-recommends cargo gcc git libc6-dev \
-        && scripts/build-page \
-        && uv build --wheel --out-dir wheels; \
+        && uv build --wheel --out-dir wheels \
+        && ls dns_node/page/page.js; \
     }
+# Bytecode is checked by hash, because builders round or replace the times of files.
 RUN python3 -m venv --without-pip /opt/dns-node \
     && uv pip install --python /opt/dns-node --no-deps --require-hashes -r deploy/requirements/run.txt \
     && uv pip install --python /opt/dns-node --no-index wheels/dns_node-*.whl \
     && find /opt/dns-node -type d -name test -prune -exec rm -rf {} + \
-    && /opt/dns-node/bin/python -m compileall -q /opt/dns-node/lib
+    && /opt/dns-node/bin/python -m compileall -q -f --invalidation-mode checked-hash /opt/dns-node/lib
 
 FROM $SYSTEM AS dns-node
 RUN apt-get update \
@@ -35,9 +37,11 @@ RUN apt-get update \
     && install -d -o 65532 -g 65532 /var/lib/fed
 COPY --from=build /opt/dns-node /opt/dns-node
 COPY deploy/docker/dns-config.json /etc/dns-node/
+# COPY keeps the modes of the checkout, which depend on its umask.
+RUN chmod -R a=rX,u+w /etc/dns-node
 ENV PATH=/opt/dns-node/bin:/usr/bin:/bin \
     DNS_NODE_CONFIG=/etc/dns-node/dns-config.json \
-    DNS_NODE_ID=0 \
+    DNS_NODE_IMAGE=dns-node \
     container=oci
 USER 65532:65532
 WORKDIR /var/lib/dns-node

@@ -9,11 +9,16 @@ ARG PYTHON=python:3.12-slim
 FROM $PYTHON
 COPY deploy/requirements/operator.txt /operator/requirements.txt
 RUN python3 -m venv --without-pip /opt/operator \
-    && python3 -m pip --python /opt/operator install --no-cache-dir --no-deps --require-hashes \
-        -r /operator/requirements.txt
+    && python3 -m pip --python /opt/operator install --no-cache-dir --no-compile --no-deps \
+        --require-hashes -r /operator/requirements.txt
 COPY deploy/operator/dns_node_operator /operator/dns_node_operator
-# The package has a symbolic link to this file.
-COPY deploy/helm/dns-node/files/cluster_secrets.py /helm/dns-node/files/
+# This file replaces the package's symbolic link to it, which a checkout on Windows lacks.
+COPY deploy/helm/dns-node/files/cluster_secrets.py /operator/
+# COPY keeps the modes of the checkout, which depend on its umask.  Bytecode is checked by hash,
+# because builders round or replace the times of files.
+RUN mv /operator/cluster_secrets.py /operator/dns_node_operator/ \
+    && python3 -m compileall -q -f --invalidation-mode checked-hash /opt/operator/lib /operator \
+    && chmod -R a=rX,u+w /operator
 # kopf needs the name of its user.  The variable USER provides one for every user ID.
 ENV PATH=/opt/operator/bin:$PATH \
     PYTHONPATH=/operator \

@@ -109,11 +109,20 @@ def field_kinds_for_page() -> Iterator[str]:
     yield "};"
 
 
+def root_dockerfile() -> Iterator[str]:
+    """Yield the lines of a copy of the Dockerfile.  A symbolic link would not work on Windows."""
+    source = "deploy/docker/Dockerfile"
+    yield f"# {MADE_FROM} {source}.  Edit that file."
+    yield "#"
+    yield from (ROOT / source).read_text().splitlines()
+
+
 def _whole(compose: Callable[[], Iterable[str]], _: str) -> str:
     return "\n".join(compose()) + "\n"
 
 
 FILES: dict[str, Callable[[str], str]] = {
+    "Dockerfile": partial(_whole, root_dockerfile),
     "native/core/src/rrtypes.rs": partial(_whole, record_types_for_rust),
     "native/core/src/counter_table.rs": partial(_whole, counters_for_rust),
     "native/core/src/config.rs": lambda _: native_sources.settings(),
