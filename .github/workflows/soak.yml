@@ -23,6 +23,9 @@ jobs:
     container:
       image: rust:1.95-bookworm
       options: --privileged --init
+      volumes: [/var/lib/images] # Layers can't be kept on the container's overlay file system.
+    env:
+      TEST_IMAGE_FOLDER: /var/lib/images
     steps:
       # Some tests run earlier releases, which they take from the history.
       - uses: actions/checkout@v5
@@ -30,3 +33,16 @@ jobs:
       - uses: ./.github/actions/test
         with:
           part: soak ${{ matrix.part }}
+
+  # The tests of the image once more, with Docker in place of Buildah and systemd-nspawn.
+  docker:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with: {persist-credentials: false, fetch-depth: 0}
+      - run: sudo apt-get update && sudo apt-get install -y bind9-dnsutils dnsmasq-base nftables
+      - run: sudo git config --system --add safe.directory '*'
+      - run: sudo -E env "HOME=$HOME" "PATH=$PATH" scripts/test tests/image
+        env:
+          TEST_IMAGE_ENGINE: docker
