@@ -24,9 +24,17 @@ pytestmark = [
 
 @pytest.fixture(scope="module", params=AGES)
 def image(request, tmp_path_factory):
-    """The operator's image."""
+    """The operator's image, from a checkout with umask 077.  One case has no symbolic links."""
     folder = tmp_path_factory.mktemp("image")
-    yield build_image(ROOT, "deploy/operator/Dockerfile", folder, find_python(request.param))
+    context = folder / "context"
+    shutil.copytree(ROOT / "deploy", context / "deploy", symlinks=True)
+    if request.param == "newest":
+        for link in filter(Path.is_symlink, list(context.rglob("*"))):
+            target = link.readlink()
+            link.unlink()
+            link.write_text(str(target))  # Git does this on Windows.
+    run("chmod", "-R", "go=", context)
+    yield build_image(context, "deploy/operator/Dockerfile", folder, find_python(request.param))
     shutil.rmtree(folder)
 
 
