@@ -12,7 +12,16 @@ class ReportingLoader(SourceFileLoader):
         print(path)
 
 
+class RoundingLoader(ReportingLoader):
+    """Sees each source a second later, as after a builder has rounded its time up."""
+
+    def path_stats(self, path):
+        stats = super().path_stats(path)
+        return stats | {"mtime": stats["mtime"] + 1}
+
+
 if __name__ == "__main__":
-    for folder in map(sysconfig.get_path, ("stdlib", "purelib")):
-        for source in Path(folder).rglob("*.py"):
-            ReportingLoader("module", str(source)).get_code("module")
+    # The times of Debian's files are whole seconds, so rounding does not change them.
+    for folder, loader in ("stdlib", ReportingLoader), ("purelib", RoundingLoader):
+        for source in Path(sysconfig.get_path(folder)).rglob("*.py"):
+            loader("module", str(source)).get_code("module")

@@ -85,7 +85,7 @@ class Container:
 
     def _start_script(self) -> str:
         options = ["--directory=root", f"--machine={self.id}"]
-        options += map(self._mount_option, self.volumes)
+        options += map(self._prepare_mount, self.volumes)
         if self.is_read_only:
             options.append("--read-only")
         network = ""
@@ -101,7 +101,7 @@ class Container:
             SYSTEMD_NSPAWN_TMPFS_TMP=0 exec {_NSPAWN} {words}
         """
 
-    def _mount_option(self, volume: str) -> str:
+    def _prepare_mount(self, volume: str) -> str:
         """Return the option for a value of -v.  A new named volume gets the image's files."""
         source, target, *mode = volume.split(":")
         path, original = HOST / "volumes" / source, Path(f"{self.image}/root{target}")
@@ -109,6 +109,10 @@ class Container:
             path.mkdir(parents=True)
             if "/" not in source and original.exists():
                 subprocess.run(["cp", "-aT", original, path], check=True)
+        if not original.exists():  # nspawn can't make a mount point in a read-only root.
+            point = Path(f"{self.folder}/changes{target}")
+            (point if path.is_dir() else point.parent).mkdir(parents=True, exist_ok=True)
+            point.touch()
         return f"{'--bind-ro' if mode == ['ro'] else '--bind'}={path}:{target}"
 
     def _become(self, user: str) -> list[str]:
