@@ -23,6 +23,7 @@ from tests.image.user import (
     on_host_network,
     recreate,
     start,
+    wait_until_healthy,
     with_options,
 )
 
@@ -44,7 +45,7 @@ def test_an_image_compiled_in_any_clone_runs_on_a_bridge(images, lan):
     recreate(host, with_options(run, "--read-only -p 8080:8080"))
     expect(host, "127.0.0.1", "www.example.com", "192.0.2.7")
     assert VERSION in host.shell("docker exec dns dns-node --version")
-    assert "data path: native" in ctl(host, "STATUS full")
+    assert "data path: native" in wait_until_healthy(host)
     assert "page.js" in lan.client.shell(f"curl -fsSk --noproxy '*' https://{PRIVATE}:8080/")
 
 
@@ -119,11 +120,6 @@ def wait_for_members(host, roles):
         return True
 
     eventually(has_members, DEADLINE_S, poll_s=2, ignore=(AssertionError,))
-
-
-def wait_until_healthy(host):
-    """Wait until STATUS succeeds, which it does not while there is an alarm."""
-    eventually(lambda: ctl(host, "STATUS"), DEADLINE_S, poll_s=2, ignore=(AssertionError,))
 
 
 def assert_a_change_reaches_all(lan, writer, hosts):

@@ -60,6 +60,11 @@ def ctl(host: Machine, line: str) -> str:
     return host.shell(f"docker exec dns dns-node ctl {line}")
 
 
+def wait_until_healthy(host: Machine) -> str:
+    """Return the reply to STATUS once it succeeds, which it does not during an alarm."""
+    return eventually(lambda: ctl(host, "STATUS"), DEADLINE_S, poll_s=2, ignore=(AssertionError,))
+
+
 def ask(client: Machine, server: str, question: str) -> str:
     """Return the address in the answer, or else the response code; "" if there is no reply."""
     reply = client.shell(f"dig @{server} {question} +tries=1 +time=5 || :")
