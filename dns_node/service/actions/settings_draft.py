@@ -9,7 +9,7 @@ import msgspec
 
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config.cluster_settings import parse_setting, shown_value
+from dns_node.config.cluster_settings import RECURSION, parse_setting, shown_value
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.config.stored_json import compose_value, parse_value
@@ -75,12 +75,15 @@ class SettingsDraft:
     def edits(self) -> Edits:
         """Return the change, on condition that all settings that were read are still the same.
         Raises InputError for an invalid value."""
-        operations = tuple(
-            PutSetting(name, parse_setting(find_setting(name), compose_value(self._values[name])))
-            for name in sorted(self._written)
-        )
+        operations = tuple(PutSetting(name, self._text(name)) for name in sorted(self._written))
         conditions = tuple(SettingIs(name, self.snapshot.setting(name)) for name in self._values)
         return Edits(operations, conditions, notes=tuple(self.notes))
+
+    def _text(self, name: str) -> str | None:
+        value = self._values[name]
+        if name == RECURSION and value == stored_value(self.snapshot, self.settings, name):
+            return self.snapshot.setting(name)  # Parsing it again would add `CONFIRMED`.
+        return parse_setting(find_setting(name), compose_value(value))
 
 
 async def edit_settings(

@@ -112,3 +112,10 @@ def test_on_the_hosts_network_setup_and_login_name_the_host(node, run):
     run("SETUP ads")
     assert LAN.address in run("SETUP")
     assert f"https://{LAN.address}:8080/#/login/" in run("LOGIN")
+
+
+@pytest.mark.parametrize("config", [CONFIG, str(DEPLOY / "debian/dns-config.json")])
+def test_adding_a_network_of_the_default_changes_nothing(node, run, config):
+    start_with(node, config=config)
+    run("SETTINGS access.recursion add 127.0.0.0/8")
+    assert "access.recursion" not in stored(node)
