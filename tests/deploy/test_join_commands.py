@@ -18,16 +18,20 @@ from tests.end_to_end.waiting import eventually
 NAMES = ["first", "voter", "edge"]
 
 
-def printed_variables(data_dir, line, address):
+def reply_to(data_dir, line):
     out = io.StringIO()
-    assert run_ctl(str(data_dir), [line], out, out) == 0
-    (command,) = (each for each in out.getvalue().splitlines() if "docker run" in each)
+    run_ctl(str(data_dir), [line], out, out)
+    return out.getvalue()
+
+
+def printed_variables(data_dir, line, address):
+    (command,) = (each for each in reply_to(data_dir, line).splitlines() if "docker run" in each)
     words = shlex.split(command.replace("ADDRESS", address))
     return dict(value.split("=", 1) for option, value in pairwise(words) if option == "-e")
 
 
 @pytest.mark.slow
-def test_a_voter_and_an_edge_join_with_the_printed_variables(cleanup, tmp_path):
+def test_nodes_join_with_the_printed_variables_and_a_wrong_address_is_reported(cleanup, tmp_path):
     configs = [{"source": "image", "target": IMAGE["DNS_NODE_CONFIG"]}]
     variables = {name: {"DNS_NODE_WORKERS": "1"} for name in NAMES}
     services = {name: {"configs": configs, "environment": variables[name]} for name in NAMES}
@@ -51,3 +55,17 @@ def test_a_voter_and_an_edge_join_with_the_printed_variables(cleanup, tmp_path):
 
     eventually(all_answer, 90, ignore=NOT_YET)
     eventually(lambda: not any(map(containers.find_illness, NAMES)), 60)
+
+    def restart_voter_at(address):
+        containers.end("voter")
+        variables["voter"]["DNS_NODE_RAFT_LOC"] = f"{address}:4321"
+        containers.start("voter")
+
+    def has_alarm():
+        return "DNS_NODE_RAFT_LOC" in reply_to(first, "STATUS")
+
+    assert not has_alarm()
+    restart_voter_at(containers.address("voter").rpartition(".")[0] + ".99")
+    eventually(has_alarm, 120, poll_s=1)
+    restart_voter_at(containers.address("voter"))
+    eventually(lambda: ctl(first, "ADD: mail.example.com A 192.0.2.8") and not has_alarm(), 90)

@@ -93,7 +93,7 @@ def listen(reactor: Any, location: str, factory: Factory, key: LinkCredentials) 
     served.protocol = _Listening
     if host == "localhost":
         host = "127.0.0.1"
-    resolved = succeed(host) if _is_address(host) else reactor.resolve(host)
+    resolved = succeed(host) if is_address(host) else reactor.resolve(host)
     resolved.addCallback(lambda address: _listen(reactor, address, port, served))
     return resolved.addErrback(_explain, location)
 
@@ -120,7 +120,7 @@ def connect(reactor: Any, location: str, factory: Factory, key: LinkCredentials)
     except ValueError as error:
         return fail(error)
     kind: Any = HostnameEndpoint
-    if _is_address(host):
+    if is_address(host):
         kind = TCP6ClientEndpoint if ":" in host else TCP4ClientEndpoint
     endpoint = kind(reactor, host, port, timeout=CONNECT_TIMEOUT_S)
     dialing: Any = TLSMemoryBIOFactory(key, True, factory)  # type: ignore[arg-type]
@@ -129,7 +129,8 @@ def connect(reactor: Any, location: str, factory: Factory, key: LinkCredentials)
     return endpoint.connect(dialing).addCallback(lambda tls: tls.wrappedProtocol)
 
 
-def _is_address(host: str) -> bool:
+def is_address(host: str) -> bool:
+    """Return whether *host* is an IP address, and not a name."""
     return ":" in host or host.replace(".", "").isdigit()
 
 

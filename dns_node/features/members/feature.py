@@ -10,6 +10,7 @@ from dns_node.features.members.health import HealthMonitor
 from dns_node.features.members.leadership import LeaderHandover
 from dns_node.features.members.lost_changes import LostChanges
 from dns_node.features.members.removal import Removal
+from dns_node.features.members.wrong_addresses import WrongAddresses
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
@@ -25,6 +26,7 @@ FEATURE = Feature(
         AbsentEdges,
         LostChanges,
         CloneAlarms,
+        WrongAddresses,
         HealthMonitor,
     ),
 )
