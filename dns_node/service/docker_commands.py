@@ -23,6 +23,11 @@ def copy_from_volume(file: str) -> str:
     return f"docker cp {CONTAINER}:{VOLUME}/{quote(file)} ."
 
 
+def copy_to_volume(file: str) -> str:
+    """Return the command that copies *file* from the host to the container's working directory."""
+    return f"docker cp {quote(file)} {CONTAINER}:{VOLUME}/"
+
+
 def raft_options(raft_loc: Address) -> str:
     """Return the options of `docker run` with which other nodes reach a node at *raft_loc*."""
     return f"-p {raft_loc.port}:{raft_loc.port} -e DNS_NODE_RAFT_LOC={raft_loc}"

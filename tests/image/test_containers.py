@@ -55,6 +55,25 @@ def test_no_module_has_stale_bytecode(images, lan):
     assert host.shell(f"docker run --rm --entrypoint python dns-node -B -c {program}") == ""
 
 
+def test_a_container_that_cannot_start_names_the_remedy(images, lan, tmp_path):
+    host = lan.add_host(1, images.from_wheel())
+    assert "--user root" in host.shell("! docker run --rm --network host dns-node 2>&1")
+    tmp_path.chmod(0o755)
+    folder_of_root = f"-v {tmp_path}:/var/lib/dns-node"
+    assert "65532" in host.shell(f"! docker run --rm {folder_of_root} dns-node 2>&1")
+
+
+def test_a_stopped_container_can_be_recovered(images, lan):
+    run, _ = manual(HOME)
+    host = lan.add_host(1, images.from_wheel())
+    start(host, run)
+    ctl(host, "ADD: www.example.com A 192.0.2.7")
+    host.shell("docker stop dns")
+    host.shell("docker run --rm --volumes-from dns dns-node recover --force-new-cluster --yes")
+    host.shell("docker start dns")
+    expect(lan.client, PRIVATE, "www.example.com", "192.0.2.7")
+
+
 def block_for_the_client(host, identifier):
     ctl(host, f"DEVICE add Tablet {identifier}")
     ctl(host, "BLOCK add games.example.net device=Tablet")

@@ -329,9 +329,9 @@ def _docker_command(made: JoinToken, role: str) -> Sequence[str]:
         what = (
             f"other containers can't reach this node at {member}. Create its container again with "
             f"{docker.raft_options(raft_loc)}, where {ADDRESS} is the address of its host. Then "
-            "make a new token."
+            "make a new token. The following command works only inside this container:"
         )
-        return [*_complete_command(made, role), warning_line(what)]
+        return [warning_line(what), *_complete_command(made, role)]
     network = "For the host's network, replace the -p options with: --network host --user root"
     if role == "edge":
         return [f"  {docker.join_as_edge(made.member, made.token)}", network]

@@ -3,11 +3,13 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Annotated, Final
 
+from dns_node.config.image import is_in_docker
 from dns_node.diagnostics.messages import warning_line
 from dns_node.features.blocking.catalog import CATALOG
 from dns_node.features.setup.actions import ClientNetworks, Setup, SetupActions
 from dns_node.features.setup.edits import FIRST_LIST, NO_UPSTREAM, PROVIDERS, AdBlocking
 from dns_node.features.setup.instructions import Instruction
+from dns_node.service import docker_commands as docker
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import NAMES
@@ -38,14 +40,6 @@ _ZONES: Final = (
     Instruction("Or load a zone file:", "LOAD example.com.zone"),
     Instruction("Check the zone and its delegation:", "CHECK example.com"),
 )
-_IMPORT: Final = (
-    Instruction(
-        "Copy Pi-hole's Teleporter archive to this machine, or the configuration of AdGuard Home, "
-        "dnsmasq, Unbound, BIND, NSD or Knot DNS. In a shell, see what the import would do:",
-        "dns-node import FILE --dry-run",
-    ),
-    Instruction("Then run it without --dry-run. For PowerDNS, see dns-node import --help."),
-)
 
 
 @form(SETUP, "", "show the next steps, and the clients that arrive or are refused", example="SETUP")
@@ -72,7 +66,14 @@ def host_zones() -> Invocation:
 
 @form(SETUP, "import", "show how to move from another server", example="SETUP import")
 def import_server() -> Invocation:
-    return _show_steps(_IMPORT)
+    program = f"{docker.copy_to_volume('FILE')}\n{docker.EXEC}" if is_in_docker() else "dns-node"
+    preview = Instruction(
+        "Copy Pi-hole's Teleporter archive to this machine, or the configuration of AdGuard Home, "
+        "dnsmasq, Unbound, BIND, NSD or Knot DNS. In a shell, see what the import would do:",
+        f"{program} import FILE --dry-run",
+    )
+    run = Instruction("Then run it without --dry-run. For PowerDNS, see dns-node import --help.")
+    return _show_steps((preview, run))
 
 
 @form(

@@ -71,6 +71,7 @@ def run(given: Namespace) -> int | None:
 def _new_container(given: Namespace) -> Container:
     config, container_id = read_config(given.image), secrets.token_hex(6)
     volumes = [os.path.abspath(each) if each[0] == "." else each for each in given.volume]
+    volumes += given.volumes_from.volumes if given.volumes_from else []
     anonymous = set(config["Volumes"] or ()) - {each.split(":")[1] for each in volumes}
     taken = {each.address for each in containers().values()}
     address = next(each for each in bridge.ADDRESSES if each not in taken)
@@ -153,7 +154,6 @@ _RUN_OPTIONS = {
     "-d --detach": _FLAG,
     "-e --env": _REPEATED,
     "-p --publish": _REPEATED,
-    "-u --user": {},
     "-v --volume": _REPEATED,
     "--entrypoint": {},
     "--name": {},
@@ -161,6 +161,7 @@ _RUN_OPTIONS = {
     "--read-only": _FLAG,
     "--restart": {"choices": ["no", "always", "on-failure", "unless-stopped"]},
     "--rm": _FLAG,
+    "--volumes-from": {"type": find_container},
 }
 _BUILD_OPTIONS = {"-t --tag": {"required": True}, "-f --file": {}, "--target": {}}
 VERBS: dict[str, tuple[Callable[[Namespace], int | None], dict[str, dict]]] = {
@@ -171,7 +172,7 @@ VERBS: dict[str, tuple[Callable[[Namespace], int | None], dict[str, dict]]] = {
     "ps": (list_containers, {"-a --all": _FLAG, "-q --quiet": _FLAG}),
     "restart": (change_state, _CONTAINERS),
     "rm": (remove, {"-f --force": _FLAG} | _CONTAINERS),
-    "run": (run, _RUN_OPTIONS | _IMAGE | _COMMAND),
+    "run": (run, _RUN_OPTIONS | _EXEC_OPTIONS | _IMAGE | _COMMAND),
     "start": (change_state, _CONTAINERS),
     "stop": (change_state, _CONTAINERS),
     "tag": (tag, _IMAGE | {"name": {}}),
