@@ -34,7 +34,7 @@ def inspect(host: Machine) -> dict:
 
 
 def start(host: Machine, command: str) -> None:
-    """Run a `docker run` *command*, and wait until the image's health check passes."""
+    """Run a `docker run` *command*, and wait until the image's health check and `ctl` work."""
     host.shell(command)
     _, *check = inspect(host)["Config"]["Healthcheck"]["Test"]
 
@@ -43,6 +43,8 @@ def start(host: Machine, command: str) -> None:
         return host.shell(f"docker exec dns {shlex.join(check)} >&2 && echo passed || :")
 
     eventually(is_healthy, DEADLINE_S, poll_s=2)
+    # Workers answer from an existing store before the node process has opened its console.
+    eventually(lambda: ctl(host, "MEMBER list"), DEADLINE_S, poll_s=2, ignore=(AssertionError,))
 
 
 def recreate(host: Machine, command: str) -> None:
