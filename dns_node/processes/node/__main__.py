@@ -18,8 +18,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from dns_node.config.cluster_settings import RECURSION
-from dns_node.config.setting_origin import find_override
-from dns_node.config.shared_settings import find_setting
+from dns_node.config.shared_settings import is_in_file
 
 if __name__ == "__main__":
     gc.disable()  # Imports create little garbage. `NodeProcess.run` enables the collector again.
@@ -357,8 +356,9 @@ class NodeProcess:
         settings = self._api.settings
         views = [f"the view {view.name}" for view in settings.views if view.recursion]
         clients = ", ".join((*settings.access.recursion, *views)) or "nobody"
-        override = find_override(self._api.launch, find_setting(RECURSION))
-        how = f"edit {override.place}" if override else f"use SETTINGS {RECURSION}"
+        how = f"use SETTINGS {RECURSION}"
+        if is_in_file(settings, RECURSION):
+            how = f"set {RECURSION} in the configuration, or DNS_NODE_ACCESS_RECURSION"
         self._print(f"Other names are resolved for {clients}. To change that, {how}.")
         if not self._launch.is_silent and not is_run_by_cluster_script():
             self._print_next_steps()
