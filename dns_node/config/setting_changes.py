@@ -22,7 +22,6 @@ from dns_node.config.rule_changes import (
 )
 from dns_node.config.setting_topics import title_of, unit_of
 from dns_node.config.shared_settings import ALL
-from dns_node.config.stored_views import renamed_views
 
 POLICY: Final = "recursion.policy."
 NAMED_BY: Final = {VIEWS: "name", DEVICES: "name", DEVICE_RULES: "device"}
@@ -43,19 +42,23 @@ class _Suspension(str):
 
 
 def describe_setting_change(
-    name: str, before: str | None, after: str | None, *, is_for_page: bool = False
+    name: str,
+    before: str | None,
+    after: str | None,
+    renamed: dict[str, str] | None = None,
+    *,
+    is_for_page: bool = False,
 ) -> Iterator[str]:
     """Yield one or more sentences that describe the change of the setting *name* from the JSON
     *before* to the JSON *after*. None means the default. Times appear as they are
-    stored, or with *is_for_page*, in words."""
+    stored, or with *is_for_page*, in words. *renamed* maps old names of its items to new ones."""
     title = title_of(name)
     sentences: list[str] = []
     if name not in PRIVATE:
         default = json.dumps(ALL[name].default) if name in ALL else "null"
         old, new = _parse(before or default), _parse(after or default)
         with suppress(*_UNREADABLE):
-            renamed = find_renamed(name, before, after)
-            if sentences := list(_describe_entries(name, old, new, renamed, is_for_page)):
+            if sentences := list(_describe_entries(name, old, new, renamed or {}, is_for_page)):
                 yield from sentences
                 return
         sentences += _compare(title, name, old, new)
@@ -69,30 +72,6 @@ def describe_setting_change(
         yield from sentences or [f"{title}: changed"]
 
 
-def find_renamed(name: str, before: str | None, after: str | None) -> dict[str, str]:
-    """Return {old name: new name} for the items of the setting *name* that were renamed between the
-    JSON *before* and *after*."""
-    if name == VIEWS:
-        return renamed_views(before, after)
-    if name not in NAMED_BY:
-        return {}
-    with suppress(*_UNREADABLE):
-        old, new = (
-            {each.pop(NAMED_BY[name]): each for each in _parse(text or "[]")}
-            for text in (before, after)
-        )
-        gone = {mark: one for one in old if one not in new for mark in _marks(old[one])}
-        added = {mark: one for one in new if one not in old for mark in _marks(new[one])}
-        return {one: added[mark] for mark, one in gone.items() if mark in added}
-    return {}
-
-
-def _marks(item: dict[str, Any]) -> list[str]:
-    """Return the texts by which a device, or its rules, can be recognized under another name."""
-    identifiers = [each for key in ("addresses", "macs", "ids") for each in item.get(key, ())]
-    return identifiers or [json.dumps(item, sort_keys=True)]
-
-
 def _describe_entries(
     name: str, old: Any, new: Any, renamed: dict[str, str], is_for_page: bool
 ) -> Iterator[str]:
@@ -102,8 +81,9 @@ def _describe_entries(
     elif (key := name.removeprefix(POLICY)) in RULE_KEYS:
         yield from describe_rule_change("All clients", key, old, new, is_for_page=is_for_page)
     elif name in NAMED_BY:
-        yield from (f"{title_of(name)}: renamed {one} to {other}" for one, other in renamed.items())
         key = NAMED_BY[name]
+        for one in (each[key] for each in old if each[key] in renamed):
+            yield f"{title_of(name)}: renamed {one} to {renamed[one]}"
         old = [each | {key: renamed.get(each[key], each[key])} for each in old]
         yield from _describe_named(name, old, new, is_for_page)
 

@@ -22,7 +22,7 @@ def listed_zones(stored: str | None) -> frozenset[WireName]:
 def private_zones(stored: str | None) -> frozenset[WireName]:
     """Return the apexes of the zones that are listed in a view, except those listed in a view that
     matches all addresses."""
-    for_all = (v for v in _views(stored) if any(n in _EVERYBODY for n in _items(v, "networks")))
+    for_all = (v for v in _views(stored) if any(n in _EVERYBODY for n in texts_at(v, "networks")))
     return listed_zones(stored).difference(*map(_zones, for_all))
 
 
@@ -35,29 +35,9 @@ def key_views(stored: str | None) -> dict[str, str]:
     """Return {TSIG key name: view name} for the views in the JSON *stored*."""
     found: dict[str, str] = {}
     for view in _views(stored):
-        for key in _items(view, "keys"):
+        for key in texts_at(view, "keys"):
             found.setdefault(canonical_key_name(key), str(view.get("name")))
     return found
-
-
-def renamed_views(before: str | None, after: str | None) -> dict[str, str]:
-    """Return {old name: new name} for the views that were renamed between the JSON *before* and
-    *after*. A view counts as renamed if its name disappears and a view with a new name has the same
-    clients."""
-    old, new = _by_name(before), _by_name(after)
-    gone = {_clients(view): name for name, view in old.items() if name not in new}
-    added = {_clients(view): name for name, view in new.items() if gone and name not in old}
-    return {name: added[clients] for clients, name in gone.items() if clients in added}
-
-
-def _by_name(stored: str | None) -> dict[str, dict[str, Any]]:
-    return {view["name"]: view for view in _views(stored) if isinstance(view.get("name"), str)}
-
-
-def _clients(view: dict[str, Any]) -> tuple[frozenset[str], ...]:
-    keys = ("networks", "devices", "countries", "continents")
-    places = (frozenset(_items(view, key)) for key in keys)
-    return *places, frozenset(map(canonical_key_name, _items(view, "keys")))
 
 
 @lru_cache(maxsize=4)
@@ -69,13 +49,14 @@ def _views(stored: str | None) -> list[dict[str, Any]]:
     return [each for each in found if isinstance(each, dict)] if isinstance(found, list) else []
 
 
-def _items(view: dict[str, Any], key: str) -> list[str]:
+def texts_at(view: dict[str, Any], key: str) -> list[str]:
+    """Return the strings at *key*, which may hold a list or a single value."""
     found = view.get(key)
     items = found if isinstance(found, list) else [found]
     return [each for each in items if isinstance(each, str)]
 
 
 def _zones(view: dict[str, Any]) -> Iterator[WireName]:
-    for text in _items(view, "zones"):
+    for text in texts_at(view, "zones"):
         with suppress(ValueError):
             yield parse_name(text)

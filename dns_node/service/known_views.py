@@ -5,11 +5,10 @@ from dataclasses import dataclass, field
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.note_keys import is_view, zone_key
-from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.settings import find_item_edits
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
-from dns_node.config.stored_views import renamed_views
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
@@ -17,6 +16,7 @@ from dns_node.dns.answer.visibility import ZoneVisibility, effective_visibility
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
 from dns_node.service.slices import Slices
+from dns_node.store.item_edits import renames
 from dns_node.store.rows import KEY_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.rrset import WireName
 
@@ -104,5 +104,4 @@ async def list_views(snapshot: StoreSnapshot, settings: Settings) -> list[ViewSu
 
 def find_renamed(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> dict[str, str]:
     """Return the new names of the views that *operations* rename, by their old names."""
-    changed = changed_settings(operations)
-    return renamed_views(snapshot.setting(VIEWS), changed[VIEWS]) if VIEWS in changed else {}
+    return renames(find_item_edits(snapshot, operations, VIEWS))

@@ -2,8 +2,7 @@
 their changed rows from then on."""
 
 import json
-from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Sequence
 
 import msgspec
 
@@ -11,7 +10,6 @@ from dns_node.store.entry_lists import (
     LISTS,
     MARK,
     OWNER_KEYS,
-    UNSPLIT,
     EntryList,
     Rows,
     is_row,
@@ -28,20 +26,6 @@ class KeyDiff(msgspec.Struct, frozen=True, array_like=True):
     key: str
     before: str | None
     after: str | None
-
-
-class EntryChange(NamedTuple):
-    """The JSON values of an entry of *setting* before and after a change; None if it was absent.
-
-    An entry inside a view or a device's rules has the name of that *owner*, and the *field* that
-    holds it. A change of the owner's other keys has no field, and its inner lists are empty.
-    """
-
-    setting: str
-    owner: str
-    field: str
-    before: Any
-    after: Any
 
 
 def row_diffs(entries: EntryList, rows: Rows) -> list[KeyDiff]:
@@ -74,27 +58,6 @@ def whole_change(entries: EntryList, diffs: Sequence[KeyDiff]) -> KeyDiff:
     before = entries.with_rows({each.key: each.before for each in diffs})
     after = entries.with_rows({each.key: each.after for each in diffs})
     return KeyDiff(entries.name, before.text, after.text)
-
-
-def changed_entries(diffs: Iterable[KeyDiff]) -> Iterator[EntryChange]:
-    """Yield the entries that the *diffs* of a history row add, edit or remove. Entries that only
-    move within their list are left out."""
-    for name, own in by_setting(diffs).items():
-        if name not in LISTS:
-            continue
-        rows = [(parse_row_name(each.key), each) for each in _as_rows(own)]
-        old = {(place[1:], each.before) for place, each in rows}
-        moved = old & {(place[1:], each.after) for place, each in rows}
-        for (position, field, owner), diff in rows:
-            before, after = (
-                None if text is None or ((field, owner), text) in moved else json.loads(text)
-                for text in (diff.before, diff.after)
-            )
-            if position == UNSPLIT or before == after:
-                continue
-            if not field and isinstance(item := after or before, dict):
-                owner = str(item.get(OWNER_KEYS.get(name), ""))
-            yield EntryChange(name, owner, field, before, after)
 
 
 def _as_rows(diffs: Sequence[KeyDiff]) -> Sequence[KeyDiff]:

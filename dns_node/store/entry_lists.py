@@ -41,7 +41,7 @@ UNSPLIT: Final = "="
 
 _GAP: Final = 1 << 32
 _END: Final = 1 << 64
-_OWNER_OCTETS_MAX: Final = 300
+OWNER_OCTETS_MAX: Final = 300
 _PATH: Final = re.compile(r"=|[0-9a-f]{16}( [a-z_]{1,20} (?P<owner>.*) [0-9a-f]{16})?", re.DOTALL)
 _UNREADABLE: Final = (ValueError, RecursionError, msgspec.MsgspecError)
 
@@ -69,7 +69,7 @@ def is_well_formed(name: str, row_name: str) -> bool:
     if setting != name or found is None:
         return False
     owner = found["owner"]
-    return owner is None or (name in OWNER_KEYS and len(owner.encode()) <= _OWNER_OCTETS_MAX)
+    return owner is None or (name in OWNER_KEYS and len(owner.encode()) <= OWNER_OCTETS_MAX)
 
 
 class EntryList:
@@ -124,7 +124,7 @@ class EntryList:
     def rows_for(self, text: str | None) -> Rows:
         """Return the rows that must be written to give the setting the JSON value *text*."""
         changes: dict[str, bytes | None] = {}
-        items = _parse_list((text or "").encode())
+        items = parse_list((text or "").encode())
         if text is not None and not items:
             changes = dict.fromkeys(self._items) | {UNSPLIT: text.encode()}
         elif UNSPLIT in self._items:
@@ -153,7 +153,7 @@ class EntryList:
             inner[group] = []
         fields, groups = self._open_item(position, item)
         for field, group in groups.items():
-            if entries := _parse_list(bytes(fields[field])):
+            if entries := parse_list(bytes(fields[field])):
                 inner[group] = entries
                 fields[field] = msgspec.Raw(b"[]")
         if any(inner.values()):
@@ -185,7 +185,7 @@ class EntryList:
             owner = msgspec.json.decode(fields.get(OWNER_KEYS[self.name], b""), type=str)
         except _UNREADABLE:
             return {}, {}
-        if len(owner.encode()) > _OWNER_OCTETS_MAX:
+        if len(owner.encode()) > OWNER_OCTETS_MAX:
             return {}, {}
         return fields, {
             each: f"{position} {each} {owner}" for each in INNER_LISTS if each in fields
@@ -229,7 +229,8 @@ def _join(group: _Group) -> bytes:
     return b"[%b]" % b",".join(group.values())
 
 
-def _parse_list(text: bytes) -> list[bytes]:
+def parse_list(text: bytes) -> list[bytes]:
+    """Return the JSON of each item of the list *text*; nothing if it is not a list."""
     try:
         return list(map(bytes, msgspec.json.decode(text, type=list[msgspec.Raw])))
     except _UNREADABLE:

@@ -5,11 +5,14 @@ from typing import Final
 
 import msgspec
 
+from dns_node.config.device_rules import DEVICE_RULES
+from dns_node.config.devices_section import DEVICES
 from dns_node.diagnostics.stored_messages import Event
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.store.entry_changes import KeyDiff as KeyDiff
 from dns_node.store.entry_changes import by_setting, excerpt
+from dns_node.store.item_edits import WITH_IDS, ItemEdit, complete_edits, renames
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import SOA
@@ -139,7 +142,8 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
 
     *at_ms* is the Unix time of the proposal, and *node* the member that received it. *others*
     describes, as text, the changes that UNDO can't revert (members, tokens, zone file imports).
-    *settings* may hold the rows of lists (`entry_lists`); `setting_changes` joins them.
+    *settings* may hold the rows of lists (`entry_lists`); `setting_changes` joins them. *items*
+    is None before schema 14 and in a change without settings; read it with `item_edits`.
     """
 
     revision: int
@@ -152,6 +156,7 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
     others: tuple[str, ...] = ()
     node: str = ""
     settings: tuple[KeyDiff, ...] = ()
+    items: tuple[ItemEdit, ...] | None = None
 
     @property
     def is_expired(self) -> bool:
@@ -167,6 +172,24 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
         """Return one change for each changed setting. A list whose entries are rows appears with
         only the entries that changed."""
         return [excerpt(name, diffs) for name, diffs in by_setting(self.settings).items()]
+
+    def item_edits(self, setting: str) -> list[ItemEdit]:
+        """Return how this change added, renamed and removed the devices or the views. If it is
+        older than schema 14, only its removals have ids, with which UNDO brings the items back."""
+        if self.items is not None or not (diffs := by_setting(self.settings).get(setting)):
+            return [each for each in self.items or () if each.setting == setting]
+        change = excerpt(setting, diffs)
+        return [
+            each
+            if each.after
+            else ItemEdit(setting, each.before, "", f"{self.revision} {each.before}")
+            for each in complete_edits(setting, change.before, change.after)
+        ]
+
+    def renames_in(self, name: str) -> dict[str, str]:
+        """Return {old name: new name} for the renamed items of the setting *name*."""
+        setting = DEVICES if name == DEVICE_RULES else name
+        return renames(self.item_edits(setting)) if setting in WITH_IDS else {}
 
     def changed_settings(self) -> list[str]:
         """Return the names of the changed settings."""
@@ -212,7 +235,8 @@ class HistoryOutline(msgspec.Struct, frozen=True, array_like=True):
 
 def compose_history(row: HistoryRow) -> bytes:
     """Encode *row* as a value of the table `history`, where its key is the revision as u64."""
-    return _encoder.encode(row)
+    # Without items, the row must have the octets that older members store.
+    return _encoder.encode(msgspec.structs.astuple(row)[:-1] if row.items is None else row)
 
 
 def parse_history(value: bytes) -> HistoryRow:

@@ -19,6 +19,7 @@ from dns_node.store.history import (
     parse_history,
     parse_outline,
 )
+from dns_node.store.item_edits import id_rows
 from dns_node.store.lifted_blocks import SETTINGS_WITH_BLOCKS, drop_lifted_blocks
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import DeadZone, compose_u64, parse_dead
@@ -137,6 +138,7 @@ def rewind(
         transaction.put_settings(
             {each.key: each.before for each in row.settings if each.key != LEARNT_KEYS}
         )
+        transaction.put_settings(id_rows([each.opposite for each in row.items or ()], number))
         has_old_blocks |= any(each.key in SETTINGS_WITH_BLOCKS for each in row.settings)
         number = revision_before(row)
         if number < revision:

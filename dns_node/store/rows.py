@@ -26,6 +26,7 @@ import msgspec
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader, ZoneSnapshot
 from dns_node.store.entry_lists import MARK, EntryList, is_row
 from dns_node.store.history import HistoryRow
+from dns_node.store.item_edits import ID_PREFIX
 from dns_node.store.setting_entries import ACCESS_PREFIX
 from dns_node.wire.rrset import WireName
 
@@ -352,6 +353,8 @@ def compose_setting_key(name: str) -> bytes:
     if is_row(name):
         setting, _, path = name.partition(MARK)
         return b"e" + name.encode() if path else b"s" + setting.encode()
+    if name.startswith(ID_PREFIX):
+        return b"i" + name.encode()
     return (b"z" if name.startswith(ACCESS_PREFIX) else b"s") + name.encode()
 
 

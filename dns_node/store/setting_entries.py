@@ -1,7 +1,7 @@
 """Settings of single zones: access lists, and the entries of the JSON list `reverse_records`.
 
-From schema 9 on, the setting ``reverse_records ZONE`` stands for the entry of that zone. So the log
-and the history of a switch hold one entry instead of thousands. `entry_lists` stores the list.
+Logs and histories of schemas 9 to 13 call the entry of a zone ``reverse_records ZONE``. This
+release only reads that form, and writes the rows of `entry_lists`.
 The setting ``zone_access ZONE`` is a row of its own, which is deleted with its zone.
 """
 

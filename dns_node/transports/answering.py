@@ -12,7 +12,7 @@ import msgspec
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import Sender
 from dns_node.config.protection import RateLimit
-from dns_node.config.stored_views import listed_zones, renamed_views
+from dns_node.config.stored_views import listed_zones, view_names
 from dns_node.diagnostics.errors import WireError
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.cookies import NO_SECRETS
@@ -38,6 +38,7 @@ from dns_node.dns.answer.respond import (
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.store.entry_lists import MARK
+from dns_node.store.item_edits import complete_edits, read_id, renames
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
 from dns_node.transports.events import Event, EventRing, Lines, Sink, Source, count_queries
 from dns_node.transports.ignored_queries import Ignored
@@ -239,6 +240,7 @@ class Answering:
         self._now_us = 0
         self._views_seen: tuple[int, int] | None = None
         self._stored_views: str | None = None
+        self._views_by_id: dict[str, str] = {}
         self._views_version: str | None = None
         self._private: frozenset[WireName] = frozenset()
 
@@ -261,6 +263,14 @@ class Answering:
                 self._has_store_fault = True
                 self.report("the store can't be read", error)
 
+    def _find_renamed_views(self, reader: StoreReader, stored: str | None) -> dict[str, str]:
+        ids = {name: read_id(reader.setting, VIEWS, name) for name in view_names(stored)}
+        old, new = self._views_by_id, {view_id: name for name, (view_id, _) in ids.items()}
+        self._views_by_id = new
+        if not any(since for _, since in ids.values()):  # The schema may be too old for ids.
+            return renames(complete_edits(VIEWS, self._stored_views, stored))
+        return {old[key]: new[key] for key in old.keys() & new.keys() if old[key] != new[key]}
+
     def _follow_private_zones(self, reader: StoreReader) -> None:
         """Hide the zones that the `views` setting in the store marks as private.
 
@@ -273,7 +283,7 @@ class Answering:
         if seen == self._views_seen:
             return
         stored = reader.setting(VIEWS)
-        if stored != self._stored_views and (names := renamed_views(self._stored_views, stored)):
+        if stored != self._stored_views and (names := self._find_renamed_views(reader, stored)):
             # The records have moved already, and the settings would come a moment too late.
             reader.reset()
             self._rename_views(names)

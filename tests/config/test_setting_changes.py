@@ -6,6 +6,7 @@ import pytest
 
 from dns_node.config.setting_changes import describe_path, describe_setting_change
 from dns_node.config.shared_settings import ALL
+from dns_node.store.history import HistoryRow, KeyDiff
 
 OFFICE = {"name": "office", "networks": ["10.0.0.0/8"]}
 KIDS = {"name": "kids", "networks": ["192.0.2.7"], "block_lists": ["games.rpz"]}
@@ -15,8 +16,9 @@ NIGHT = {"days": ["sun", "mon"], "from": "21:00", "to": "07:00", "block_all": Tr
 
 
 def describe(name, before, after, **options):
-    stored = (None if value is None else json.dumps(value) for value in (before, after))
-    return list(describe_setting_change(name, *stored, **options))
+    stored = [None if value is None else json.dumps(value) for value in (before, after)]
+    row = HistoryRow(1, 0, "", "", "", (), settings=(KeyDiff(name, *stored),))
+    return list(describe_setting_change(name, *stored, row.renames_in(name), **options))
 
 
 @pytest.mark.parametrize(

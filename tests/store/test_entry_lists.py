@@ -5,7 +5,7 @@ import json
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.store.entry_changes import EntryChange, KeyDiff, changed_entries, row_diffs
+from dns_node.store.entry_changes import KeyDiff, excerpt, row_diffs
 from dns_node.store.entry_lists import EntryList, is_well_formed, split_list
 
 WORDS = st.sampled_from(["a", "b", "c", "d e", "é#\n", "\ud800", "x" * 400])
@@ -50,6 +50,6 @@ def test_one_name_in_a_view_is_one_row_wherever_it_is(index):
     )
     assert list(split_list("views", before).rows_for(after).values()) == ['"new"']
     assert list(split_list("views", after).rows_for(before).values()) == [None]
-    assert list(changed_entries([KeyDiff("views", before, after)])) == [
-        EntryChange("views", "kids", "blocked_names", None, "new")
-    ]
+    change = excerpt("views", [KeyDiff("views", before, after)])
+    assert json.loads(change.before) == [{"name": "kids", "blocked_names": []}]
+    assert json.loads(change.after) == [{"name": "kids", "blocked_names": ["new"]}]

@@ -10,11 +10,11 @@ export const LISTS = "recursion.policy.block_lists";
 export const change = (name: string, before: unknown, after: unknown): Promise<void> => changeAll([[name, before, after]]);
 
 /** Change several settings like that, all or none, together with the changes in *more*. */
-export async function changeAll(edits: [name: string, before: unknown, after: unknown][], more: object[] = []): Promise<void> {
+export async function changeAll(edits: [name: string, before: unknown, after: unknown, renamed?: Record<string, string> | undefined][], more: object[] = []): Promise<void> {
   const preconditions = edits.map(([name, value]) => ({ if: "setting", name, value }));
   // With other changes, a setting that stays as it is serves only as a precondition.
   const needed = edits.filter(([, before, after]) => !more.length || JSON.stringify(before) !== JSON.stringify(after));
-  const request = { changes: [...more, ...needed.map(([name, , value]) => ({ do: "set-setting", name, value }))], preconditions };
+  const request = { changes: [...more, ...needed.map(([name, , value, renamed]) => ({ do: "set-setting", name, value, renamed }))], preconditions };
   try {
     await ask("POST", "/v1/changes", request);
   } catch (error) {
@@ -45,9 +45,9 @@ export async function insisting(attempt: () => Promise<void>): Promise<void> {
 }
 
 /** Change a list to what *edit* makes of it as it is now, whoever else changes it at the same time. */
-export const changeList = <T = string>(name: string, edit: (entries: T[]) => T[]): Promise<void> =>
+export const changeList = <T = string>(name: string, edit: (entries: T[]) => T[], renamed?: Record<string, string>): Promise<void> =>
   insisting(async () => {
     const [before = []] = await readLists<T>(name);
     const after = edit(before);
-    if (JSON.stringify(after) !== JSON.stringify(before)) await change(name, before, after);
+    if (JSON.stringify(after) !== JSON.stringify(before)) await changeAll([[name, before, after, renamed]]);
   });

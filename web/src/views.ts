@@ -43,7 +43,7 @@ export function placed(views: View[], view: View, next?: string): View[] {
   return at < 0 ? [...views, view] : views.toSpliced(at, 0, view);
 }
 
-export const changeViews = (edit: (views: View[]) => View[]): Promise<void> => changeList(VIEWS, edit);
+export const changeViews = (edit: (views: View[]) => View[], renamed: Record<string, string> = {}): Promise<void> => changeList(VIEWS, edit, renamed);
 
 /** Return a problem of the setting without its path.  If it is about the view with the number *own*, the
  * pointer is the key of the field. */

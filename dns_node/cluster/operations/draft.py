@@ -7,6 +7,7 @@ from dns_node.cluster.operations.wording import add_line
 from dns_node.diagnostics.stored_messages import Prefix, Reason
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.snapshot import AUTO, Overlay, SourceKey, Tally, ZoneHeader
+from dns_node.store.item_edits import ItemEdit
 from dns_node.store.rows import DeadZone, Meta, StoreSnapshot
 from dns_node.store.tallies import tally_of
 from dns_node.wire.names import ancestors, name_text
@@ -143,6 +144,7 @@ class Draft:
         self.zones: dict[WireName, DraftZone] = {}
         self.keys: dict[str, tuple[str | None, str | None]] = {}
         self.settings: dict[str, tuple[str | None, str | None]] = {}
+        self.item_edits: dict[str, tuple[ItemEdit, ...]] = {}
         self.staged: dict[int, DraftZone] = {}
         self.file_digests: dict[WireName, list[bytes]] = {}
         self.other_sources: dict[WireName, dict[SourceKey, bool]] | None = None

@@ -17,7 +17,12 @@ from dns_node.cluster.operations.overlay_changes import (
     find_overlay_edits,
 )
 from dns_node.cluster.operations.records import find_additions
-from dns_node.cluster.operations.settings import as_history, remove_access_lists, zone_limits
+from dns_node.cluster.operations.settings import (
+    as_history,
+    remove_access_lists,
+    with_ids,
+    zone_limits,
+)
 from dns_node.cluster.operations.time_serials import has_time_serials
 from dns_node.diagnostics.stored_messages import Note, Reason, StoredWarning
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
@@ -28,6 +33,7 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import AUTO, ZoneHeader, ZoneSnapshot
 from dns_node.dns.zone.zone_digest import parse_digests
 from dns_node.store.history import HistoryRow, KeyDiff, RRsetDiff, ZoneDiff, rrset_diffs
+from dns_node.store.item_edits import IDS_SINCE, id_rows
 from dns_node.store.setting_entries import ENTRIES_SINCE
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import Node, RRset, WireName
@@ -81,6 +87,8 @@ def finalize(draft: Draft, command: Command, store: ZoneSnapshot) -> tuple[Outco
         return Applied(draft.meta.revision, False, (), notes), effects
     effects.revision = draft.revision
     effects.history = _history_row(command, draft, tuple(diffs), keys, settings)
+    if effects.history.items:
+        effects.settings |= id_rows(effects.history.items, draft.revision)
     zones = tuple((diff.apex, diff.serial_after) for diff in diffs)
     return Applied(draft.revision, True, zones, notes), effects
 
@@ -109,6 +117,7 @@ def _history_row(
         tuple(draft.others),
         command.node,
         settings,
+        tuple(with_ids(draft)) if settings and draft.meta.schema >= IDS_SINCE else None,
     )
 
 

@@ -9,10 +9,18 @@ from typing import Final
 import msgspec
 
 from dns_node.cluster.operations.records import Add, Remove, Replace
+from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.wire.rrset import RRset
 
-FIELDS_OF_SCHEMA_1: Final[dict[type, int]] = {RRset: 4, Add: 5, Remove: 3, Replace: 6, Import: 8}
+FIELDS_OF_SCHEMA_1: Final[dict[type, int]] = {
+    RRset: 4,
+    Add: 5,
+    Remove: 3,
+    Replace: 6,
+    Import: 8,
+    PutSetting: 2,
+}
 """Number of fields that each of these classes had in schema 1.  All other classes are unchanged."""
 
 

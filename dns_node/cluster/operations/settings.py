@@ -26,8 +26,17 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.store.entry_changes import row_diffs
-from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, is_row, is_well_formed, setting_of
+from dns_node.store.entry_lists import (
+    LISTS,
+    MARK,
+    OWNER_OCTETS_MAX,
+    ROWS_SINCE,
+    is_row,
+    is_well_formed,
+    setting_of,
+)
 from dns_node.store.history import KeyDiff
+from dns_node.store.item_edits import IDS_SINCE, WITH_IDS, ItemEdit, complete_edits, read_id
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.store.setting_entries import (
     ACCESS_PREFIX,
@@ -57,9 +66,6 @@ UPDATE_LISTS: Final = "resolver.update-lists"
 ORDERS: Final = (FLUSH, ANCHOR, UPDATE_LISTS)
 """Name prefixes of the settings rows that carry instructions for the resolvers
 (`features.resolver.order_rows`)."""
-EDITED_BY_ROW: Final = frozenset(LISTS) - {LIST_NAME}
-"""The lists whose rows appear in the log and the history. There, the entries of `reverse_records`
-keep the names that they have had since schema 9."""
 
 
 class HasSettings(Protocol):
@@ -71,17 +77,23 @@ class HasSettings(Protocol):
 
 
 class PutSetting(LogOperation, frozen=True, tag="setting"):
-    """Set the cluster setting *name* to *value*, which is JSON (None: its default)."""
+    """Set the cluster setting *name* to *value*, which is JSON (None: its default). *edits*
+    says what this does to the items of a list; None if the caller only knows the whole list."""
 
     name: str
     value: str | None
+    edits: tuple[ItemEdit, ...] | None = None
 
     is_repeatable = True
 
     def validation_error(self) -> str:
         most = large_octets_max(self.name) if self.name in LARGE else VALUE_OCTETS_MAX
         is_right = is_id(self.name) and len((self.value or "").encode()) <= most
-        return "" if is_right else "name or value is too long"
+        return (
+            ""
+            if is_right and _are_well_formed(self.name, self.edits)
+            else "name or value is too long"
+        )
 
     def needed_schema(self) -> int:
         if self.name.startswith((ENTRY_PREFIX, ACCESS_PREFIX)):
@@ -130,6 +142,8 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         now = draft.setting(name)
         before = draft.settings[name][0] if name in draft.settings else now
         draft.settings[name] = before, value
+        if self.edits is not None:
+            draft.item_edits[name] = self.edits
         if now == value:
             draft.note(Note.SETTING_EXISTS.line(name))
 
@@ -156,13 +170,18 @@ class PutEntries(LogOperation, frozen=True, tag="entries"):
 
     name: str
     rows: tuple[tuple[str, str | None], ...]
+    edits: tuple[ItemEdit, ...] = ()
 
     since = ROWS_SINCE
     is_repeatable = True
 
     def validation_error(self) -> str:
         is_right = all(is_well_formed(self.name, row_name) for row_name, _ in self.rows)
-        return "" if is_right and self.name in EDITED_BY_ROW else "a name is malformed"
+        is_right = is_right and _are_well_formed(self.name, self.edits)
+        return "" if is_right and self.name in LISTS else "a name is malformed"
+
+    def needed_schema(self) -> int:
+        return IDS_SINCE if self.name == LIST_NAME else ROWS_SINCE
 
     def execute(self, draft: Draft) -> None:
         name, rows = self.name, dict(self.rows)
@@ -173,6 +192,7 @@ class PutEntries(LogOperation, frozen=True, tag="entries"):
             draft.refuse(f"{name} would take more than {large_octets_max(name) >> 20} MiB")
         elif not rows:
             draft.note(Note.SETTING_EXISTS.line(name))
+        draft.item_edits[name] = self.edits
         draft.settings[name + MARK] = None, None  # This only marks the list as written.
         draft.settings |= {each.key: (each.before, each.after) for each in row_diffs(entries, rows)}
 
@@ -183,10 +203,42 @@ class PutEntries(LogOperation, frozen=True, tag="entries"):
         yield Need("settings")
 
 
+def _are_well_formed(name: str, edits: Iterable[ItemEdit] | None) -> bool:
+    return all(
+        each.setting == name
+        and max(len(each.before.encode()), len(each.after.encode())) <= OWNER_OCTETS_MAX
+        for each in (edits or () if name in WITH_IDS else ())
+    )
+
+
+def is_edited_by_row(name: str, schema: int) -> bool:
+    """Return whether the log and the history hold single rows of the setting *name*."""
+    return name in LISTS and schema >= (IDS_SINCE if name == LIST_NAME else ROWS_SINCE)
+
+
+def with_ids(draft: Draft) -> Iterator[ItemEdit]:
+    """Yield the command's edits of devices and views, each with the id of its item."""
+    for setting in WITH_IDS:
+        for each in draft.item_edits.get(setting, ()):
+            known = read_id(draft.setting, setting, each.before)[0] if each.before else each.id
+            yield ItemEdit(
+                setting, each.before, each.after, known or f"{draft.revision} {each.after}"
+            )
+
+
+def find_item_edits(
+    settings: HasSettings, operations: Iterable[LogOperation], name: str
+) -> tuple[ItemEdit, ...]:
+    """Return how *operations* add, rename and remove the items of the setting *name*."""
+    puts = [each for each in operations if isinstance(each, PutSetting) and each.name == name]
+    stated = next((each.edits for each in reversed(puts) if each.edits is not None), None)
+    return complete_edits(name, settings.setting(name), puts[-1].value, stated) if puts else ()
+
+
 def as_history(draft: Draft, diffs: Iterable[KeyDiff]) -> Iterator[KeyDiff]:
     """Yield *diffs* as the history keeps them: of a list, only the changed rows."""
     for diff in diffs:
-        if diff.key in EDITED_BY_ROW and draft.meta.schema >= ROWS_SINCE:
+        if is_edited_by_row(diff.key, draft.meta.schema):
             entries = draft.snapshot.entry_list(diff.key)
             yield from row_diffs(entries, entries.rows_for(diff.after))
         else:

@@ -12,7 +12,6 @@ from dns_node.cluster.operations.conditions import (
     OverlayHas,
     Precondition,
     RRsetIs,
-    SettingIs,
     ZoneIs,
     find_unmet,
 )
@@ -23,7 +22,7 @@ from dns_node.cluster.operations.note_keys import zone_key
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
-from dns_node.cluster.operations.undo_settings import MERGED, is_reverted, revert_setting
+from dns_node.cluster.operations.undo_settings import MERGED, SettingsUndo
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.cluster_settings import parse_setting
@@ -32,7 +31,6 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
-from dns_node.store.entry_changes import by_setting
 from dns_node.store.history import (
     HistoryRow,
     OverlayDiff,
@@ -106,7 +104,7 @@ def can_undo(snapshot: LmdbSnapshot, row: HistoryRow) -> bool:
     try:
         _check_released(snapshot, row)
         # Drop the import events, to avoid reading the records of all zone files.
-        operations, preconditions = _reverse(snapshot, replace(row, others=()))
+        operations, preconditions = _reverse(snapshot, replace(row, others=()), is_quick=True)
         for name, value in changed_settings(operations).items():
             if name in MERGED and value is not None:
                 parse_setting(find_setting(name), value)
@@ -128,7 +126,7 @@ def _with_signatures(snapshot: StoreSnapshot, condition: Precondition) -> Precon
 
 
 def _reverse(
-    snapshot: LmdbSnapshot, row: HistoryRow
+    snapshot: LmdbSnapshot, row: HistoryRow, *, is_quick: bool = False
 ) -> tuple[tuple[Operation, ...], tuple[Precondition, ...]]:
     operations: list[Operation] = []
     preconditions: list[Precondition] = []
@@ -147,13 +145,9 @@ def _reverse(
         value = restoring_value(key.key, key.before, key.after) if has_field else key.before
         operations.append(DeleteKey(key.key) if value is None else PutKey(key.key, value))
         preconditions.append(_key_is(snapshot, key.key, key.after))
-    for name, diffs in by_setting(row.settings).items():
-        if name in MERGED:
-            operations.append(PutSetting(name, revert_setting(snapshot, row, name)))
-            preconditions.append(SettingIs(name, snapshot.setting(name)))
-        else:
-            operations.append(PutSetting(name, diffs[0].before))
-            preconditions.append(SettingIs(name, diffs[0].after))
+    for put, condition in SettingsUndo(snapshot, row, is_quick=is_quick).parts():
+        operations.append(put)
+        preconditions.append(condition)
     if not operations:
         what = "; ".join(row.others) or "it changed only the serial of a zone"
         hint = "UNDO covers zone data, keys and settings." if row.others else "Serials only rise."
@@ -199,7 +193,7 @@ def is_undone(snapshot: LmdbSnapshot, revision: int) -> bool:
     if row is None or row.is_expired:
         return False
     before: list[Precondition] = [_key_is(snapshot, key.key, key.before) for key in row.keys]
-    if not all(is_reverted(snapshot, row, name) for name in row.changed_settings()):
+    if not SettingsUndo(snapshot, row).is_reverted():
         return False
     for zone in row.zones:
         if zone.zone_id_before != zone.zone_id_after:

@@ -2,38 +2,37 @@
 
 import json
 from collections.abc import Iterator
-from itertools import islice
 from typing import Any, Final
 
-from msgspec.structs import replace
-
-from dns_node.cluster.operations.settings import EDITED_BY_ROW
+from dns_node.cluster.operations.conditions import SettingIs
+from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.config.block_lists import parse_allowed_name
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import DEVICES
 from dns_node.config.local_names import LOCAL_NAMES
-from dns_node.config.shared_settings import read_shared
 from dns_node.config.stored_json import compose_value
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.store.entry_changes import KeyDiff, by_setting, excerpt, whole_change
-from dns_node.store.entry_lists import OWNER_KEYS, is_row
-from dns_node.store.history import HistoryRow, parse_history
+from dns_node.store.entry_lists import LISTS, OWNER_KEYS, is_row
+from dns_node.store.history import HistoryRow
+from dns_node.store.item_edits import WITH_IDS, renames
+from dns_node.store.later_names import LaterNames
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.rows import compose_u64
+from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, find_entry, with_entry
 
-SEARCHED_REVISIONS_MAX: Final = 10_000
-"""Number of later revisions in which UNDO looks for the new name of a view or a device."""
-
-_NAME_KEYS: Final = {**OWNER_KEYS, DEVICES: "name"}
+_NAME_KEYS: Final = {**OWNER_KEYS, DEVICES: "name", LIST_NAME: "zone"}
 _REFERRING_KEYS: Final = {
+    (DEVICES, DEVICES): "name",
     (VIEWS, VIEWS): "name",
     (VIEWS, DEVICES): "devices",
     (DEVICE_RULES, DEVICES): "device",
     (LOCAL_NAMES, VIEWS): "view",
+    ("logging.ignored_clients", DEVICES): "",
 }
-"""The key by which an entry of one setting names an item of another."""
+"""The key by which an entry of one setting names a device or a view; '' if the entry is a name."""
 _RULE_LISTS: Final = (
     "allow_lists", "allowed_names", "blocked_names", "blocked_services", "disabled_lists",
     "exempt_services", "extra_block_lists", "filter_aaaa_names", "schedule",
@@ -41,7 +40,7 @@ _RULE_LISTS: Final = (
 _EMPTY_BY_DEFAULT: Final = (*_RULE_LISTS, "addresses", "devices", "ids", "macs", "networks")
 """The keys of an item whose entries are independent, and for which absent means empty."""
 MERGED: Final = frozenset((
-    *EDITED_BY_ROW,
+    *LISTS,
     *(f"recursion.policy.{key}" for key in (*_RULE_LISTS, "block_lists")),
     "logging.ignored_clients",
 ))  # fmt: skip
@@ -55,46 +54,117 @@ class _ConflictError(Exception):
     """An entry has changed again. The arguments lead to it, from the outside in."""
 
 
-def revert_setting(snapshot: LmdbSnapshot, row: HistoryRow, name: str) -> str | None:
-    """Return the value of the setting *name* without the change *row*. The value is not
-    validated. Raises InputError if one of the same entries has changed again."""
-    stored, diffs = snapshot.setting(name), by_setting(row.settings)[name]
-    whole = whole_change(snapshot.entry_list(name), diffs) if is_row(diffs[0].key) else diffs[0]
-    is_untouched = whole.after == stored
-    change = excerpt(name, diffs)
-    earlier, now = _parse(whole.before), _parse(stored)
-    before, after = _parse(change.before), _parse(change.after)
-    try:
-        for source in (VIEWS, DEVICES):
-            references = [*_references(name, source, before), *_references(name, source, after)]
-            _follow_renamings(snapshot, row, source, references)
-        if is_untouched and not is_row(diffs[0].key) and before == _parse(change.before):
-            return whole.before
-        # Any change of a list may drop its expired entries, so they must not cause a conflict.
-        unexpired = [_without_expired(name, each, row.at_ms / 1000) for each in (before, after)]
-        if _unordered(unexpired[0]) != _unordered(unexpired[1]):
-            before, after = unexpired
-        merged = _revert_list(name, before, after, now, earlier)
-    except _ConflictError as error:
-        raise _refusal(name, ", ".join(error.args)) from None
-    if is_untouched and _unordered(merged) == _unordered(earlier):
-        return whole.before  # This also restores the order.
-    if merged == now:
-        raise _refusal(name, "the order")
-    return compose_value(merged) if merged else None
+class SettingsUndo:
+    """Reverts the settings that *row* has changed. See `LaterNames` for *is_quick*."""
 
+    def __init__(self, snapshot: LmdbSnapshot, row: HistoryRow, *, is_quick: bool = False):
+        self._snapshot, self._row, self._diffs = snapshot, row, by_setting(row.settings)
+        self._names = {
+            each: LaterNames(snapshot, row, each, is_quick=is_quick) for each in WITH_IDS
+        }
 
-def is_reverted(snapshot: LmdbSnapshot, row: HistoryRow, name: str) -> bool:
-    """Return whether all that *row* changed in the setting *name* is as it was before."""
-    diffs = by_setting(row.settings)[name]
-    if name not in MERGED:
-        return snapshot.setting(name) == diffs[0].before
-    opposite = tuple(KeyDiff(each.key, each.after, each.before) for each in row.settings)
-    try:
-        revert_setting(snapshot, replace(row, settings=opposite), name)
-    except InputError:
-        return False
-    return True
+    def parts(self) -> list[tuple[PutSetting, SettingIs]]:
+        """Return the opposite edits, which are not validated, with their preconditions. References
+        follow them as after any other edit. Raises InputError if a later change conflicts."""
+        self._check_items()
+        parts = []
+        for name, (diff, *_) in self._diffs.items():
+            if name in MERGED:
+                edits = self._names[name].edits if name in WITH_IDS else ()
+                put = PutSetting(name, self._revert(name), tuple(each.opposite for each in edits))
+                parts.append((put, SettingIs(name, self._snapshot.setting(name))))
+            elif name.startswith(ENTRY_PREFIX):
+                stored = self._snapshot.setting(LIST_NAME)
+                if find_entry(stored, name) != diff.after:
+                    raise _refusal(LIST_NAME, name.removeprefix(ENTRY_PREFIX))
+                value = changed_settings(put for put, _ in parts).get(LIST_NAME, stored)
+                put = PutSetting(LIST_NAME, with_entry(value, name, diff.before))
+                parts.append((put, SettingIs(LIST_NAME, stored)))
+            else:
+                parts.append((PutSetting(name, diff.before), SettingIs(name, diff.after)))
+        if added := {each.after.lower() for each in self._names[DEVICES].edits if not each.before}:
+            stored = self._snapshot.setting(DEVICE_RULES)
+            for rules in _parse(
+                changed_settings(put for put, _ in parts).get(DEVICE_RULES, stored)
+            ):
+                if _identity(DEVICE_RULES, rules) in added:
+                    text = "the device {device} has got rules since, which UNDO would delete."
+                    what = Message.error("device_has_rules", text, device=_label(rules))
+                    raise InputError([Problem("", what, "To delete them too, remove the device.")])
+        return parts
+
+    def is_reverted(self) -> bool:
+        """Return whether all that the row changed in the settings is as it was before."""
+        try:
+            for name, (diff, *_) in self._diffs.items():
+                if name in MERGED:
+                    self._revert(name, is_redo=True)
+                elif self._snapshot.setting(name) != diff.before:
+                    return False
+        except InputError:
+            return False
+        edits = ((names, each) for names in self._names.values() for each in names.edits)
+        return all(names.find(each.before) == each.before for names, each in edits if each.before)
+
+    def _check_items(self) -> None:
+        """Raise InputError if an item that the row added, renamed or removed has changed its name
+        since, or a view whose records it changed."""
+        for setting, names in self._names.items():
+            for each in names.edits:
+                is_taken = each.before.lower() != each.after.lower() and names.is_taken(each.before)
+                if is_taken or names.find(each.after or each.before) != each.after:
+                    raise _refusal(setting, each.before or each.after)
+        views = self._names[VIEWS]
+        edited = {each.name for zone in self._row.zones for each in zone.overlays if each.edited}
+        for name in edited - {POOLS, *renames(views.edits)}:
+            if views.find(name) not in (name, ""):
+                raise _refusal(VIEWS, name)
+
+    def _revert(self, name: str, *, is_redo: bool = False) -> str | None:
+        """Return the setting *name* without the change, or with *is_redo*, with it once more."""
+        snapshot, diffs = self._snapshot, self._diffs[name]
+        if is_redo:
+            diffs = [KeyDiff(each.key, each.after, each.before) for each in diffs]
+        whole = whole_change(snapshot.entry_list(name), diffs) if is_row(diffs[0].key) else diffs[0]
+        stored, change = snapshot.setting(name), excerpt(name, diffs)
+        is_untouched = whole.after == stored
+        earlier, now = _parse(whole.before), _parse(stored)
+        before, after = _parse(change.before), _parse(change.after)
+        is_reordered = _unordered(before) == _unordered(after)
+        try:
+            self._use_present_names(name, before)
+            self._use_present_names(name, after)
+            if is_untouched and not is_row(diffs[0].key) and before == _parse(change.before):
+                return whole.before
+            # Any change of a list may drop its expired entries, so they must not cause a conflict.
+            unexpired = [
+                _without_expired(name, each, self._row.at_ms / 1000) for each in (before, after)
+            ]
+            if _unordered(unexpired[0]) != _unordered(unexpired[1]):
+                before, after = unexpired
+            merged = _revert_list(name, before, after, now, earlier)
+        except _ConflictError as error:
+            raise _refusal(name, ", ".join(error.args)) from None
+        if former := {new: old for old, new in self._row.renames_in(name).items()}:
+            key = _NAME_KEYS[name]
+            merged = [each | {key: former.get(each[key].strip(), each[key])} for each in merged]
+        if is_untouched and _unordered(merged) == _unordered(earlier):
+            return whole.before  # This also restores the order.
+        if merged == now and is_reordered:
+            raise _refusal(name, "the order")
+        return compose_value(merged) if merged else None
+
+    def _use_present_names(self, name: str, entries: list[Any]) -> None:
+        """Update the names of devices and views in the *entries* of the setting *name*. Raises
+        _ConflictError if a later change has removed one of them."""
+        for source, names in self._names.items():
+            own = {text.lower() for each in names.edits for text in (each.before, each.after)}
+            for holder, key in _references(name, source, entries):
+                old = str(holder[key]).strip()
+                if not (new := names.find(old)) and old.lower() not in own:
+                    raise _ConflictError(old)
+                if new not in ("", old):
+                    holder[key] = new
 
 
 def _without_expired(key: str, value: Any, at_s: float) -> Any:
@@ -119,51 +189,14 @@ def _has_expired(entry: str, at_s: float) -> bool:
 def _references(name: str, source: str, entries: list[Any]) -> Iterator[_Reference]:
     """Yield the places where the *entries* of the setting *name* name an item of *source*."""
     key = _REFERRING_KEYS.get((name, source))
+    if key == "":
+        yield from ((entries, index) for index in range(len(entries)))
     for entry in entries:
         value = entry.get(key) if isinstance(entry, dict) else None
         if isinstance(value, list):
             yield from ((value, index) for index in range(len(value)))
         elif value is not None:
             yield entry, key
-
-
-def _name_at(reference: _Reference) -> str:
-    holder, key = reference
-    return str(holder[key]).strip().lower()
-
-
-def _follow_renamings(
-    snapshot: LmdbSnapshot, row: HistoryRow, source: str, references: list[_Reference]
-) -> None:
-    """Update the *references* to views or devices (*source*) that have been renamed since *row*.
-    Raises _ConflictError if one of them has been removed."""
-    if not references:
-        return
-    old, new = _changed_items(row, source)
-    known = {each.name.lower() for each in read_shared(source, snapshot.setting(source))}
-    known |= old.keys() ^ new.keys()
-    if not (stale := [each for each in references if _name_at(each) not in known]):
-        return
-    later = snapshot.rows_of("history", compose_u64(row.revision + 1))
-    mark, removed = source.encode(), set[str]()
-    for _, stored in islice(later, SEARCHED_REVISIONS_MAX):
-        if mark not in stored:
-            continue
-        old, new = _changed_items(parse_history(stored), source)
-        removed = (removed | old.keys()) - new.keys()
-        if renamed := _find_renaming(source, old, new):
-            for holder, key in (each for each in stale if _name_at(each) == renamed[0]):
-                holder[key] = _label(new[renamed[1]])
-    if gone := removed.intersection(map(_name_at, stale)):
-        raise _ConflictError(*sorted(gone))
-
-
-def _changed_items(row: HistoryRow, name: str) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return the items of the setting *name* that *row* has changed, before and after."""
-    if not (diffs := by_setting(row.settings).get(name)):
-        return {}, {}
-    change = excerpt(name, diffs)
-    return _by_identity(name, _parse(change.before)), _by_identity(name, _parse(change.after))
 
 
 def _by_identity(name: str, entries: list[Any]) -> dict[str, Any]:
@@ -212,7 +245,12 @@ def _identity(name: str, entry: Any) -> str:
 def _label(entry: Any) -> str:
     if not isinstance(entry, dict):
         return str(entry)
-    return str(entry.get("name") or entry.get("device") or f"{entry.get('from')}-{entry.get('to')}")
+    return str(
+        entry.get("name")
+        or entry.get("device")
+        or entry.get("zone")
+        or f"{entry.get('from')}-{entry.get('to')}"
+    )
 
 
 def _revert_list(
@@ -223,8 +261,6 @@ def _revert_list(
     old, new, current, former = (
         _by_identity(name, entries) for entries in (before, after, now, earlier)
     )
-    if renamed := _find_renaming(name, old, new):
-        old[renamed[1]] = old.pop(renamed[0])
     reverted = {}
     for key in old | new:
         if old.get(key) != new.get(key):
@@ -239,16 +275,6 @@ def _revert_list(
         if key not in current and reverted.get(key) is not None:
             merged.insert(index, reverted[key])
     return merged
-
-
-def _find_renaming(name: str, old: dict[str, Any], new: dict[str, Any]) -> tuple[str, str] | None:
-    """Return the old and the new identity of the item that has changed only its name, if any."""
-    gone, added = list(old.keys() - new.keys()), list(new.keys() - old.keys())
-    if name not in _NAME_KEYS or len(gone) != 1 or len(added) != 1:
-        return None
-    before, after, nameless = old[gone[0]], new[added[0]], {_NAME_KEYS[name]: None}
-    is_same = _are_objects(before, after) and before | nameless == after | nameless
-    return (gone[0], added[0]) if is_same else None
 
 
 def _are_objects(*values: Any) -> bool:

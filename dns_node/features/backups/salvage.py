@@ -133,7 +133,11 @@ def _repair_settings(
 ) -> Iterator[str]:
     """Replace lost settings by their *copies*, or else by values that keep private data private."""
     lost_keys = losses.keys("kv")
-    lost = {setting_of(key[1:].decode(errors="replace")) for key in lost_keys if key[:1] != b"k"}
+    lost = {
+        setting_of(key[1:].decode(errors="replace"))
+        for key in lost_keys
+        if key[:1] not in (b"i", b"k")
+    }
     for name in filter(transaction.has_entry_rows, LISTS):
         prefix = b"e" + (name + MARK).encode()
         found = {k[1:].decode(): v.decode() for k, v in transaction.rows_of("kv", prefix, prefix)}

@@ -1,7 +1,7 @@
 """Edits of the blocking settings, which are decided on their current values."""
 
 import json
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.config.block_lists import LAYERS_SINCE
-from dns_node.config.cluster_settings import VIEWS, parse_setting
+from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
 from dns_node.config.device_rules import DEVICE_RULES, DeviceRules
 from dns_node.config.devices_section import DEVICES, parse_reference
 from dns_node.config.local_names import LOCAL_NAMES
@@ -45,6 +45,7 @@ _RESOURCES: Final = tuple(
 
 class Draft(SettingsDraft):
     """The blocking settings of *snapshot* while *call* edits them for the *clients* that it names.
+    The *pending* values take the place of stored ones.
 
     `target` is the layer that is edited, and `layers` has it with those below it. These attributes
     and `policy` hold the values in force before the edit. The reply shows `notes`. Hints name other
@@ -52,9 +53,18 @@ class Draft(SettingsDraft):
     """
 
     def __init__(
-        self, call: Call[Any, Any], snapshot: StoreSnapshot, clients: ClientOptions, now_ms: int
+        self,
+        call: Call[Any, Any],
+        snapshot: StoreSnapshot,
+        clients: ClientOptions,
+        now_ms: int,
+        pending: Mapping[str, str | None] = {},
     ):
-        super().__init__(snapshot, in_force(call.api.settings, dict(snapshot.settings())))
+        stored = {**dict(snapshot.settings()), **pending}
+        shared = {name: text for name, text in stored.items() if text is not None}
+        super().__init__(snapshot, in_force(call.api.settings, shared))
+        for name in pending.keys() & LIVE.keys():
+            self[name] = json.loads(shown_value(LIVE[name], pending[name]))
         self.now_s = now_ms / 1000
         self.may_read = call.actor.read_filter(now_ms).may_read_all
         self.directory = policy_directory(Path(call.api.launch.node.data_dir))

@@ -43,6 +43,6 @@ def inherit_reverse_records(
     return replace(
         edits,
         operations=(*edits.operations, put),
-        preconditions=(*edits.preconditions, *switches_are(snapshot, (cut.above, cut.apex))),
+        preconditions=(*edits.preconditions, switches_are(snapshot)),
         notes=(*edits.notes, Message.note("reverse_records_on", text, child=name, zone=above)),
     )

@@ -148,8 +148,8 @@ class _Draft:
                 entry.pop(key, None)
         text = parse_setting(find_setting(DEVICES), json.dumps([entry]))
         device: DeviceSection = read_shared(DEVICES, text)[0]
-        if self._device is not None and self._device.name.lower() != device.name.lower():
-            self._replace_ignored([device.name])
+        if self._device is not None:
+            self._values.state_rename(DEVICES, self._device.name, device.name)
         if change.view is not None:
             self._move(device, change.view.lower())
         elif self._device is not None:

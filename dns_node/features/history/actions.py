@@ -19,6 +19,7 @@ from dns_node.config.schema import Settings
 from dns_node.config.setting_changes import describe_setting_change
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.features.blocking.restored_rules import submit_undo
 from dns_node.features.history.search import AUTOMATIC_INTERFACES, HistoryFilter, search_history
 from dns_node.features.history.wording import history_lines, is_slow_to_describe
 from dns_node.service.access.read_filter import ReadFilter
@@ -35,7 +36,7 @@ from dns_node.service.actions.messages import (
     Revisions,
 )
 from dns_node.service.actions.paging import read_parameter
-from dns_node.service.actions.results import make
+from dns_node.service.actions.results import changed
 from dns_node.service.changes.replaced import as_in_force
 from dns_node.service.changes.request import Undo
 from dns_node.service.slices import Slices, run_step
@@ -186,7 +187,11 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
             yield "Updated the resolver's trust anchors"
         else:
             sentences = describe_setting_change(
-                setting.key, setting.before, setting.after, is_for_page=True
+                setting.key,
+                setting.before,
+                setting.after,
+                row.renames_in(setting.key),
+                is_for_page=True,
             )
             yield from map(str, sentences)  # The JSON encoder rejects subclasses of str.
     for zone in row.zones:
@@ -263,7 +268,8 @@ def _other_in_words(text: str) -> str:
 )
 async def undo(call: Call[ChangeOptions]) -> Changed:
     """Reverse one revision, unless the data that it touched has changed since."""
-    return await make(call, Undo(_find_revision(call, ReadFilter.may_read_revision)), call.query)
+    request = Undo(_find_revision(call, ReadFilter.may_read_revision))
+    return changed(await submit_undo(call, request))
 
 
 @action("GET /v1/history/{revision}/reach", Reach, right=Access.CHECKED_INSIDE)

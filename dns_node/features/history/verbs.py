@@ -10,6 +10,7 @@ from typing import Annotated, Final
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.backups.as_of import parse_moment
+from dns_node.features.blocking.restored_rules import submit_undo
 from dns_node.features.history.actions import HistoryQuery, list_history
 from dns_node.features.history.search import HistoryFilter, search_history
 from dns_node.features.history.wording import history_lines, is_slow_to_describe
@@ -254,4 +255,6 @@ def undo_other(word: PastZone) -> Invocation:
 async def undo(call: Call[object, Undo | BringBack]) -> Answer:
     """Reverse one revision unless its data has changed since, or restore an earlier zone
     version."""
+    if isinstance(call.body, Undo):
+        return await submit_undo(call, call.body)
     return await submit(call, call.body)

@@ -63,7 +63,7 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
         if has_json or setting.key not in ENTRY_SETTINGS:
             yield f"    setting {setting.key}: {_values(setting)}"
         else:
-            yield from _entry_lines(setting)
+            yield from _entry_lines(setting, row.renames_in(setting.key))
     for other in row.others:
         yield f"    {_describe_event(other)}"
 
@@ -78,8 +78,8 @@ def _values(setting: KeyDiff) -> str:
     return f"{before} -> {after}"
 
 
-def _entry_lines(setting: KeyDiff) -> Iterator[str]:
-    sentences = list(describe_setting_change(setting.key, setting.before, setting.after))
+def _entry_lines(setting: KeyDiff, renamed: dict[str, str]) -> Iterator[str]:
+    sentences = list(describe_setting_change(setting.key, setting.before, setting.after, renamed))
     yield from (f"    {' '.join(each.splitlines())}" for each in sentences[:DIFF_LINES_MAX])
     if len(sentences) > DIFF_LINES_MAX:
         yield f"    … and {len(sentences) - DIFF_LINES_MAX} more entries"

@@ -46,6 +46,7 @@ from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.known_views import check_view, find_sections
 from dns_node.service.reading import find_holder
 from dns_node.service.slices import Slices, is_long, run_step
+from dns_node.store.item_edits import WITH_IDS, ItemEdit
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.names import ParseError, ancestors, spell_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_rdata
@@ -138,8 +139,8 @@ class EditReader:
                 return PutKey(key, value)
             case messages.DeleteKey(key):
                 return DeleteKey(key)
-            case messages.SetSetting(name, value):
-                return self._read(lambda name: _setting(name, value), name, at)
+            case messages.SetSetting(name, value, renamed):
+                return self._read(lambda name: _setting(name, value, renamed), name, at)
 
     def _rrset(
         self, name: str, rrtype: str, records: Sequence[str], at: str
@@ -355,7 +356,7 @@ def _spell_name(text: str) -> bytes:
     return spell_name(text)
 
 
-def _setting(name: str, value: msgspec.Raw) -> PutSetting:
+def _setting(name: str, value: msgspec.Raw, renamed: dict[str, str] | None) -> PutSetting:
     setting, given = find_setting(name), bytes(value)
     most = LARGE_TEXT_MAX if setting.name in LARGE else VALUE_OCTETS_MAX
     if len(given) > most:
@@ -364,7 +365,13 @@ def _setting(name: str, value: msgspec.Raw) -> PutSetting:
         text = None if given == b"null" else parse_setting(setting, given.decode())
     except RecursionError:
         raise InputError([Problem(name, "the value is nested too deeply.")]) from None
-    return PutSetting(setting.name, text)
+    if renamed is None:
+        return PutSetting(setting.name, text)
+    if setting.name not in WITH_IDS:
+        raise InputError([Problem(name, "only devices and views can be renamed.")])
+    return PutSetting(
+        setting.name, text, tuple(ItemEdit(setting.name, *each) for each in renamed.items())
+    )
 
 
 def _current(

@@ -12,17 +12,15 @@ from dns_node.cluster.operations.note_keys import DELEGATIONS, delegation_key, p
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.secrets import PutAccount
-from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.settings import changed_settings, find_item_edits
 from dns_node.cluster.operations.zone_files import ForgetSource, sources_of_members
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.config.devices_section import DEVICES, Devices
-from dns_node.config.list_changes import changed_parts
-from dns_node.config.shared_settings import read_shared
-from dns_node.config.stored_views import renamed_views, view_names
+from dns_node.config.devices_section import DEVICES
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.request import Edits
+from dns_node.store.item_edits import ItemEdit
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
@@ -97,15 +95,14 @@ def find_changed_names(snapshot: StoreSnapshot, operations: Sequence[Operation])
         if above := find_holder(snapshot.enclosing_zone, apex, ANY, dropped):
             has_records = (above[0], apex, True) in edited
             moves.append(ZoneMove(apex, above[0], has_records))
-    settings = changed_settings(operations)
     accounts = (o.name for o in operations if isinstance(o, PutAccount) and o.account is None)
     gone: dict[NameKind, Renames] = {
         NameKind.ZONE: dict.fromkeys(map(plain, dropped)),
         NameKind.ACCOUNT: dict.fromkeys(filter(snapshot.account, accounts)),
-        NameKind.VIEW: _gone_views(snapshot, settings[VIEWS]) if VIEWS in settings else {},
-        NameKind.DEVICE: _gone_devices(snapshot, settings[DEVICES]) if DEVICES in settings else {},
+        NameKind.VIEW: _gone(find_item_edits(snapshot, operations, VIEWS)),
+        NameKind.DEVICE: _gone(find_item_edits(snapshot, operations, DEVICES)),
     }
-    return ChangedNames(moves, gone, DEVICES in settings)
+    return ChangedNames(moves, gone, DEVICES in changed_settings(operations))
 
 
 def find_moves_into_existing(snapshot: StoreSnapshot, edits: Edits) -> Iterator[ZoneMove]:
@@ -146,20 +143,6 @@ def _edited_domains(
             yield from ((zone, domain, is_arriving) for domain in domains)
 
 
-def _gone_views(snapshot: StoreSnapshot, after: str | None) -> Renames:
-    before = snapshot.setting(VIEWS)
-    renamed, kept = renamed_views(before, after), view_names(after)
-    return {name: renamed.get(name) for name in view_names(before) if name not in kept}
-
-
-def _gone_devices(snapshot: StoreSnapshot, after: str | None) -> Renames:
-    """Return the devices that lose their name. A device is renamed if one with a new name has one
-    of its identifiers."""
-    old, new = (Devices(read_shared(DEVICES, text)) for text in (snapshot.setting(DEVICES), after))
-    gone = {}
-    for device in changed_parts(old.sections, new.sections)[0]:
-        if not new.with_name(device.name):
-            heirs = filter(None, map(new.named, device.identifiers))
-            names = (each.name for each in heirs if not old.with_name(each.name))
-            gone[device.name.lower()] = next(names, None)
-    return gone
+def _gone(edits: Sequence[ItemEdit]) -> Renames:
+    lost = (each for each in edits if each.before.lower() not in ("", each.after.lower()))
+    return {each.before.lower(): each.after or None for each in lost}

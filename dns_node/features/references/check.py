@@ -5,8 +5,10 @@ references follow, as far as the actor may change them. After authorization, the
 if it would widen anybody's access.
 """
 
+from dataclasses import replace
 from typing import Final
 
+from dns_node.cluster.operations.settings import PutSetting, find_item_edits
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.features.references.access_rules import find_widened_rules, follow_in_rules
@@ -20,9 +22,35 @@ from dns_node.features.references.draft import ReferenceDraft
 from dns_node.features.references.in_settings import find_exposed_records, follow_in_settings
 from dns_node.features.references.list_rules import follow_in_lists
 from dns_node.service.changes.request import Edits
-from dns_node.service.changes.validation import PendingChange, Stage, guard, rewrite
+from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for, rewrite
+from dns_node.store.item_edits import WITH_IDS
 
 PROBLEMS_MAX: Final = 20
+
+
+@rewrite
+@only_for(PutSetting)
+def complete_item_edits(change: PendingChange) -> Edits:
+    """Return the edits, in which each write of devices or views states all that it does to them."""
+    operations = list(change.edits.operations)
+    for index, put in enumerate(operations):
+        if isinstance(put, PutSetting) and put.name in WITH_IDS:
+            edits = find_item_edits(change.snapshot, change.edits.operations, put.name)
+            operations[index] = PutSetting(
+                put.name, put.value, tuple(dict.fromkeys((*(put.edits or ()), *edits)))
+            )
+    return replace(change.edits, operations=tuple(operations))
+
+
+@guard(Stage.NOT_SMALL)
+def refuse_false_edits(change: PendingChange) -> None:
+    """Raise InputError if a stated rename does not fit the old and the new list."""
+    for put in change.edits.operations:
+        if isinstance(put, PutSetting) and put.name in WITH_IDS and put.edits:
+            fitting = find_item_edits(change.snapshot, change.edits.operations, put.name)
+            if set(put.edits) != set(fitting):
+                what = "in a rename, the old name must leave the list, and the new name enter it."
+                raise InputError([Problem(put.name, what)])
 
 
 @rewrite

@@ -6,7 +6,7 @@ from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import DEVICES, Devices
 from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.features.references.changed_names import ChangedNames, NameKind
-from dns_node.features.references.draft import ReferenceDraft
+from dns_node.features.references.draft import READ_SETTINGS, ReferenceDraft
 
 
 def follow_in_device_rules(draft: ReferenceDraft, changed: ChangedNames) -> None:
@@ -24,6 +24,7 @@ def follow_in_device_rules(draft: ReferenceDraft, changed: ChangedNames) -> None
         if not new.named(reference) and (former := old.named(reference)):
             heir = renames.get(former.name.lower(), former.name)
             if heir is None and old.with_name(reference):
+                draft.warn(READ_SETTINGS, f"the rules of {former.name} are deleted with the device")
                 continue
             reference = heir or reference
         device = new.named(reference)

@@ -152,7 +152,7 @@ async def put_reverse_records(call: Call[ChangeOptions, ReverseChange]) -> Answe
         zones_read = (each for each in plan.store.preconditions() if isinstance(each, ZoneIs))
         return Edits(
             (put, *write_marks(marks, snapshot.meta().schema)),
-            (*switches_are(snapshot, [apex]), *zones_read),
+            (switches_are(snapshot), *zones_read),
             notes=(
                 Message.note(
                     "adopted", "adopted {records:public}", records=counted(len(marks), "PTR record")

@@ -41,7 +41,6 @@ from dns_node.service.changes.validation import (
 )
 from dns_node.service.changes.zone_signing import unseal_keys
 from dns_node.store.rows import StoreSnapshot
-from dns_node.store.setting_entries import ENTRY_PREFIX
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import CNAME, PTR
@@ -88,9 +87,7 @@ def _inputs(stored: _LongText) -> Inputs:
 
 
 def _is_request(operation: Operation) -> bool:
-    """Return whether *operation* switches a zone, restores a mark or is that of a `RepairBatch`."""
-    if isinstance(operation, PutSetting):
-        return operation.name.startswith(ENTRY_PREFIX)
+    """Return whether *operation* restores a mark or is that of a `RepairBatch`."""
     if isinstance(operation, PutKey):
         return bool(Place.of_key(operation.key) and marked_name(operation.value))
     return isinstance(operation, Derived)
@@ -104,8 +101,8 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
         return None
     adopted = _find_adopted(snapshot, operations)
     plan = Plan(snapshot, effects, change.settings, change.keys, adopted)
-    names = (name for name in changed_settings(operations) if name.startswith(ENTRY_PREFIX))
-    switched = [parse_name(name.removeprefix(ENTRY_PREFIX)) for name in names]
+    puts = (each for each in operations if isinstance(each, PutSetting) and each.name == SETTING)
+    switched = [parse_name(edit.after) for put in puts for edit in put.edits or ()]
     _review(plan, change, switched)
     may_write = cache(lambda apex: _may_write(change, plan, apex))
     steps = _most_urgent(plan, [step for step in plan.steps if may_write(step.place.apex)])
@@ -121,7 +118,7 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
     )
     conditions: tuple[Precondition, ...] = (
         SettingIs(VIEWS, snapshot.setting(VIEWS)),
-        *switches_are(snapshot, [apex for apex in plan.store.zones_read if not is_reverse(apex)]),
+        switches_are(snapshot),
         *plan.store.preconditions(),
         *(KeyIs(step.place.key, snapshot.value(step.place.key)) for step in steps[:STEPS_MAX]),
     )
@@ -131,7 +128,8 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
 def _review(plan: Plan, change: PendingChange, switched: Sequence[WireName]) -> None:
     """Have *plan* review what *change* concerns. A write of the whole setting concerns all."""
     edits = change.edits
-    if not isinstance(edits, RepairBatch) and SETTING not in changed_settings(edits.operations):
+    is_whole = SETTING in changed_settings(edits.operations) and not switched
+    if not isinstance(edits, RepairBatch) and not is_whole:
         plan.review(switched, must_be_quick=change.must_be_quick)
     elif change.must_be_quick:
         raise NotQuickError

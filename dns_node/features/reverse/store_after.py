@@ -12,7 +12,6 @@ from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.changed_zone import Row, changed_rows
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import KEY_OCTETS_MAX
-from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, with_entry
 from dns_node.wire.names import ancestors, is_subdomain
 from dns_node.wire.rrset import Node, WireName
 
@@ -99,13 +98,7 @@ class StoreAfter:
 
     def setting(self, name: str) -> str | None:
         """Return the cluster setting *name* as JSON, None if it has its default."""
-        stored = self.snapshot.setting(name)
-        for changed, value in self.effects.settings.items():
-            if changed == name:
-                stored = value
-            elif name == LIST_NAME and changed.startswith(ENTRY_PREFIX):
-                stored = with_entry(stored, changed, value)
-        return stored
+        return self.effects.settings.get(name, self.snapshot.setting(name))
 
     def secret(self, name: str) -> str | None:
         """Return the secret *name* in encrypted form."""

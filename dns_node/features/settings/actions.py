@@ -201,6 +201,8 @@ def apply_edit(
         if draft.is_in_file(FOLLOWED["block_lists"]):
             followed["block_lists"] = list(draft.settings.recursion.policy.block_lists)
         after, notes = edit_view(items, edit, followed)
+        if edit.key == "name":
+            draft.state_rename(VIEWS, edit.view_name.lower(), str(edit.value))
         before = (followed | items[find_view(items, edit.view_name)]).get(edit.key)
         return after, notes + (call.query.warnings(before) if call.query else [])
     if name == VIEWS:

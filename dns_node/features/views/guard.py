@@ -22,7 +22,6 @@ from dns_node.config.stored_views import (
     key_views,
     listed_zones,
     private_zones,
-    renamed_views,
     view_names,
 )
 from dns_node.diagnostics.errors import InputError, Problem
@@ -97,16 +96,17 @@ def _find_exposure(
 ) -> Iterator[Problem]:
     if problem := _find_opened(snapshot, after, operations):
         yield problem
-    for moved in _find_moved_keys(snapshot, snapshot.setting(VIEWS), after):
+    renamed = find_renamed(snapshot, operations)
+    for moved in _find_moved_keys(snapshot, snapshot.setting(VIEWS), after, renamed):
         if moved.code == _UPDATE_KEY_MOVED:
             hint = "Keep it there, revoke its right to update first, or force the change."
             yield Problem(VIEWS, moved.replace(severity=Severity.ERROR, hint="."), hint)
 
 
 def _find_moved_keys(
-    snapshot: StoreSnapshot, before: str | None, after: str | None
+    snapshot: StoreSnapshot, before: str | None, after: str | None, renamed: dict[str, str]
 ) -> Iterator[Message]:
-    homes, renamed = key_views(after), renamed_views(before, after)
+    homes = key_views(after)
     for key, view_name in key_views(before).items():
         if homes.get(key) != renamed.get(view_name, view_name) and (
             account := snapshot.account(key)
@@ -169,8 +169,9 @@ def warn_of_view_effects(change: AcceptedChange) -> Iterator[Message]:
     account, clients that lose private zones, removed views that still have records, and names under
     new private zones that remain public."""
     snapshot, diffs = change.snapshot, change.history.settings if change.history else ()
+    renamed = change.history.renames_in(VIEWS) if change.history else {}
     for diff in (each for each in diffs if each.key == VIEWS):
-        yield from _find_moved_keys(snapshot, diff.before, diff.after)
+        yield from _find_moved_keys(snapshot, diff.before, diff.after, renamed)
         if listed_zones(diff.before) and not is_in_file(change.settings, VIEWS):
             yield from islice(
                 _find_lost_zones(snapshot, change.settings, diff.before, diff.after), ZONES_NAMED

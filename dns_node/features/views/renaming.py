@@ -1,8 +1,4 @@
-"""Renames a view: its records and pool members move to the new name in the same transaction.
-
-A change of the setting `views` is a renaming if a view keeps its clients and gets a new name.  So
-every interface that can set `views` can rename a view, and no log operation is needed for it.
-"""
+"""Renames a view: its records and pool members move to the new name in the same transaction."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

@@ -223,10 +223,12 @@ class DeleteKey(Struct, forbid_unknown_fields=True, tag_field="do", tag="delete-
 
 
 class SetSetting(Struct, forbid_unknown_fields=True, tag_field="do", tag="set-setting"):
-    """Change a setting of the whole cluster; null restores its default."""
+    """Change a setting of the whole cluster; null restores its default. For `devices` and `views`,
+    *renamed* maps old names to new ones, so that these keep their rules and records."""
 
     name: str
     value: msgspec.Raw
+    renamed: dict[str, str] | None = None
 
 
 Edit = Add | Remove | Replace | Hide | Comment | Drop | SetKey | DeleteKey | SetSetting

@@ -23,6 +23,7 @@ from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.service.reading import list_settings
+from dns_node.store.item_edits import ItemEdit
 from dns_node.store.rows import StoreSnapshot
 
 
@@ -40,6 +41,7 @@ class SettingsDraft:
     def __init__(self, snapshot: StoreSnapshot, settings: Settings):
         self.snapshot, self.settings = snapshot, settings
         self.notes: list[Message] = []
+        self._renames: dict[str, tuple[ItemEdit, ...]] = {}
         self._values: dict[str, Any] = {}
         self._written: set[str] = set()
 
@@ -51,6 +53,12 @@ class SettingsDraft:
     def __setitem__(self, name: str, value: object) -> None:
         self._values[name] = value
         self._written.add(name)
+
+    def state_rename(self, setting: str, old: str, new: str) -> None:
+        """State that the device or view *new* is the one that was called *old*. Any other name that
+        appears or disappears is an addition or a removal."""
+        if old != new:
+            self._renames[setting] = (*self._renames.get(setting, ()), ItemEdit(setting, old, new))
 
     @property
     def has_edits(self) -> bool:
@@ -75,7 +83,10 @@ class SettingsDraft:
     def edits(self) -> Edits:
         """Return the change, on condition that all settings that were read are still the same.
         Raises InputError for an invalid value."""
-        operations = tuple(PutSetting(name, self._text(name)) for name in sorted(self._written))
+        operations = tuple(
+            PutSetting(name, self._text(name), self._renames.get(name, ()))
+            for name in sorted(self._written)
+        )
         conditions = tuple(SettingIs(name, self.snapshot.setting(name)) for name in self._values)
         return Edits(operations, conditions, notes=tuple(self.notes))
 

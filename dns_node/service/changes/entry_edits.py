@@ -7,7 +7,7 @@ from msgspec import structs
 
 from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.conditions import Precondition, SettingIs
-from dns_node.cluster.operations.settings import EDITED_BY_ROW, PutEntries, PutSetting
+from dns_node.cluster.operations.settings import PutEntries, PutSetting, is_edited_by_row
 from dns_node.store.entry_lists import MARK
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
@@ -22,12 +22,14 @@ def with_entry_edits(snapshot: LmdbSnapshot, command: Command) -> Command:
     lists: set[str] = set()
     operations: list[Operation] = list(command.operations)
     for index, put in enumerate(command.operations):
-        if not isinstance(put, PutSetting) or put.name not in EDITED_BY_ROW:
+        if not isinstance(put, PutSetting) or not is_edited_by_row(
+            put.name, snapshot.meta().schema
+        ):
             continue
-        if writes[put.name] == 1 and snapshot.has_entry_rows(put.name):
+        if writes[put.name] == 1:
             rows = snapshot.entry_list(put.name).rows_for(put.value)
             if len(rows) <= ROWS_MAX:
-                operations[index] = PutEntries(put.name, tuple(rows.items()))
+                operations[index] = PutEntries(put.name, tuple(rows.items()), put.edits or ())
                 lists.add(put.name)
     conditions: list[Precondition] = []
     for each in command.preconditions:

@@ -67,7 +67,7 @@ def find_replaced(
         (
             line
             for each in row.setting_changes()
-            for line in _describe_setting(as_in_force(each, settings), shown, options)
+            for line in _describe_setting(row, as_in_force(each, settings), shown, options)
         ),
         (line for each in row.keys for line in _describe_key(each, shown)),
     )
@@ -144,11 +144,15 @@ def as_in_force(diff: KeyDiff, settings: Settings) -> KeyDiff:
     return KeyDiff(diff.key, *values)
 
 
-def _describe_setting(diff: KeyDiff, shown: ReadFilter, options: Options) -> Iterator[str]:
+def _describe_setting(
+    row: HistoryRow, diff: KeyDiff, shown: ReadFilter, options: Options
+) -> Iterator[str]:
     if diff.key not in ALL or not shown.may_read_all:
         return
     if options.is_dry_run or _loses_value(diff):
-        sentences = describe_setting_change(diff.key, diff.before, diff.after)
+        sentences = describe_setting_change(
+            diff.key, diff.before, diff.after, row.renames_in(diff.key)
+        )
         # The reply is cut short, and additions must not crowd out what is gone.
         yield from sorted(sentences, key=lambda sentence: isinstance(sentence, Addition))
 

@@ -10,11 +10,11 @@ from hypothesis import strategies as st
 
 from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.shared_settings import LIVE, read_shared
-from dns_node.config.stored_views import renamed_views
 from dns_node.config.unserved_clients import find_unmatched_devices
 from dns_node.config.worker_settings import Access, WorkerSettings
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.answer.respond import Client, answer_settings, identify
+from dns_node.store.item_edits import complete_edits, renames
 from dns_node.transports.server_name import join_records, parse_server_name
 from dns_node.wire.router_options import parse_client_address, parse_client_mac
 
@@ -127,4 +127,5 @@ def test_a_view_with_other_devices_is_not_a_renamed_one():
     before, same, other = (
         json.dumps([{"name": name, "devices": [item]}]) for name, item in ("aa", "ba", "bb")
     )
-    assert (renamed_views(before, same), renamed_views(before, other)) == ({"a": "b"}, {})
+    found = [renames(complete_edits("views", before, each)) for each in (same, other)]
+    assert found == [{"a": "b"}, {}]

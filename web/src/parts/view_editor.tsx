@@ -56,13 +56,8 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
       return after;
     };
     void run(async () => {
-      // Records move to a new name only while the clients stay the same, so the name changes first.
-      if (stored.current && stored.current.name !== edited.name) {
-        const renamed = { ...stored.current, name: edited.name };
-        await changeViews((now) => now.with((sentAt.current = now.indexOf(findStored(now)!)), renamed));
-        stored.current = renamed;
-      }
-      await changeViews(edit);
+      const name = stored.current?.name ?? edited.name;
+      await changeViews(edit, name === edited.name ? {} : { [name]: edited.name });
       onClose();
     });
   };

@@ -48,7 +48,7 @@ def change_schedule(draft: Draft, wanted: requests.ScheduleChange) -> None:
         if added.blocked_services:
             value[SERVICES] = read_services(draft, added.blocked_services)
         new = read_value(period(), value)
-        _warn_of_period(draft, new)
+        warn_of_period(draft, new)
         periods = [*(pair for pair in periods if pair[0] != new), (new, value)]
     draft.set("schedule", [value for _, value in periods] or None)
     if wanted.time_zone is not None:
@@ -84,7 +84,7 @@ def move_period(draft: Draft, wanted: requests.PeriodMove) -> None:
     draft.set("schedule", [*others, moved])
 
 
-def _warn_of_period(draft: Draft, new: Period) -> None:
+def warn_of_period(draft: Draft, new: Period) -> None:
     """Warn of the lists and names that the period *new* can't block."""
     for entry in new.block_lists:
         warn_if_disabled(draft, entry)
