@@ -64,18 +64,34 @@ def compute_top(
 ) -> dict[str, dict[str, int]]:
     """Return three tables of the most frequent entries, each entry with its estimated number of
     queries: ``clients`` and ``names`` from the samples in *asked*, and ``blocked`` names from the
-    samples in *blocked*. The *ignored* queries are left out."""
+    samples in *blocked*. The *ignored* queries are left out.
+
+    If any query was blocked, a fourth table ``blocks`` has the latest ones, as "NAME CLIENT".
+    """
     if ignored is not None:
         asked, blocked = _without(asked, ignored), _without(blocked, ignored)
     clients: Counter[str] = Counter()
     for weight, queries in asked:
         for address, _ in queries:
             clients[address] += weight
-    return {
+    tables = {
         "clients": dict(clients.most_common(REPORTED)),
         "names": _top_names(asked),
         "blocked": _top_names(blocked),
     }
+    if blocks := _latest_blocks(blocked):
+        tables["blocks"] = blocks
+    return tables
+
+
+def _latest_blocks(samples: Iterable[Sample]) -> dict[str, int]:
+    blocks: Counter[tuple[bytes, str]] = Counter()
+    for weight, queries in samples:
+        for client, question in reversed(queries):
+            if name := first_name(question):
+                blocks[name, client] += weight
+    latest = list(blocks.items())[:REPORTED]
+    return {f"{name_text(name)} {client}": number for (name, client), number in latest}
 
 
 def _without(samples: list[Sample], ignored: Ignored) -> list[Sample]:

@@ -2,16 +2,17 @@
 
 from typing import Any
 
-from msgspec import Struct
+from msgspec import UNSET, Struct, UnsetType
 
 from dns_node.config.devices_section import Devices, Sender
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.devices.names import DeviceNames
 from dns_node.features.devices.seen_addresses import SeenAddresses
 from dns_node.features.statistics.cluster_statistics import NO_ANSWER, MemberReadings
-from dns_node.features.statistics.history import SpanName
+from dns_node.features.statistics.history import Report, SpanName
 from dns_node.features.statistics.messages import Question
 from dns_node.features.statistics.readings import Readings, add_readings
+from dns_node.features.statistics.recent_blocks import Block, merge_blocks
 from dns_node.features.statistics.summary import History, summarize
 from dns_node.features.statistics.traffic import TrafficStatistics
 from dns_node.service.access.rules import Need
@@ -21,6 +22,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarms import Place
 
 NOT_CONNECTED = "the node that was asked is not connected to it"
+BLOCKS_SHOWN = 50
 
 
 class Figures(Struct):
@@ -53,17 +55,33 @@ class Statistics(Struct):
     total: Figures
 
 
+class RecentBlock(Struct):
+    """A *name* that was last blocked at about *at_s* (Unix time) for the client at *address*, which
+    is null if a MAC address or an id has identified the client. *device* is the client's name, and
+    *is_named* says that it comes from the setting `devices`."""
+
+    name: str
+    at_s: int
+    address: str | None
+    device: str | None
+    is_named: bool
+
+
 class Traffic(Statistics):
-    """The current statistics of all nodes, and the requested *history*."""
+    """The current statistics of all nodes, and the requested *history* and *recent_blocks*."""
 
     history: History
+    recent_blocks: list[RecentBlock] | UnsetType = UNSET
 
 
 class TrafficQuery(Struct, forbid_unknown_fields=True):
-    """Selects the time *span*, which ends now, and one *node*; the default is all nodes."""
+    """Selects the time *span*, which ends now, and one *node*; the default is all nodes.
+    *recent_blocks* asks for a sample of the names that were blocked in the last 15 minutes, which
+    needs the same right as the top lists."""
 
     span: SpanName = "1h"
     node: str | None = None
+    recent_blocks: bool = False
 
 
 class Alarm(Struct):
@@ -133,6 +151,8 @@ class StatisticsActions:
         The top lists are included only if the account has the right `resolver`, which reading the
         query log's files also requires.
         """
+        if call.query.recent_blocks:
+            call.require(Need("resolver"))
         api, wanted = call.api, call.query.node
         members = {member.node: member.is_connected for member in api.members()} | {
             api.node_id: True
@@ -144,7 +164,7 @@ class StatisticsActions:
                 )
             members = {wanted: members[wanted]}
         present = await self.show_statistics(call)
-        question = Question(call.query.span, api.store.now_ms() // 1000)
+        question = Question(call.query.span, api.store.now_ms() // 1000, call.query.recent_blocks)
         found = await self._traffic.ask(filter(members.get, members), question)
         answers = {node: found.get(node, NOT_CONNECTED) for node in members}
         macs = self._seen.macs_of(Devices(api.settings.devices))
@@ -155,7 +175,33 @@ class StatisticsActions:
         names = await self._names.find(call, (Sender.parse(entry.key) for entry in clients))
         for entry in clients:
             entry.device = names.get(Sender.parse(entry.key))
-        return Traffic(present.members, present.total, history)
+        traffic = Traffic(present.members, present.total, history)
+        if question.wants_blocks:
+            reports = [each for each in found.values() if isinstance(each, Report)]
+            blocks = merge_blocks((one for each in reports for one in each.blocks), question.now_s)
+            traffic.recent_blocks = await self._describe_blocks(call, blocks[:BLOCKS_SHOWN])
+        return traffic
+
+    async def _describe_blocks(self, call: Call, blocks: list[Block]) -> list[RecentBlock]:
+        devices = Devices(call.api.settings.devices)
+        macs = self._seen.macs_of(devices)
+        senders = [
+            Sender(each.client, macs[each.client], "")
+            if each.client in macs
+            else Sender.parse(each.client)
+            for each in blocks
+        ]
+        names = await self._names.find(call, senders)
+        return [
+            RecentBlock(
+                block.name,
+                int(block.last_s),
+                sender.address or None,
+                names.get(sender),
+                bool(devices.find(sender)),
+            )
+            for block, sender in zip(blocks, senders, strict=True)
+        ]
 
 
 def _member(node: str, answer: Readings | str) -> MemberFigures:

@@ -12,6 +12,7 @@ from typing import Annotated, Final, Literal, NamedTuple, TypeVar
 from msgspec import Meta, Struct
 
 from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US
+from dns_node.features.statistics.recent_blocks import BLOCKS_MAX, Block
 from dns_node.transports.ignored_queries import Ignored
 
 SpanName = Literal["1h", "24h", "7d", "30d"]
@@ -173,6 +174,8 @@ class Report(Struct):
     steps: Annotated[dict[int, Step], Meta(max_length=256)]
     top: Top
     has_names: bool
+    blocks: Annotated[list[Block], Meta(max_length=BLOCKS_MAX)] = []
+    """The recent blocks, if they were asked for. Older releases send none."""
 
 
 def find_starts(name: SpanName, now_s: float) -> range:

@@ -17,6 +17,7 @@ from dns_node.features.statistics.history import (
     add_tops,
     make_report,
 )
+from dns_node.features.statistics.recent_blocks import Block, merge_blocks
 from dns_node.transports.worker_requests import ListUpstreams, TakeTop, WorkerRequest
 
 RECORD_S: Final = 10.0
@@ -59,6 +60,7 @@ class Recorder:
         self._servers: dict[tuple[int, str], tuple[int, int]] | None = None
         self._asked_at = {"top": 0, "upstreams": 0}
         self._keeps_names = True
+        self.recent_blocks: list[Block] = []
         self._has_traffic = self._has_new_top = self._is_forgetting = False
         if not self._before["upstream_queries"]:
             self._servers = {}  # No upstream queries yet, so the baseline is zero.
@@ -68,6 +70,7 @@ class Recorder:
         recorded."""
         if self._keeps_names and not is_on:
             self._ranked.forget_names()
+            self.recent_blocks = []
             self._is_forgetting = self._has_new_top = True
             self._saved_s = float("-inf")
         self._keeps_names = is_on
@@ -83,10 +86,13 @@ class Recorder:
         self._ranked_s = self._steady_s()
         self._count(is_answering=is_answering)
         tops = []
+        blocks: list[str] = []
         queries = self._before["queries_udp"] + self._before["queries_tcp"]
         if self._keeps_names and self._has_changed("top", queries):
             replies = await self._ask(TakeTop())
             tops += [msgspec.convert(reply, Top) for reply in replies.values()]
+            blocks = [key for reply in replies.values() for key in reply.get("blocks", ())]
+        self._add_blocks(blocks if self._keeps_names else [])
         is_time = self._ranked_s - self._servers_s >= SERVERS_S
         if is_time and self._has_changed("upstreams", self._before["upstream_queries"]):
             self._servers_s = self._ranked_s
@@ -95,6 +101,12 @@ class Recorder:
         # The setting may have changed while waiting for the workers.
         top = top if self._keeps_names else top.without_names()
         self._has_new_top |= self._ranked.add(self._now_s(), top)
+
+    def _add_blocks(self, keys: list[str]) -> None:
+        now_s = self._now_s()
+        pairs = (key.split(" ", 1) for key in keys)
+        added = [Block(name, client, now_s, now_s) for name, client in pairs]
+        self.recent_blocks = merge_blocks([*added, *self.recent_blocks], now_s)
 
     def _has_changed(self, verb: str, number: int) -> bool:
         before, self._asked_at[verb] = self._asked_at[verb], number

@@ -55,10 +55,13 @@ class TrafficStatistics:
     async def record(self) -> None:
         """Add the recent traffic to the history when that is due, or has failed."""
         if self._is_unrecorded or self._recorder.is_due():
-            self._is_unrecorded = True
-            is_answering = len(self._workers.absent()) < len(self._workers)
-            await self._recorder.record(is_answering=is_answering)
-            self._is_unrecorded = False
+            await self._record()
+
+    async def _record(self) -> None:
+        self._is_unrecorded = True
+        is_answering = len(self._workers.absent()) < len(self._workers)
+        await self._recorder.record(is_answering=is_answering)
+        self._is_unrecorded = False
 
     @task(
         "saving the statistics", interval_s=1.0, has_work=lambda self: self._recorder.is_save_due()
@@ -92,7 +95,14 @@ class TrafficStatistics:
         self._follow_switch()
         report = self._recorder.report(question.span, question.now_s, shows_names=shows_names)
         settings = self._api.settings
-        report.top = report.top.without(Ignored(settings.logging, settings.devices))
+        ignored = Ignored(settings.logging, settings.devices)
+        report.top = report.top.without(ignored)
+        if question.wants_blocks and report.has_names:
+            report.blocks = [
+                block
+                for block in self._recorder.recent_blocks
+                if not ignored.has_client(block.client) and not ignored.has_name(block.name)
+            ]
         return report
 
     def _answer(self, node: str, octets: bytes) -> bytes:
@@ -120,5 +130,7 @@ class TrafficStatistics:
         )
         found = await asking.gather(node for node in nodes if node != own)
         if own in nodes:
+            if question.wants_blocks:
+                await self._record()
             found[own] = self._report(question, shows_names=True)
         return found
