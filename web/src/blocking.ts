@@ -1,6 +1,6 @@
 // Reads and changes what is blocked: for everybody, a view or a device. The node decides each change.
 import { useEffect, useState } from "preact/hooks";
-import { ask, get } from "./api";
+import { ask, type Changed, get } from "./api";
 import { result } from "./drafts/results";
 import { changes } from "./live";
 import type { components } from "./openapi";
@@ -21,6 +21,7 @@ import {
   sourceOf,
 } from "./rules";
 import { texts } from "./texts/blocking";
+import { listTitle, localEnd } from "./wording";
 
 type Schemas = components["schemas"];
 export type KnownServices = Schemas["KnownServices"];
@@ -43,6 +44,8 @@ type Requests = {
   "filter-aaaa": Schemas["AaaaFilter"];
   mode: Schemas["BlockingMode"];
 };
+
+export const PAUSE_S = 300;
 
 /** Timers overflow after some weeks, and stand still while a computer sleeps. */
 const WAIT_MS_MAX = 60_000;
@@ -82,14 +85,14 @@ export async function changeBlocking<Kind extends keyof Requests>(
   kind: Kind,
   body: Partial<Requests[Kind]>,
   { view, device }: Clients = {},
-): Promise<void> {
+): Promise<Changed> {
   const query = new URLSearchParams();
   if (device) query.set("device", device);
   else if (view) query.set("view", view);
   if (device && hasLayers) query.set("alone", "true");
   // The warnings about the previous change may no longer be true after this one.
   result.value = null;
-  await ask("POST", `/v1/blocking/${kind}${query.size ? `?${query}` : ""}`, body);
+  return ask("POST", `/v1/blocking/${kind}${query.size ? `?${query}` : ""}`, body);
 }
 
 /** Return the field that leaves the rules of higher layers alone, unless they are to be lifted. */
@@ -104,7 +107,7 @@ export const setName = (
   seconds: number,
   clients: Clients,
   liftsOwnRules: boolean,
-): Promise<void> =>
+): Promise<Changed> =>
   changeBlocking(
     kind,
     { names, duration_s: seconds || null, ...ownRules(clients, liftsOwnRules) },
@@ -118,9 +121,9 @@ export async function resumeBlocking(group: Group): Promise<void> {
       await changeBlocking("resume", undefined, layer);
 }
 
-/** Return the title of a list from the *catalog*, or else its address. */
+/** Return the title of a list from the *catalog*, or else a short name. */
 export const titleOf = (list: string, catalog: KnownList[]): string =>
-  catalog.find(({ url }) => url === list)?.title ?? list;
+  catalog.find(({ url }) => url === list)?.title ?? listTitle(list);
 
 export const serviceName = (id: string, known: KnownServices | undefined): string =>
   known?.services.find((each) => each.id === id)?.name ?? id;
@@ -152,7 +155,7 @@ export function timedStateOf(group: Group): string | undefined {
   // A pause or extra time in the top layer lifts all bedtimes; one in a lower layer may not.
   const isLifted = group.paused_until || group.bedtime_lifted_until;
   const bedtime = group.rules.find(({ state, period }) => state === "active" && period?.block_all);
-  if (bedtime?.period && !isLifted) return words.bedtime(bedtime.period.to);
+  if (bedtime?.period && !isLifted) return words.bedtime(localEnd(bedtime.period.to));
   if (pause) return words.paused(endOf(pause));
   return moreTime && words.lifted(endOf(moreTime));
 }

@@ -3,9 +3,9 @@ import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { Problems } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
-import { time } from "../parts/revision";
 import { parameters, route } from "../route";
 import { texts } from "../texts/drafts";
+import { readable } from "../wording";
 import { keyOf } from "./content";
 import { Conflict, Difference, titleOf } from "./difference";
 import type { Input } from "./machine";
@@ -166,11 +166,6 @@ function Unfinished({ id, label, text, href, place, problem, hint }: Input) {
   );
 }
 
-const withLocalTimes = (text: string) =>
-  text.replace(/(?<=\b(?:at|until) )\d{4}-\d\d-\d\dT[\d:]{8}Z/g, (instant) =>
-    Date.parse(instant) ? time(Date.parse(instant)) : instant,
-  );
-
 function ResultBar() {
   const done = result.value;
   const bar = useRef<HTMLElement>(null);
@@ -203,8 +198,11 @@ function ResultBar() {
     >
       <div>
         <p>{sentences.filter(Boolean).join(" ")}</p>
-        {[...warnings.map(texts.warning), ...done.notes.map(texts.remark)].map((line) => (
-          <p key={line}>{withLocalTimes(line)}</p>
+        {[
+          ...warnings.map(readable).map(texts.warning),
+          ...done.notes.map(readable).map(texts.remark),
+        ].map((line) => (
+          <p key={line}>{line}</p>
         ))}
       </div>
       <button

@@ -1,10 +1,12 @@
 // The node's alarms as sentences, each with a link to the place to act.
 import { useState } from "preact/hooks";
 import { ask, get, may, type RecordSet } from "../api";
+import { firstAddress } from "../list_titles";
 import { type Alarm, alarms } from "../live";
 import { link, settingLink } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/home";
+import { readable } from "../wording";
 import { Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { time } from "./revision";
@@ -21,7 +23,8 @@ export function Alarms() {
       <ul>
         {alarms.value.map(({ subject, summary, since_ms, place }) => (
           <li key={subject}>
-            <p>{summary}</p>
+            <p>{readable(summary)}</p>
+            {place?.kind === "block_lists" && <small>{firstAddress(summary)}</small>}
             <div class="tools">
               {place && <PlaceLink place={place} />}
               {place?.kind === "secondary_zone" && place.name && <Transfer zone={place.name} />}

@@ -4,6 +4,7 @@ import { ask, get, may } from "../api";
 import type { components } from "../openapi";
 import { t } from "../texts";
 import { texts } from "../texts/certificate";
+import { readable } from "../wording";
 import { Dialog } from "./dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
@@ -101,7 +102,7 @@ function Summary({ of: status }: { of: Status }) {
   return (
     <div role="status">
       <p>{lines.filter(Boolean).join(" ")}</p>
-      {warnings.map((text) => (
+      {warnings.map(readable).map((text) => (
         <p class="warning" key={text}>
           {text.charAt(0).toUpperCase() + text.slice(1)}
         </p>

@@ -4,6 +4,7 @@ import type { paths } from "../openapi";
 import { link } from "../route";
 import { linkOf } from "../rules";
 import { texts } from "../texts/entries";
+import { readable, withScheduleZone } from "../wording";
 
 export type Entries = paths["/v1/entries"]["get"]["responses"][200]["content"]["application/json"];
 
@@ -29,9 +30,10 @@ export function FoundEntries({ of: found, onOpen }: { of: Entries; onOpen: () =>
         return (
           <a class="result" key={JSON.stringify(entry)} href={addressOf(entry)} onClick={onOpen}>
             <span>
-              {entry.name} <span class="badge">{texts.kinds[entry.kind]}</span>{" "}
+              {entry.kind === "schedule" ? withScheduleZone(entry.name) : entry.name}{" "}
+              <span class="badge">{texts.kinds[entry.kind]}</span>{" "}
               {clients && <span class="badge own">{clients}</span>}{" "}
-              <span class="dim">{entry.detail}</span>
+              <span class="dim">{readable(entry.detail)}</span>
             </span>
           </a>
         );

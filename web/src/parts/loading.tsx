@@ -4,6 +4,7 @@ import { useCallback, useEffect, useState } from "preact/hooks";
 import { ApiError, sentence, type Problem } from "../api";
 import { isConnected } from "../live";
 import { t } from "../texts";
+import { readable } from "../wording";
 
 export type Loaded<T> = { value?: T; problems: Problem[]; reload: () => void };
 
@@ -62,7 +63,7 @@ export function Problems(props: { of: Problem[] }) {
   return (
     <div class="problems" role="alert">
       {props.of.map((problem) => (
-        <p key={sentence(problem) + problem.pointer}>{sentence(problem)}</p>
+        <p key={sentence(problem) + problem.pointer}>{readable(sentence(problem))}</p>
       ))}
     </div>
   );

@@ -1,6 +1,7 @@
 // Asks before something with a large effect is done, and says what goes.
 import { signal } from "@preact/signals";
 import { t } from "../texts";
+import { readable } from "../wording";
 import { Dialog } from "./dialog";
 import { RecordLines } from "./record_lines";
 
@@ -30,7 +31,7 @@ export function OpenQuestion() {
   return (
     <Dialog key={question.title} title={question.title} onClose={() => question.answer(false)}>
       {question.lines.filter((line) => !isRecord(line)).map((line) => (
-        <p key={line}>{line}</p>
+        <p key={line}>{readable(line)}</p>
       ))}
       {question.lines.some(isRecord) && (
         <div class="revision">

@@ -1,4 +1,5 @@
 // Records that go and come, as the history shows them.
+import { readable } from "../wording";
 
 /** With *hasSentences*, the lines that are no records are shown as text. */
 export function RecordLines({ lines, hasSentences }: { lines: string[]; hasSentences?: boolean }) {
@@ -6,7 +7,7 @@ export function RecordLines({ lines, hasSentences }: { lines: string[]; hasSente
     <>
       {lines.map((line, n) => {
         const kind = line.startsWith("-") ? "gone" : line.startsWith("+") ? "come" : "";
-        return hasSentences && !kind ? <p key={n} class="sentence">{line}</p> : <code key={n} class={kind}>{line}</code>;
+        return hasSentences && !kind ? <p key={n} class="sentence">{readable(line)}</p> : <code key={n} class={kind}>{line}</code>;
       })}
     </>
   );

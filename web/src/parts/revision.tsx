@@ -9,6 +9,7 @@ import { shownName } from "../reading";
 import { link, parameters } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/history";
+import { time } from "../times";
 import { HistoryFilter, showsAutomatic } from "./history_filter";
 import { usePages } from "./list";
 import { Empty, Problems, problemsOf } from "./loading";
@@ -19,14 +20,7 @@ const SHOWN = 6;
 /** As many lines of each change as are needed to know whether there are more. */
 export const LINES = SHOWN + 1;
 
-// Made once: making one takes longer than drawing a row.
-const clock = new Intl.DateTimeFormat("en-GB", { timeStyle: "short" });
-const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "short" });
-
-export function time(ms: number): string {
-  const isToday = new Date(ms).toDateString() === new Date().toDateString();
-  return (isToday ? clock : date).format(ms);
-}
+export { time };
 
 /** The history of everything, or of one zone; the parameter `name` of the address narrows it to one name. */
 export function Changes({ zone, children }: { zone?: string; children?: ComponentChildren }) {

@@ -12,6 +12,7 @@ import {
 import { type Group, isOwnRule, layerAt, type Overview, type Rule, rulesOf } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
+import { withScheduleZone } from "../wording";
 import { Dialog } from "./dialog";
 import { EntryActions, EntryList } from "./entries";
 import { type Loaded, Problems, useAction } from "./loading";
@@ -39,7 +40,8 @@ type Props = {
 
 export function whenOf({ from, to, days = [] }: Period): string {
   const named = DAYS.filter(([day]) => days.includes(day)).map(([, label]) => label);
-  return `${from}–${to}, ${named.length === DAYS.length ? words.everyDay : named.join(" ")}`;
+  const hours = withScheduleZone(`${from}–${to}`);
+  return `${hours}, ${named.length === DAYS.length ? words.everyDay : named.join(" ")}`;
 }
 
 export function Schedule(props: Props) {

@@ -5,6 +5,7 @@ import { alarms, changes } from "../live";
 import { open } from "../route";
 import { t } from "../texts";
 import { texts as delegationTexts } from "../texts/delegations";
+import { readable } from "../wording";
 import { ZoneDelegation } from "./delegation";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
@@ -110,14 +111,14 @@ export function ZoneSigning({ zone }: { zone: string }) {
       <Contents of={loaded}>
         {({ signed, ds, dnskey, step, waiting, manual, zonemd, ds_early, ds_from_ms, ending, warning, parent, schedule, fault }) => (
           <>
-            {fault && <p class="warning" role="alert">{fault}</p>}
+            {fault && <p class="warning" role="alert">{readable(fault)}</p>}
             <p>{ending ? t.signing.ending : parent ? delegationTexts.keptIn(parent, ds_from_ms ? time(ds_from_ms + 59_999) : "") : ds_early ? t.signing.early(ds_from_ms ? time(ds_from_ms + 59_999) : "") : t.signing[signed]}</p>
             {ds && (parent ? <pre>{ds}</pre> : <ForRegistrar ds={ds} dnskey={dnskey} />)}
-            {step && <p>{step}</p>}
+            {step && <p>{readable(step)}</p>}
             {schedule?.map(({ key, lifetime_s, next_ms }) => (
               <p key={key}>{t.signing.scheduled(key.toUpperCase(), Math.round(lifetime_s / 86_400), time(next_ms))}</p>
             ))}
-            {warning && <p>{warning}</p>}
+            {warning && <p>{readable(warning)}</p>}
             {may("apex", zone) && (signed !== "elsewhere" || warning) && (
               <div class="tools">
                 {(signed === "no" || ending) && (

@@ -4,6 +4,7 @@ import { ask, may } from "../api";
 import type { components } from "../openapi";
 import { settingLink } from "../route";
 import { texts } from "../texts/zone_check";
+import { readable } from "../wording";
 import { Problems, useAction } from "./loading";
 
 type Report = components["schemas"]["ZoneCheck"];
@@ -75,7 +76,7 @@ function Findings({ report: { findings, counts, acknowledged }, isBusy, change }
               {texts.severities[severity]}
             </span>
             <div>
-              <p>{text}</p>
+              <p>{readable(text)}</p>
               <p class="dim">{hint}</p>
               {change && severity !== "note" && (
                 <button
@@ -94,7 +95,7 @@ function Findings({ report: { findings, counts, acknowledged }, isBusy, change }
           <li key={id}>
             <span class="badge">{texts.acknowledged}</span>
             <div>
-              <p>{text}</p>
+              <p>{readable(text)}</p>
               <p class="dim">{texts.acknowledgedBy(by, note)}</p>
               {change && (
                 <button type="button" disabled={isBusy} onClick={() => change("DELETE", id)}>

@@ -10,6 +10,7 @@ import {
   type KnownServices,
   ownRules,
   ownTimer,
+  PAUSE_S,
   resumeBlocking,
   timedStateOf,
   useOverview,
@@ -43,8 +44,6 @@ import {
 } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
-
-const PAUSE_S = 300;
 
 type Props = { of: Group; all: Overview; onChanged: () => void };
 
