@@ -11,6 +11,7 @@ import { link } from "../route";
 import { LISTS } from "../settings";
 import { t } from "../texts";
 import { changeViews, knownViews, listViews, locate, placed, VIEWS, type View } from "../views";
+import { listTitle } from "../wording";
 
 async function load() {
   const [{ settings }, known] = await Promise.all([get<{ settings: Setting[] }>("/v1/settings"), listViews()]);
@@ -140,7 +141,7 @@ function withLocalEnd(entry: string): string {
 /** What a view has set; the rest is as for everybody. */
 function Summary({ of: { name, recursion, routes, ...lists }, known }: { of: View; known: KnownView[] }) {
   const resolves = typeof recursion === "boolean" ? [t.views.resolves[recursion ? "yes" : "no"]] : null;
-  const all = { ...lists, allowed_names: lists.allowed_names?.map(withLocalEnd), recursion: resolves, routes: routes?.map(({ suffix }) => suffix) };
+  const all = { ...lists, block_lists: lists.block_lists?.map(listTitle), allowed_names: lists.allowed_names?.map(withLocalEnd), recursion: resolves, routes: routes?.map(({ suffix }) => suffix) };
   const isSet = (key: string, entries?: string[] | null) => key in t.views.fields && entries && (entries.length > 0 || key in t.views.own);
   const zones = known.find((view) => view.name === name)?.zones ?? [];
   return (
