@@ -6,6 +6,7 @@ import { refused } from "../setup";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { texts as setup } from "../texts/setup";
+import { readable } from "../wording";
 
 type Name = keyof typeof t.screens;
 
@@ -101,7 +102,7 @@ export function Health() {
     <a
       class={`health ${kind}`}
       href="#/"
-      title={found?.map(({ summary }) => summary).join("\n") || label}
+      title={found?.map(({ summary }) => readable(summary)).join("\n") || label}
       tabIndex={found?.length ? 0 : -1}
     >
       ●<span class="only-read">{label}</span>
