@@ -1,12 +1,14 @@
 // Why a name is answered as it is for a client, and the ways to let it through or to block it.
 import { useState } from "preact/hooks";
-import { get, may, readsAll, type Explained } from "../api";
+import { ask, get, may, readsAll, type Changed, type Explained } from "../api";
 import { loadOverview, setName } from "../blocking";
 import { identifiersOf, listDevices } from "../devices";
+import { result } from "../drafts/results";
 import { deviceOf, isSameName, type Clients } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { knownViews } from "../views";
+import { readable } from "../wording";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { LiftOwnRules } from "./rule";
 
@@ -15,8 +17,10 @@ const EFFECT_MS = 10_000;
 const CHECK_AGAIN_MS = 400;
 
 /** *client* is an address, or the name of a view or a device.  *device* goes before it.  *view* is the one that its query had,
- * and *sender* the named device that sent it. */
-type Asked = { name: string; type?: string; client?: string; device?: string | null | undefined; view?: string | null | undefined; sender?: string | null | undefined };
+ * and *sender* the named device that sent it.  With *isBrief*, the steps are folded and the buttons are scrolled into view. */
+type Asked = { name: string; type?: string; client?: string; device?: string | null | undefined; view?: string | null | undefined; sender?: string | null | undefined; isBrief?: boolean };
+
+const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ block: "nearest" });
 
 const loadDevices = async () => (readsAll() ? listDevices() : []);
 
@@ -49,8 +53,8 @@ async function explainEffect(asked: Asked, isBlocked: boolean): Promise<Explaine
 function Steps(asked: Asked) {
   const { name } = asked;
   const first = useLoad(() => explain(asked), []);
-  const all = useLoad(async () => (may("settings") ? loadOverview() : undefined), []).value;
-  const named = useLoad(async () => asked.sender ?? findDevice(asked.device ?? asked.client ?? ""), []).value;
+  const clients = useLoad(() => Promise.all([may("settings") ? loadOverview() : undefined, asked.sender ?? findDevice(asked.device ?? asked.client ?? "")]), []);
+  const [all, named] = clients.value ?? [];
   const [liftsOwnRules, setLifting] = useState(false);
   /** Return the client's device and its view, unless that is only for the device. */
   const scopesIn = (view?: string | null): Clients[] => {
@@ -63,15 +67,27 @@ function Steps(asked: Asked) {
   const [later, setLater] = useState<Explained>();
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
-  /** A button that reports *success* only when the node explains the name accordingly for this client. */
-  const button = (label: string, action: () => Promise<unknown>, blocks: boolean, success: string, failure: string) => {
+  const [undoable, setUndoable] = useState<{ revision: number; wasBlocked: boolean }>();
+  /** Report *success* only when the node explains the name accordingly for this client. */
+  const report = async (blocks: boolean, success: string, failure: string) => {
+    setTold(texts.remedies.working);
+    const found = await explainEffect(asked, blocks).finally(() => setTold(""));
+    setLater(found);
+    setTold(Boolean(found.blocked_by) === blocks ? success : failure);
+  };
+  const undo = async ({ revision, wasBlocked }: NonNullable<typeof undoable>) => {
+    result.value = null;
+    await ask("POST", `/v1/history/${revision}/undo`);
+    setUndoable(undefined);
+    await report(wasBlocked, t.activity.undone, t.activity.undone);
+  };
+  const button = (label: string, action: () => Promise<Changed>, blocks: boolean, success: string, failure: string) => {
     const act = async () => {
-      await action();
+      const { changed, revision } = await action();
+      // If nothing has changed, the revision is that of somebody else's change.
+      setUndoable(changed ? { revision, wasBlocked: !blocks } : undefined);
       setLifting(false);
-      setTold(texts.remedies.working);
-      const found = await explainEffect(asked, blocks).finally(() => setTold(""));
-      setLater(found);
-      setTold(Boolean(found.blocked_by) === blocks ? success : failure);
+      await report(blocks, success, failure);
     };
     return <button disabled={isBusy} onClick={() => run(act)}>{label}</button>;
   };
@@ -80,16 +96,25 @@ function Steps(asked: Asked) {
   const blocking = (label: string, clients?: Clients) =>
     button(label, () => setName("block", [name], 0, clients ?? {}, liftsOwnRules), true, texts.remedies.blocked(name, clients && scope(clients)), texts.remedies.stillAnswered(name));
   if (first.problems.length) return <Problems of={first.problems} />;
+  // Buttons for the device that came later would move the others under the user's finger.
+  if (!clients.value && !clients.problems.length) return <p class="dim">{t.loading}</p>;
+  const steps = (lines: string[]) => <pre class="explanation">{lines.map(readable).join("\n")}</pre>;
   const scopes = scopesIn((later ?? first.value)?.view);
   return (
     <Contents of={later ? { ...first, value: later } : first}>
       {({ lines, blocked_by: list, block_reason: reason, is_resolved: isResolved, failure, cure }) => (
         <>
-          {told && <p role="status">{told}</p>}
-          {list && <p class="warning">{t.views.blockedBy(reason ?? list)}</p>}
-          {failure && <p class="failure"><b class="warning">{failure}</b> {cure}</p>}
+          {told && (
+            <div class="outcome" ref={reveal}>
+              <p role="status">{told}</p>
+              {undoable && <button disabled={isBusy} onClick={() => run(() => undo(undoable))}>{t.undo}</button>}
+            </div>
+          )}
+          {asked.isBrief && !told && !list && <p>{texts.remedies.notBlocked}</p>}
+          {list && <p class="warning">{t.views.blockedBy(readable(reason ?? list))}</p>}
+          {failure && <p class="failure"><b class="warning">{readable(failure)}</b> {cure}</p>}
           {may("settings") && list && (
-            <div class="tools">
+            <div class="tools remedies" ref={asked.isBrief ? reveal : undefined}>
               {scopes.map((each) => allowing(t.views.allow(scope(each)), 1, t.views.allowed(name, scope(each)), each))}
               {allowing(scopes.length ? t.views.allowAll : t.activity.allowHour, 1, t.activity.allowed(name))}
               {scopes.map((each) => allowing(t.queries.allowIn(scope(each)), 0, t.queries.allowed(name, scope(each)), each))}
@@ -104,7 +129,7 @@ function Steps(asked: Asked) {
           )}
           {all && (list || isResolved) && <LiftOwnRules of={{}} all={all} isChecked={liftsOwnRules} onChange={setLifting} />}
           <Problems of={problems} />
-          <pre class="explanation">{lines.join("\n")}</pre>
+          {asked.isBrief ? <details class="answer-steps"><summary>{texts.remedies.steps}</summary>{steps(lines)}</details> : steps(lines)}
         </>
       )}
     </Contents>

@@ -41,7 +41,7 @@ function StepButton({ to, children }: { to: Step | null; children: string }) {
 export function SetupButton() {
   const open = () => {
     go("question");
-    document.querySelector(".home")?.scrollTo(0, 0);
+    document.querySelector("main")?.scrollTo(0, 0);
   };
   return maySetUp() ? (
     <button type="button" class="quiet" onClick={open}>

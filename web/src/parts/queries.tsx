@@ -5,6 +5,7 @@ import { parameters, queriesLink } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { texts as log } from "../texts/query_log";
+import { readable } from "../wording";
 import { flushCaches } from "./cache";
 import { DeviceButton, DeviceChoices } from "./device";
 import { Explanation } from "./explanation";
@@ -322,9 +323,17 @@ function Opened({ query, onNamed }: RowProps) {
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
   const flush = () => run(async () => setTold(await flushCaches({ what: "name", name })));
+  const isBlocked = query.result === "blocked";
+  const explanation = name && may("resolver") && (
+    <>
+      <h3>{t.queries.today}</h3>
+      <Explanation key={changes} name={name} type={type ?? "A"} client={client} device={asDevice} sender={query.is_named ? device : undefined} view={changes ? null : view} isBrief={isBlocked} />
+    </>
+  );
   return (
     <div ref={box} class="opened">
-      <p><b>{reason}</b></p>
+      <p><b>{readable(reason)}</b></p>
+      {isBlocked && explanation}
       <Answer query={query} />
       <p class="dim">{t.queries.asked(log.client(client, device, mac), name ?? "", transport.toUpperCase(), moment(time))} {node && log.answeredBy(node)}</p>
       <div class="tools">
@@ -335,12 +344,7 @@ function Opened({ query, onNamed }: RowProps) {
         {told && <span role="status">{told}</span>}
       </div>
       <Problems of={problems} />
-      {name && may("resolver") && (
-        <>
-          <h3>{t.queries.today}</h3>
-          <Explanation key={changes} name={name} type={type ?? "A"} client={client} device={asDevice} sender={query.is_named ? device : undefined} view={changes ? null : view} />
-        </>
-      )}
+      {!isBlocked && explanation}
     </div>
   );
 }

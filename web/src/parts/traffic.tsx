@@ -35,7 +35,8 @@ const CACHES: Series[] = [
   { kind: "shared", label: texts.charts.caches.shared, read: (counts) => share(counts.shared_cache_hits, counts.shared_cache_hits + counts.shared_cache_misses) },
 ];
 
-export function Traffic({ children }: { children: ComponentChildren }) {
+/** *first* is shown above the figures, and the *children* between the figures and the charts. */
+export function Traffic({ first, children }: { first: ComponentChildren; children: ComponentChildren }) {
   const [, asked = "", node = ""] = route.value;
   const span = Object.hasOwn(t.home.spans, asked) ? asked : "24h";
   const found = useLoad(() => get<Found>("/v1/statistics", { span, node }), [span, node, changes.value.find(({ settings }) => settings?.includes(SWITCH))]);
@@ -44,6 +45,7 @@ export function Traffic({ children }: { children: ComponentChildren }) {
     return () => clearInterval(timer);
   }, []);
   const nodes = new Set([...(found.value?.members ?? []).map(({ id }) => id), node].filter(Boolean));
+  const answered = found.value?.history.nodes.some(({ problem }) => !problem) && found.value.history;
   return (
     <>
       <header>
@@ -60,26 +62,27 @@ export function Traffic({ children }: { children: ComponentChildren }) {
           ))}
         </nav>
       </header>
-      {children}
+      {first}
       <Contents of={found}>
         {({ history, members, total }) => {
           const rates = (node ? members.find(({ id }) => id === node)?.figures : total)?.rates;
           const silent = history.nodes.filter(({ problem }) => problem);
           return (
             <>
+              {answered && <Figures of={history} rate={(rates?.["queries_udp"] ?? 0) + (rates?.["queries_tcp"] ?? 0)} />}
               {silent.map(({ id, problem }) => <p key={id} class="warning silent" title={problem}>{t.home.silent(id)}</p>)}
-              {silent.length < history.nodes.length && (
-                <>
-                  <Figures of={history} rate={(rates?.["queries_udp"] ?? 0) + (rates?.["queries_tcp"] ?? 0)} />
-                  {!history.sum.queries && <Empty>{t.home.noQueries}</Empty>}
-                  <Charts of={history} />
-                  <TopLists of={history} reload={found.reload} />
-                </>
-              )}
             </>
           );
         }}
       </Contents>
+      {children}
+      {answered && (
+        <>
+          {!answered.sum.queries && <Empty>{t.home.noQueries}</Empty>}
+          <Charts of={answered} />
+          <TopLists of={answered} reload={found.reload} />
+        </>
+      )}
     </>
   );
 }

@@ -1,10 +1,14 @@
+import { useState } from "preact/hooks";
 import { get, may, type Revisions, type Zones } from "../api";
+import { blocksAnything, useOverview } from "../blocking";
 import { changes } from "../live";
 import { Alarms } from "../parts/alarms";
 import { BackupButton } from "../parts/backups";
-import { HomeFamily } from "../parts/family";
+import { DailyJobs } from "../parts/daily_jobs";
+import { Family } from "../parts/family";
 import { FirstRun, SetupButton } from "../parts/first_run";
 import { Contents, Empty, useLoad } from "../parts/loading";
+import { RecentBlocks } from "../parts/recent_blocks";
 import { RefusedClients } from "../parts/refused_clients";
 import { LINES, RevisionRow } from "../parts/revision";
 import { Traffic } from "../parts/traffic";
@@ -20,14 +24,19 @@ export function Home() {
     ]);
     return { isEmpty: !zones.zones.length, history: history.revisions };
   }, [changes.value[0]?.revision]);
+  const { value: blocking, reload } = useOverview();
+  const rules = blocking && blocksAnything(blocking.all) && { all: blocking.all, onChanged: reload };
+  // The dialog outlasts its card, which goes when the only blocked name is allowed.
+  const [isAllowing, setAllowing] = useState(false);
   return (
     <div class="screen scroll home">
-      <Traffic>
+      <Traffic first={rules && <DailyJobs {...rules} onAllow={() => setAllowing(true)} />}>
         <Alarms />
         <RefusedClients />
         <FirstRun />
-        <HomeFamily />
+        {rules && <Family {...rules} />}
       </Traffic>
+      {isAllowing && <RecentBlocks onClose={() => setAllowing(false)} />}
       <h2>{t.home.recent}</h2>
       {may("all") && found.value?.isEmpty === false && <BackupButton />}
       <Contents of={found}>

@@ -49,10 +49,24 @@ export const texts = {
   queries: {
     filters: (active: number) => (active ? `Filters (${active})` : "Filters"),
   },
+  daily: {
+    left: (seconds: number) =>
+      seconds < 3600
+        ? `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")} left`
+        : `${Math.floor(seconds / 3600)} h ${Math.floor(seconds / 60) % 60} min left`,
+    allow: "Allow a site",
+    recent: "Recently blocked names",
+    none: "Nothing was blocked in the last minutes. Open the site again, and then refresh this list.",
+    refresh: "Refresh",
+    back: "Back to the list",
+    log: "Show blocked queries",
+  },
   remedies: {
+    steps: "Steps of the answer",
+    notBlocked: "This name is not blocked now.",
     working: "Waiting until the change takes effect …",
     blocked: (name: string, scope?: string) =>
-      `${name} is now blocked${scope ? ` ${scope}` : " for everybody"}. To undo this, remove it under Blocking.`,
+      `${name} is now blocked${scope ? ` ${scope}` : " for everybody"}.`,
     stillAnswered: (name: string) =>
       `${name} is among the blocked names, but this node still answers it for this client. The steps below show why.`,
     stillBlocked: (name: string) =>

@@ -1,0 +1,71 @@
+// The names that were just blocked, each with the buttons that allow it.
+import { useEffect, useState } from "preact/hooks";
+import { get, type Traffic } from "../api";
+import type { components } from "../openapi";
+import { shownName } from "../reading";
+import { queriesLink } from "../route";
+import { texts } from "../texts/home";
+import { time } from "../times";
+import { Dialog } from "./dialog";
+import { Explanation } from "./explanation";
+import { Contents, Empty, useLoad } from "./loading";
+
+type Block = components["schemas"]["RecentBlock"];
+
+const words = texts.daily;
+const siteOf = ({ name }: Block) => shownName(name).replace(/(?<=.)\.$/, "");
+
+export function RecentBlocks({ onClose }: { onClose: () => void }) {
+  // The list is not reloaded by itself, because rows would move under the user's finger.
+  const found = useLoad(() => get<Traffic>("/v1/statistics", { recent_blocks: "true" }), []);
+  const [chosen, setChosen] = useState<Block>();
+  const log = queriesLink({ result: "blocked" });
+  useEffect(() => {
+    if (found.value?.history.nodes.every(({ has_names }) => !has_names)) location.hash = log;
+  }, [found.value]);
+  const row = (block: Block) => (
+    <button type="button" key={JSON.stringify(block)} onClick={() => setChosen(block)}>
+      <span>{siteOf(block)}</span>
+      <small>
+        {block.device ?? block.address}, {time(block.at_s * 1000)}
+      </small>
+    </button>
+  );
+  return (
+    <Dialog title={chosen ? siteOf(chosen) : words.allow} onClose={onClose}>
+      {chosen ? (
+        <>
+          <Explanation
+            name={chosen.name}
+            client={chosen.address ?? ""}
+            device={chosen.address ? undefined : chosen.device}
+            sender={chosen.is_named ? chosen.device : undefined}
+            isBrief
+          />
+          <button type="button" onClick={() => setChosen(undefined)}>
+            {words.back}
+          </button>
+        </>
+      ) : (
+        <>
+          <div class="tools">
+            <span class="dim">{words.recent}</span>
+            <button type="button" class="quiet" onClick={found.reload}>
+              {words.refresh}
+            </button>
+          </div>
+          <Contents of={found}>
+            {({ recent_blocks: blocks }) =>
+              blocks?.length ? (
+                <div class="recent-blocks">{blocks.map(row)}</div>
+              ) : (
+                <Empty>{words.none}</Empty>
+              )
+            }
+          </Contents>
+          <a href={log}>{words.log}</a>
+        </>
+      )}
+    </Dialog>
+  );
+}
