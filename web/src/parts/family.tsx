@@ -1,14 +1,6 @@
 // The devices that have rules of their own, and the button that puts off a bedtime.
 import { may } from "../api";
-import {
-  blocksAnything,
-  changeBlocking,
-  hasBedtime,
-  ownTimer,
-  resumeBlocking,
-  timedStateOf,
-  useOverview,
-} from "../blocking";
+import { changeBlocking, hasBedtime, ownTimer, resumeBlocking, timedStateOf } from "../blocking";
 import { deviceOf, familyOf, type Group, labelOf, linkOf, type Overview } from "../rules";
 import { texts } from "../texts/blocking";
 import { PickDeviceButton } from "./device_picker";
@@ -19,12 +11,6 @@ import { whenOf } from "./schedule";
 const MORE_TIME_S = 1800;
 
 const words = texts.family;
-
-/** The card for Home, which a node that blocks nothing does not show. */
-export function HomeFamily() {
-  const { value, reload } = useOverview();
-  return value && blocksAnything(value.all) ? <Family all={value.all} onChanged={reload} /> : null;
-}
 
 function summaryOf(group: Group): string {
   const bedtimes = group.rules.flatMap(({ period }) => (period?.block_all ? [period] : []));
