@@ -1,5 +1,7 @@
 """The page shows the node's warnings and problems once, and in its own terms."""
 
+from datetime import datetime
+
 import pytest
 
 from tests.page.browser import Ask, Person
@@ -47,5 +49,6 @@ def test_a_problem_has_the_wording_for_the_page(person: Person) -> None:
 def test_the_history_has_the_end_of_a_pause_in_words(person: Person, api: Ask) -> None:
     api("PUT", "/v1/settings/recursion.policy.paused_until", {"value": "2090-01-02T03:04:05Z"})
     person.open("activity")
-    row = person.page.locator(".revision", has_text="2 Jan 2090 at 03:04")
+    end = datetime.fromisoformat("2090-01-02T03:04:05Z").astimezone()
+    row = person.page.locator(".revision", has_text=f"{end.day} Jan 2090, {end:%H:%M}")
     row.get_by_role("button", name="Undo").wait_for()

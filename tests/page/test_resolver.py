@@ -306,7 +306,7 @@ def test_a_list_is_updated_and_switched_and_answers_in_the_chosen_mode(
     person.open("blocking")
     source.write_text("one.example.net\ntwo.example.net\n")
     with page.expect_response("**/lists/update") as update:
-        person.click(f"Update {source.as_uri()}")
+        person.click(f"Update {source.name}")
     assert update.value.ok
     wait_answer(person, "two.example.net")
     switch = page.get_by_role("switch", name="hosts.txt")

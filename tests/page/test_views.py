@@ -183,7 +183,7 @@ def open_query(person: Person, client: str, name: str) -> Any:
     eventually(lambda: ask(person, client, name) and row.count(), 20, "the query to be shown")
     pause.check()
     person.click(row)
-    person.page.wait_for_selector(".explanation")
+    person.page.wait_for_selector(".explanation", state="attached")
     return row
 
 
