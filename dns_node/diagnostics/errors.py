@@ -19,8 +19,11 @@ class Problem(msgspec.Struct, frozen=True):
     where: str
     what: str | Message
     """Plain text is not filtered, so it may quote only what its reader has sent or may read."""
-    hint: str | Hint = msgspec.field(default="", name="cure")
-    """Advice on how to fix the problem.  Serialized under its released name, ``cure``."""
+    hint: str | Hint | Message = msgspec.field(default="", name="cure")
+    """Advice on how to fix the problem.  Serialized under its released name, ``cure``.
+
+    A hint that quotes stored data is a `Message`. Older members can't decode such a hint, so the
+    checks of small changes, which run on the leader, must not use one."""
     change: int = 0
     """The position of the edit that has the problem, from 1; 0 for the whole request."""
 

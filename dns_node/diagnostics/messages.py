@@ -43,6 +43,12 @@ class Kind(StrEnum):
     """Part of the RRset that the arguments *owner*, *type* and optionally *zone* identify."""
     KEY = "key"
     """The argument *key* of the key-value store, or its value."""
+    VIEW = "view"
+    """A view with records in the zone of the argument *zone* or *owner*, for its readers."""
+    OWNER = "owner"
+    """The description of a zone's owner. Limited accounts see only what kind of owner it is."""
+    SENDER = "sender"
+    """Like `OWNER`, with the host name, which DirectAdmin's protocol tells every panel anyway."""
 
 
 class Hint(Struct, frozen=True, tag=True):
@@ -85,6 +91,21 @@ class Message(Struct, frozen=True, tag=True):
     def error(cls, code: str, template: str, hint: str | Hint = "", /, **values: Value) -> Self:
         """Return the reason for a refusal."""
         return cls(code, Severity.ERROR, template, tuple(values.items()), hint)
+
+    @classmethod
+    def quoting(cls, template: str, fallback: str = "", /, **values: Value) -> Self:
+        """Return a problem's text or hint that quotes stored data, and has no code of its own.
+        *fallback* can use only arguments that *template* has."""
+        return cls("", Severity.ERROR, template, tuple(values.items()), fallback=fallback)
+
+    @classmethod
+    def private(cls, text: str | Hint, fallback: str = "") -> Self:
+        """Like `quoting`, for a *text* that is only for accounts that may read everything. Others
+        get the literal *fallback*, whatever *text* is."""
+        literal = fallback.replace("{", "{{").replace("}", "}}")
+        if isinstance(text, Hint):
+            return cls.quoting("{text}", literal, text="").replace(hint=text)
+        return cls.quoting("{text}", literal, text=text)
 
     def replace(self, **fields: Any) -> Self:
         """Return a copy with other *fields*."""

@@ -194,7 +194,7 @@ class Reason(Wording):
         "cluster, take it out of that list first."
     )
     OTHER_OWNER = (
-        "zone {zone:name} belongs to {source:public}; to hand it over, delete it there",
+        "zone {zone:name} belongs to {source:sender}; to hand it over, delete it there",
         "or run DROP {zone}",
         "or here.",
     )
@@ -272,7 +272,7 @@ class Note(Wording):
     VIEW_HAS_BASE = "the view {view:word} has the base zone's {what:public} again"
     VIEW_KEEPS_BASE = "the view {view:word} still has the base zone's {owner:name} {type:word}"
     VIEW_MISSES = (
-        "the view {view:word} does not get the change of {owner:name} {type:public}: it has "
+        "the view {view:view} does not get the change of {owner:name} {type:public}: it has "
         "records of its own there, or hides these"
     )
     COMMENT_IGNORED = (
@@ -395,5 +395,7 @@ def in_view(view_name: str, message: Message) -> Message:
     """Return *message* as it applies to the view *view_name*, unless that is ''."""
     if not view_name:
         return message
-    template = Prefix.VIEW.line("{view:word}", message.template)
+    # An edit of the base zone can break a view that its author does not know, except by a CNAME.
+    is_found = message.severity is Severity.ERROR and message.code != Reason.CNAME_CONFLICT.code
+    template = Prefix.VIEW.line("{view:view}" if is_found else "{view:word}", message.template)
     return message.replace(template=template, arguments=(*message.arguments, ("view", view_name)))

@@ -11,7 +11,7 @@ from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.answer.visibility import ZoneVisibility, effective_visibility
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
@@ -84,6 +84,11 @@ def unknown_view(view_name: str) -> Problem:
     name = view_name[:80]
     hint = Hint(f"VIEW add {name} NETWORK creates it, and VIEW list shows the views.")
     return Problem("", f"there is no view {name}.", hint)
+
+
+def view_names_hint(names: Iterable[str]) -> Message:
+    """Return the hint that lists the *names* of all views, for accounts that may read them."""
+    return Message.quoting("The setting views has {views}.", views=", ".join(names) or "none")
 
 
 async def list_views(snapshot: StoreSnapshot, settings: Settings) -> list[ViewSummary]:

@@ -21,6 +21,7 @@ from typing import Final, Protocol, TypeAlias
 
 import msgspec
 
+from dns_node.diagnostics.messages import Message
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -198,9 +199,17 @@ def describe_owner(owner: Owner) -> str:
     return f"this cluster (made with {compose_owner(owner) or 'an earlier release'})"
 
 
-def belonging(apex: WireName, owner: Owner) -> str:
+def anonymize_owner(description: str, *, keeps_host: bool = False) -> str:
+    """Return a result of `describe_owner` without the names of servers, accounts and catalogs."""
+    if description.startswith("the DirectAdmin server"):
+        return description.partition(" (account ")[0] if keeps_host else "a DirectAdmin server"
+    return description.partition(" (catalog ")[0]
+
+
+def belonging(apex: WireName, owner: Owner) -> Message:
     """Return the sentence "The zone *apex* belongs to *owner*", for messages to users."""
-    return f"The zone {name_text(apex)} belongs to {describe_owner(owner)}."
+    text = "The zone {zone:public} belongs to {source:owner}."
+    return Message.quoting(text, zone=name_text(apex), source=describe_owner(owner))
 
 
 def upload_path(apex: WireName) -> str:

@@ -7,6 +7,7 @@ from msgspec import structs
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
+from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import describe_owner, is_upload, owner_of
@@ -79,9 +80,10 @@ class ZoneUploads:
             raise ActionError(Code.INVALID, item)
         with call.api.store.snapshot() as snapshot:
             if (zone := snapshot.zone(apex)) is not None:
-                what = f"The zone {name_text(apex)} exists already."
+                template = "The zone {zone:public} exists already."
                 if not is_upload(owner := owner_of(zone), apex):
-                    what += f" It belongs to {describe_owner(owner)}."
+                    template += " It belongs to {source:owner}."
+                what = Message.quoting(template, zone=name_text(apex), source=describe_owner(owner))
                 raise ActionError.of(Code.ALREADY_EXISTS, what)
             if body.delegate and not servers:
                 servers = find_parent_servers(snapshot, apex, call.api.settings)
@@ -166,8 +168,9 @@ class ZoneUploads:
         for each in report.warnings:
             # The user never sees the lines of a file that is made from a template.
             where = f"{each.where}: " if each.where and pointer != _TEMPLATE else ""
+            hint = "" if isinstance(each.hint, Message) else each.hint
             reply.add(
-                Message.warning("zone_file", "{text:public}", each.hint, text=f"{where}{each.what}")
+                Message.warning("zone_file", "{text:public}", hint, text=f"{where}{each.what}")
             )
             if call.options is None or pointer != _TEMPLATE:
                 reply.notes[-1] = str(each)  # Over HTTP, these have a line number as their prefix.
@@ -186,8 +189,8 @@ def _fill_template(
     name = DEFAULT if name is None else name
     if name not in templates:
         what = f"There is no template {name[:80]}."
-        item = ProblemItem(what, _TEMPLATE, f"Known templates: {', '.join(templates)}.")
-        raise ActionError(Code.INVALID, item)
+        hint = Message.quoting("Known templates: {templates}.", templates=tuple(templates))
+        raise ActionError(Code.INVALID, Problem("", what, hint), pointer=_TEMPLATE)
     store, may_ask = call.api.store, not is_local(apex, settings)
     own = find_own_servers(apex, templates[name], settings)
     with store.snapshot() as snapshot:

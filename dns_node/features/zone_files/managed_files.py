@@ -22,6 +22,7 @@ from dns_node.config.nodes import ZoneFile
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, NeedsForce, Problem
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Panel, upload_path
@@ -337,6 +338,8 @@ def _without_path(problem: Problem, path: str) -> Problem:
         .replace(f"{os.path.dirname(path)}/", "")
     )
     hint = HINT if isinstance(problem, NeedsForce) and path in str(problem.hint) else problem.hint
+    if isinstance(problem.what, Message) and not problem.code:
+        return Problem(where, problem.what, hint)  # The read filter needs its arguments.
     return Problem(where, what.replace(os.path.dirname(path), "here"), hint)
 
 

@@ -361,7 +361,8 @@ class ZoneFileReader:
         zone = self._reader.zone(key.origin)
         if zone is None or not is_foreign(owner_of(zone)):
             return None
-        what = f"nothing was loaded. {belonging(key.origin, owner_of(zone))}"
+        owned = belonging(key.origin, owner_of(zone))
+        what = owned.replace(template=f"nothing was loaded. {owned.template}")
         if is_secondary(zone):
             goal = "To make it a zone of this cluster"
             hint = Hint(f"{goal}, take it out of that list first.", f"{goal}, stop copying it.")

@@ -15,6 +15,7 @@ from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.config.secondary_section import SecondarySection
 from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.config.upstream import Upstream
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import (
     RELEASED,
@@ -173,5 +174,5 @@ def _conversion(call: Call, snapshot: LmdbReader, apex: WireName, header: ZoneHe
     return Edits((copy,), (ZoneIs(apex, header.zone_id, header.serial),))
 
 
-def _refuse(what: str, hint: str = "") -> NoReturn:
+def _refuse(what: str | Message, hint: str = "") -> NoReturn:
     raise ActionError.of(Code.INVALID, what, hint)

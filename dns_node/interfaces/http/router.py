@@ -227,8 +227,8 @@ class Router:
             return self._begin_job(endpoint, call, request, name)
         if endpoint.is_search or endpoint.is_survey:
             turns = self._searches if endpoint.is_search else self._surveys
-            return await turns.run(actor.name, functools.partial(endpoint.run, call))
-        return await endpoint.run(call)
+            return await turns.run(actor.name, functools.partial(endpoint.respond, call))
+        return await endpoint.respond(call)
 
     async def _find_earlier(
         self, endpoint: Endpoint, actor: Actor, key: str, request: HttpRequest
@@ -279,7 +279,7 @@ class Router:
         """Run *endpoint* and return its reply, then close the uploaded file in *call*, if any.
         Never raises."""
         try:
-            return _reply_with(await endpoint.run(call))
+            return _reply_with(await endpoint.respond(call))
         except Exception as error:
             return self._refuse(request, error)
         finally:

@@ -1,16 +1,19 @@
 """Applies the read filter to the arguments of messages."""
 
 from collections.abc import Collection, Iterable, Mapping
-from itertools import takewhile
+from itertools import accumulate, takewhile
 from typing import Any, Final
 
 from msgspec import structs
 
 from dns_node.cluster.operations.needs import find_holder
+from dns_node.config.cluster_settings import parse_stored
+from dns_node.config.shared_settings import ALL
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Kind, Message, Value, split_template
-from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.dns.zone.owner import anonymize_owner
 from dns_node.service.access.read_filter import ReadFilter
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ROOT, ParseError, ancestors, parse_name
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import WireName
@@ -18,6 +21,9 @@ from dns_node.wire.rrtypes import ANY, DS
 
 HIDDEN: Final = "(hidden)"
 HIDDEN_NAME: Final = "(hidden name)"
+_STORED_MISTAKE: Final = (
+    "the stored value has a mistake. Ask somebody who may read the settings to correct it."
+)
 _NAME_KINDS: Final = (Kind.NAME, Kind.FOUND, Kind.ZONE)
 
 
@@ -29,7 +35,7 @@ class MessageFilter:
     """
 
     def __init__(
-        self, shown: ReadFilter, snapshot: ZoneSnapshot | None, changed: Collection[WireName] = ()
+        self, shown: ReadFilter, snapshot: StoreSnapshot | None, changed: Collection[WireName] = ()
     ):
         self.shown, self._snapshot, self._changed = shown, snapshot, changed
 
@@ -55,11 +61,36 @@ class MessageFilter:
 
     def filter_problem(self, problem: Problem) -> Problem:
         """Return *problem* filtered. Plain text quotes only the request, and stays as it is."""
-        if isinstance(problem.what, str) or (what := self.filter(problem.what)) is problem.what:
+        if self.shown.may_read_all:
             return problem
-        return structs.replace(problem, what=what, hint="")
+        if not problem.code and (setting := self._find_flawed_setting(problem)):
+            return structs.replace(problem, where=setting, what=_STORED_MISTAKE, hint="")
+        what, hint = problem.what, problem.hint
+        if isinstance(what, Message):
+            what = self.filter(what)
+        if problem.code and what is not problem.what:
+            hint = ""  # The hint for a message with a code may repeat its arguments.
+        elif isinstance(hint, Message) and (reduced := self.filter(hint)) is not hint:
+            hint = reduced.text if hint.fallback else ""
+        return structs.replace(problem, what=what, hint=hint)
+
+    def _find_flawed_setting(self, problem: Problem) -> str:
+        """Return the setting whose stored value *problem* may quote, or ''. An edit of one entry
+        validates the whole list, in which an earlier release may have left mistakes."""
+        paths = accumulate(problem.where.split("."), "{}.{}".format)
+        name = next((each for each in paths if each in ALL), "")
+        if not name or self._snapshot is None or not (stored := self._snapshot.setting(name)):
+            return ""
+        try:
+            known = parse_stored(ALL[name], stored).findings
+        except (ValueError, RecursionError):
+            return ""
+        is_old = any(each.what == problem.what for each in known.warnings)
+        return name if known.problems or is_old else ""
 
     def _reduce(self, value: Value, kind: str, values: Mapping[str, Any]) -> Value:
+        if kind in (Kind.OWNER, Kind.SENDER):
+            return anonymize_owner(str(value), keeps_host=kind == Kind.SENDER)
         hidden = HIDDEN_NAME if kind in _NAME_KINDS else HIDDEN
         try:
             if isinstance(value, tuple):
@@ -80,6 +111,10 @@ class MessageFilter:
                 return self.shown.may_name_zone(parse_name(value))
             case Kind.KEY:
                 return self.shown.may_read_key(values["key"])
+            case Kind.VIEW if self._snapshot is not None:
+                name = parse_name(values.get("zone") or values["owner"])
+                zone = self._snapshot.enclosing_zone(name)
+                return zone is not None and self.shown.may_read_in_zone(zone[0])
             case Kind.DATA if self._snapshot is not None:
                 owner, rrtype = parse_name(values["owner"]), parse_type(values["type"])
                 if "zone" in values:

@@ -9,10 +9,8 @@ from typing import Any, TypedDict, TypeVar, Unpack, cast
 
 import msgspec
 
-from dns_node.diagnostics.errors import InputError
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
-from dns_node.service.actions.errors import ActionError, filter_error
 from dns_node.service.actions.results import document_of
 from dns_node.service.features import declare
 
@@ -92,20 +90,14 @@ def action(
     **options: Unpack[RouteOptions],
 ) -> Callable[[Run], Run]:
     """Declare a function or method that takes a `Call` as an action. The *right* is checked on
-    every call, including calls from other actions, and errors pass the read filter."""
+    every call, including calls from other actions, and refusals pass the read filter."""
     declaration = Action(route, reply, right, options)
 
     def decorate(run: Run) -> Run:
         @functools.wraps(run)
         async def authorized(*arguments: Any, **named: Any) -> Any:
             declaration.authorize(arguments[-1])
-            try:
-                return await run(*arguments, **named)
-            except (ActionError, InputError) as error:
-                call = arguments[-1]
-                if call.actor.rules is not None:
-                    filter_error(error, call.api.store.message_filter(call.actor))
-                raise
+            return await arguments[-1].filtered(run(*arguments, **named))
 
         return cast(Run, declare(declaration)(authorized))
 

@@ -9,13 +9,15 @@ import msgspec
 from typing_extensions import TypeVar
 
 from dns_node.config.shared_settings import effective_value
+from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.sent_files import FetchFiles
 from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import Need
-from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.errors import ActionError, filter_error
+from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.pipeline import Turn
 from dns_node.service.changes.request import Actor, Options
 from dns_node.service.jobs import ProgressCallback, ignore_progress
@@ -141,6 +143,18 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
         """Return the filter for everything in the reply."""
         return self.actor.read_filter(self.api.store.now_ms())
 
+    async def filtered(self, work: Awaitable[Any]) -> Any:
+        """Return the result of *work*. A refusal, raised or returned, passes the read filter."""
+        try:
+            result = await work
+        except (ActionError, InputError) as error:
+            if self.actor.rules is not None:
+                filter_error(error, self.api.store.message_filter(self.actor))
+            raise
+        if isinstance(result, Refused):
+            return self.api.store.readable(self.actor, result)
+        return result
+
     def name(self, part: str) -> WireName:
         """Return the domain name in the path variable *part*; raises ActionError if it is
         invalid."""
@@ -204,6 +218,11 @@ class Endpoint:
         names = [part[1:-1] if part.startswith("{") else "" for part in self.parts]
         assert not any(names[:FIXED_PARTS]), "the router finds endpoints by these parts"
         object.__setattr__(self, "_rest", tuple(enumerate(names))[FIXED_PARTS:])
+
+    async def respond(self, call: Call[Any, Any]) -> Any:
+        """Return the reply to *call*. Errors pass the read filter even if `run` is not an action,
+        as in the APIs that emulate other products."""
+        return await call.filtered(self.run(call))
 
     def match(self, parts: list[str]) -> dict[str, str] | None:
         """Return the path variables if the segments *parts* match this endpoint, otherwise None.

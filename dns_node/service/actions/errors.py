@@ -52,7 +52,9 @@ class ActionError(Exception):
         self.retry_after_s = 1 if code is Code.UNAVAILABLE else retry_after_s
 
     @classmethod
-    def of(cls, code: Code, detail: str | Message, hint: str | Hint = "") -> "ActionError":
+    def of(
+        cls, code: Code, detail: str | Message, hint: str | Hint | Message = ""
+    ) -> "ActionError":
         """Return an error with *code* and a single problem, made of *detail* and *hint*."""
         return cls(code, Problem("", detail, hint))
 
@@ -77,7 +79,8 @@ def _item_of(problem: Problem, pointer: str) -> ProblemItem:
     pointer = f"/changes/{problem.change - 1}" if problem.change else pointer
     where = f"{problem.where}: " if problem.where else ""
     item = ProblemItem(f"{where}{problem.what}", pointer, str(problem.hint))
-    if problem.code or where or isinstance(problem.hint, Hint):
+    advice = problem.hint.hint if isinstance(problem.hint, Message) else problem.hint
+    if problem.code or where or isinstance(advice, Hint):
         item.message = MessageItem(
             problem.code or UNLISTED, Severity.ERROR, problem.for_page(), problem.change
         )

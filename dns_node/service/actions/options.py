@@ -8,7 +8,7 @@ from msgspec import structs
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.service.changes.request import FORCE, NAME_ONLY, NO_OPTIONS, WAITS, Options
 
@@ -28,7 +28,7 @@ REASON_OCTETS_MAX = 1000
 REVISION_MAX = 2**63 - 1
 
 
-def bad_line(what: str, hint: str | Hint = "") -> InputError:
+def bad_line(what: str, hint: str | Hint | Message = "") -> InputError:
     """Return the error for a console line that can't be understood."""
     return InputError([Problem("", what, hint)])
 

@@ -10,15 +10,15 @@ from typing import assert_never
 from msgspec import structs
 
 from dns_node.diagnostics.messages import Message
-from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.service.access.message_filter import MessageFilter
+from dns_node.service.access.message_filter import HIDDEN, MessageFilter
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.changes import consequences as kinds
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.consequences import Consequence
+from dns_node.store.rows import StoreSnapshot
 
 
-def filter_answer(answer: Answer, shown: ReadFilter, snapshot: ZoneSnapshot | None) -> Answer:
+def filter_answer(answer: Answer, shown: ReadFilter, snapshot: StoreSnapshot | None) -> Answer:
     """Return the part of *answer* that passes *shown*. *snapshot* is None while the store is
     closed."""
     if isinstance(answer, Refused):
@@ -49,7 +49,8 @@ def _filter_consequence(
         case kinds.RecordsUnanswered():
             return _filter_unanswered(found, shown)
         case kinds.RouteShadowed():
-            return found if shown.may_name_zone(found.apex) else None
+            unnamed = replace(found, view_name=found.view_name and HIDDEN)
+            return unnamed if shown.may_name_zone(found.apex) else None
         case kinds.WildcardHidden():
             return found if messages.may_name(found.wildcard, "read", "update") else None
         case kinds.NamesHidden() | kinds.NamesBelowHidden():
