@@ -17,7 +17,13 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.draft import Draft
-from dns_node.features.blocking.edits.refusals import FILE_SUFFIXES, missing, read_value, require
+from dns_node.features.blocking.edits.refusals import (
+    FILE_SUFFIXES,
+    about_target,
+    missing,
+    read_value,
+    require,
+)
 from dns_node.resolver.feeds.layers import Layers, RuleState
 from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import parse_name
@@ -126,8 +132,8 @@ def _check_new_list(draft: Draft, keys: list[str], entry: str) -> None:
     """Raise ActionError if *entry* is an unknown zone, or is in use and brings no password."""
     present = (each for key in keys for each in draft.get(key) or ())
     if hide_password(entry) == entry and any(is_same_list(entry, each) for each in present):
-        what = f"{list_label(entry)} is already in use for {draft.label()}."
-        raise ActionError.of(Code.CONFLICT, what)
+        in_use = about_target(draft, f"{list_label(entry)} is already in use for")
+        raise ActionError.of(Code.CONFLICT, in_use)
     if is_zone(entry):
         apex, external = parse_name(entry), {parse_name(zone.name) for zone in draft.policy.zones}
         if apex not in external and draft.snapshot.zone(apex) is None:

@@ -8,7 +8,7 @@ from dns_node.config.list_passwords import hide_password
 from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.blocking.catalog import list_label
@@ -62,11 +62,18 @@ def require(given: object, what: str) -> None:
 def missing(draft: Draft, key: str, item: str) -> ActionError:
     """Return the error for an *item* that the target does not have in *key*."""
     noun, listing = _MISSING[key.removeprefix("extra_")]
-    hint: str | Hint = Hint(listing)
-    what = f"{list_label(item)} is not among the {noun} of {draft.label()}."
-    if key != "schedule" and draft.may_read:
-        hint = _locate(draft, key.removeprefix("extra_"), item) or hint
-    return ActionError.of(Code.NOT_FOUND, what, hint)
+    what = about_target(draft, f"{list_label(item)} is not among the {noun} of")
+    place = "" if key == "schedule" else _locate(draft, key.removeprefix("extra_"), item)
+    return ActionError.of(Code.NOT_FOUND, what, Message.private(place or Hint(listing)))
+
+
+def about_target(draft: Draft, start: str) -> str | Message:
+    """Return the sentence that begins with *start* and ends with the clients that are edited. The
+    caller may know only an address, and not the name of its device or view."""
+    if draft.is_common:
+        return f"{start} {draft.label()}."
+    text, fallback = "{start:public} {clients}.", "{start:public} these clients."
+    return Message.quoting(text, fallback, start=start, clients=draft.label())
 
 
 def _locate(draft: Draft, key: str, item: str) -> str | Hint:

@@ -11,7 +11,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.draft import Draft
-from dns_node.features.blocking.edits.refusals import read_value, require
+from dns_node.features.blocking.edits.refusals import about_target, read_value, require
 from dns_node.resolver.feeds.layers import Layers, RuleState, Section
 from dns_node.resolver.feeds.policy_settings import services_source
 from dns_node.resolver.feeds.policy_tables import read_state
@@ -38,7 +38,7 @@ def change_services(draft: Draft, wanted: requests.ServiceChange) -> None:
         elif is_inherited:
             exempt.append(service)
         else:
-            what = f"{service} is not among the blocked services of {draft.label()}."
+            what = about_target(draft, f"{service} is not among the blocked services of")
             raise ActionError.of(Code.NOT_FOUND, what, Hint("SERVICE list shows them."))
         if labels := draft.labels(
             each for each in draft.higher if service in each.blocked_services

@@ -8,7 +8,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.draft import Draft
 from dns_node.features.blocking.edits.higher_layers import NAMES_NOTED
-from dns_node.features.blocking.edits.refusals import read_value
+from dns_node.features.blocking.edits.refusals import about_target, read_value
 from dns_node.features.blocking.name_checks import check_name
 from dns_node.service.actions.errors import ActionError
 
@@ -45,7 +45,7 @@ def _change_domains(draft: Draft, wanted: requests.AaaaFilter) -> None:
         if wanted.enabled:
             domains.setdefault(domain, text.lower())
         elif domains.pop(domain, None) is None:
-            what = f"{text} is not among the domains without AAAA records for {draft.label()}."
+            what = about_target(draft, f"{text} is not among the domains without AAAA records for")
             hint = "A single domain can't be exempted from a wider filter."
             raise ActionError.of(Code.NOT_FOUND, what, hint)
     draft.set(AAAA_NAMES, list(domains.values()) or None)
