@@ -21,6 +21,7 @@ from dns_node.config.typed_values import (
     shown_json,
 )
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Message
 from dns_node.wire.netblock import address_octets
 
 DEVICES: Final = "devices"
@@ -194,8 +195,13 @@ def _find_mistakes(devices: tuple[DeviceSection, ...], path: str) -> Iterator[Pr
         here = f"{path}.{number}"
         for item in (device.name, *device.identifiers):
             if (first := taken.setdefault(item.lower(), number)) != number:
-                what = f"{item} belongs to the device {devices[first].name} already."
-                yield Problem(here, what, "Change or remove it in one of them.")
+                conflict = Message.quoting(
+                    "{item:public} belongs to the device {device} already.",
+                    "{item:public} belongs to another device already.",
+                    item=item,
+                    device=devices[first].name,
+                )
+                yield Problem(here, conflict, "Change or remove it in one of them.")
         if not device.identifiers:
             what = f"nothing identifies the device {device.name}."
             yield Problem(here, what, "Give it an address, a MAC address or an id.")
