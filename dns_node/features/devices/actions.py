@@ -20,6 +20,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.changes.answer import Answer
+from dns_node.service.known_views import view_names_hint
 
 _IGNORED: Final = "logging.ignored_clients"
 _SETTINGS: Final = (DEVICES, VIEWS, _IGNORED)
@@ -172,7 +173,7 @@ class _Draft:
         self._values.require_stored(VIEWS)
         views, after = self._values[VIEWS], Devices([device])
         if view_name and all(view["name"] != view_name for view in views):
-            hint = f"The setting views has {', '.join(view['name'] for view in views) or 'none'}."
+            hint = view_names_hint(view["name"] for view in views)
             raise ActionError.of(Code.NOT_FOUND, f"There is no view {view_name[:63]}.", hint)
         for view in views:
             items = view.get("devices", [])
