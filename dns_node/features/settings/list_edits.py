@@ -180,7 +180,8 @@ def find_view(views: Sequence[Any], view_name: str) -> int:
     names = [each.get("name") if isinstance(each, dict) else None for each in views]
     if view_name.lower() not in names:
         known = ", ".join(map(str, names)) or "none"
-        raise bad_line(f"There is no view {view_name[:80]}.", f"There are: {known}.")
+        hint = Message.quoting("There are: {views}.", views=known)
+        raise bad_line(f"There is no view {view_name[:80]}.", hint)
     return names.index(view_name.lower())
 
 

@@ -198,11 +198,11 @@ def warn_of_view_effects(change: AcceptedChange) -> Iterator[Message]:
             if apexes := tuple(apex for apex, header in with_overlays if header.overlay(name)):
                 yield Message.warning(
                     _VIEW_HAS_RECORDS,
-                    "the view {view:word} is gone, but still has records in {zones:zone}; no "
+                    "the view {view} is gone, but still has records in {zones:zone}; no "
                     "client gets them until it is back",
                     view=name,
                     zones=tuple(map(name_text, apexes)),
-                )
+                ).replace(fallback="a view is gone, but still has records that no client gets")
 
 
 def _find_lost_zones(
@@ -219,12 +219,12 @@ def _find_lost_zones(
         if zones := sorted(name_text(apex) for apex in lost if snapshot.zone(apex)):
             yield Message.warning(
                 "private_zones_lost",
-                "clients that move from the view {source:word} to {view:word} lose the private "
-                "zones {zones:zone}; to keep them, add them to the zones of {view:word}",
+                "clients that move from the view {source} to {view} lose the private "
+                "zones {zones:zone}; to keep them, add them to the zones of {view}",
                 source=source,
                 view=target,
                 zones=tuple(zones),
-            )
+            ).replace(fallback="clients that move to another view lose private zones")
 
 
 def _pair_views(old: Views, new: Views) -> Iterator[tuple[str, str]]:

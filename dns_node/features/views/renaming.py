@@ -125,8 +125,7 @@ def _find_conflicts(
         if old in in_file:
             what = Message.error(
                 "view_in_file",
-                "this node's configuration file has the view {view:word}, which would lose its "
-                "data.",
+                "this node's configuration file has the view {view}, which would lose its data.",
                 view=old,
             )
             yield Problem(VIEWS, what, "Remove views from the file first.")
