@@ -57,18 +57,18 @@ class DeviceLocator:
         read = neighbours or read_neighbours
         self._neighbours = cache(lambda: list(read()))
 
-    def locate(self, text: str, *, may_read: bool = True) -> PlacedDevice:
-        """Return the device with the name, address or id *text*. Raises ActionError, whose hint
-        names other devices only if the caller *may_read* the settings."""
+    def locate(self, text: str) -> PlacedDevice:
+        """Return the device with the name, address or id *text*. Raises ActionError."""
         name = self.name_of(text)
         if name == text and not self._devices.named(name) and self._views.has_id(text.lower()):
             name = text.lower()
         elif not (self._devices.named(name) or parse_address(name) or parse_mac(name)):
-            near = did_you_mean(text, [each.name for each in self._devices.sections if may_read])
-            hint = near or Hint(
+            near = did_you_mean(text, [each.name for each in self._devices.sections])
+            advice = Hint(
                 "Give its address, or name it first with DEVICE add NAME ADDRESS.",
                 page="Give its address, or name it first.",
             )
+            hint = Message.private(near or advice, advice.page)
             raise ActionError.of(Code.NOT_FOUND, f"There is no device {text[:64]}.", hint)
         device = self.place(name)
         if parse_address(name) and not (device.rules or device.is_listed):
@@ -125,7 +125,7 @@ def view_name_for(label: str) -> str:
 
 
 def give_view(
-    draft: SettingsDraft, device: PlacedDevice, wanted: str | None, *, may_read: bool
+    draft: SettingsDraft, device: PlacedDevice, wanted: str | None
 ) -> tuple[str, list[PutInOverlay]]:
     """Make a view list *device*: the *wanted* one, else the one that does, else a new one. Return
     its name, and the operations that give a new view its records. Raises ActionError."""
@@ -141,25 +141,24 @@ def give_view(
         draft.notes.append(
             Message.note(
                 "device_moved",
-                "{device:public} is now in the view {view:word}, and follows its rules",
+                "{device} is now in the view {view:word}, and follows its rules",
                 device=device.name,
                 view=name,
-            )
+            ).replace(fallback="the device is now in the view {view:word}, and follows its rules")
         )
     if name != listing:
         _move(draft, device, name)
     clients = (item for key in _CLIENT_KEYS if name in views for item in getattr(views[name], key))
     if others := _without(draft, device, list(clients)):
         shown = ", ".join(others[:CLIENTS_NOTED]) + " and others" * (len(others) > CLIENTS_NOTED)
-        whom = shown if may_read else "other clients"
         draft.notes.append(
             Message.warning(
                 "view_shared",
-                "the view {view:word} is shared, so this also applies to {clients}",
+                "the view {view} is shared, so this also applies to {clients}",
                 Hint(". For this device only, UNDO this and add the word alone", page="."),
                 view=name,
-                clients=whom,
-            )
+                clients=shown,
+            ).replace(fallback="the device's view is shared, so this also applies to other clients")
         )
     return name, records
 
@@ -194,17 +193,17 @@ def _make_view(draft: SettingsDraft, device: PlacedDevice, name: str) -> list[Pu
     draft.notes.append(
         Message.note(
             "view_created",
-            "made the view {view:word} for {device:public}",
+            "made the view {view} for {device}",
             view=name,
             device=device.name,
-        )
+        ).replace(fallback="made a view for the device")
     )
     if not device.is_certain:
         draft.notes.append(
             Message.warning(
                 "view_unknown",
-                "this node can't tell which view {device:public} was in by its address. From now "
-                "on, only the view {view:word} applies to it",
+                "this node can't tell which view {device} was in by its address. From now "
+                "on, only the view {view} applies to it",
                 Hint(f"; check it with VIEW show {name}", page="."),
                 device=device.name,
                 view=name,

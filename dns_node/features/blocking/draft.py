@@ -30,6 +30,7 @@ from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
+from dns_node.service.known_views import view_names_hint
 from dns_node.store.rows import StoreSnapshot
 
 Body = TypeVar("Body")
@@ -48,8 +49,8 @@ class Draft(SettingsDraft):
     The *pending* values take the place of stored ones.
 
     `target` is the layer that is edited, and `layers` has it with those below it. These attributes
-    and `policy` hold the values in force before the edit. The reply shows `notes`. Hints name other
-    entries only if the caller `may_read` the settings. Raises ActionError for unknown clients.
+    and `policy` hold the values in force before the edit. The reply shows `notes`. Raises
+    ActionError for unknown clients.
     """
 
     def __init__(
@@ -66,7 +67,6 @@ class Draft(SettingsDraft):
         for name in pending.keys() & LIVE.keys():
             self[name] = json.loads(shown_value(LIVE[name], pending[name]))
         self.now_s = now_ms / 1000
-        self.may_read = call.actor.read_filter(now_ms).may_read_all
         self.directory = policy_directory(Path(call.api.launch.node.data_dir))
         """The directory with this node's downloads."""
         self.has_layers = snapshot.meta().schema >= LAYERS_SINCE
@@ -87,13 +87,13 @@ class Draft(SettingsDraft):
             raise ActionError.of(Code.INVALID, "The option alone needs a device, and no view.")
         if clients.device is None:
             return (_find_view(self.settings.views, view_name) if view_name else None), None
-        device = self.locator.locate(clients.device, may_read=self.may_read)
+        device = self.locator.locate(clients.device)
         self.is_first_rule = not (device.is_listed or device.rules or view_name)
         rules = device.rules or DeviceRules(device.name)
         is_own = not device.is_listed or concerns_own_rules(body, rules, device.view, self.now_s)
         if clients.alone or (is_own and self.has_layers and not view_name):
             return device.view, rules
-        view_name, self._records = give_view(self, device, view_name, may_read=self.may_read)
+        view_name, self._records = give_view(self, device, view_name)
         views = read_shared(VIEWS, parse_setting(find_setting(VIEWS), json.dumps(self[VIEWS])))
         return _find_view(views, view_name), None
 
@@ -192,7 +192,7 @@ def _find_view(views: Sequence[ViewSection], name: str) -> ViewSection:
     for view in views:
         if view.name == name:
             return view
-    hint = f"The setting views has {', '.join(view.name for view in views) or 'none'}."
+    hint = view_names_hint(view.name for view in views)
     raise ActionError.of(Code.NOT_FOUND, f"There is no view {name[:63]}.", hint)
 
 
