@@ -138,7 +138,13 @@ def _add_names(
         is_sufficient = entry.keeps_own_rules == keeps and entry.name not in contested
         if is_sufficient and entry.until_s >= until_s:
             if isinstance(wanted, requests.NewNames) and not has_dropped:
-                what = f"The {key.replace('_', ' ')} of {draft.label()} already have {text}."
+                what = Message.quoting(
+                    "The {names:public} of {clients} already have {entry}.",
+                    "The {names:public} already have this name.",
+                    names=key.replace("_", " "),
+                    clients=draft.label(),
+                    entry=text,
+                )
                 hint = "To shorten its time, remove it first." if wanted.duration_s else ""
                 raise ActionError.of(Code.CONFLICT, what, hint)
             added.pop(entry.name, None)
