@@ -63,9 +63,11 @@ def resume(draft: Draft, _body: None) -> None:
     if own in layers.more_time:
         draft.set("bedtime_lifted_until", None)
     elif draft.get("paused_until") is None:
-        text = "note: there is no pause for {clients:public}"
+        text = "note: there is no pause for {clients}"
         draft.notes.append(
-            Message.note("no_pause", text, clients=draft.label()).replace(is_detail=True)
+            Message.note("no_pause", text, clients=draft.label()).replace(
+                is_detail=True, fallback="note: there is no pause for these clients"
+            )
         )
     _set_pause(draft, None)
     if Layer.EVERYBODY in lower and Layer.EVERYBODY in layers.pauses:
