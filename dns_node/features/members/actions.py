@@ -9,6 +9,7 @@ from dns_node.cluster.members.leader_exchange import UnconfirmedTransferError
 from dns_node.cluster.operations.join_tokens import TokenLimits, is_unexpired, read_limits
 from dns_node.cluster.operations.members import DropTokens
 from dns_node.cluster.operations.secrets import NoteExport
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
@@ -169,7 +170,8 @@ async def move_leader(call: Call[object, NextLeader]) -> Leader:
     members = [each.node for each in call.api.status().members]
     if call.body.id and call.body.id not in members:
         what = f"There is no member {call.body.id[:40]}."
-        raise ActionError.of(Code.CONFLICT, what, f"The members are {', '.join(members)}.")
+        hint = Message.quoting("The members are {members}.", members=tuple(members))
+        raise ActionError.of(Code.CONFLICT, what, hint)
     if options_of(call).is_dry_run:
         return Leader(_predict_leader(call.api.status(), call.body.id, call.api.unfit_nodes()))
     try:
