@@ -40,6 +40,7 @@ from dns_node.service.changes.compose import serial_floor
 from dns_node.service.changes.name_servers import choose_name_servers
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.zone_templates import compose_zone_file
+from dns_node.service.known_views import view_names_hint
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -224,9 +225,8 @@ def _lists_of(views: list[dict[str, Any]], view_name: str) -> list[str]:
     """
     found = next((one for one in views if one["name"] == view_name), None)
     if found is None:
-        names = ", ".join(one["name"] for one in views) or "none"
         what = f"There is no view {view_name[:63]!r}."
-        raise ActionError.of(Code.INVALID, what, f"The setting views has {names}.")
+        raise ActionError.of(Code.INVALID, what, view_names_hint(one["name"] for one in views))
     key = "extra_block_lists" if found.get("block_lists") is None else "block_lists"
     lists: list[str] = found.setdefault(key, [])
     return lists
@@ -244,8 +244,11 @@ def _condition(zone: ZoneHeader | None, apex: WireName, *, is_listed: bool) -> P
     name, records = name_text(apex), counted(zone.records, "record")
     raise ActionError.of(
         Code.CONFLICT,
-        f"{belonging(apex, owner_of(zone))} It has {records}, and was not uploaded as a block "
-        "list.",
+        Message.private(
+            f"{belonging(apex, owner_of(zone))} It has {records}, and was not uploaded as a block "
+            "list.",
+            f"The zone {name} was not uploaded as a block list.",
+        ),
         Hint(
             f"Choose another name, such as {name}rpz, or run ZONE remove {name} first.",
             page=f"Choose another name, such as {name}rpz.",
