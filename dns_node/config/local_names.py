@@ -23,6 +23,7 @@ from dns_node.config.typed_values import (
 from dns_node.config.upstream import domain_name
 from dns_node.config.views_section import VIEW_NAME
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Message
 from dns_node.wire.names import ParseError, reverse_name
 
 LOCAL_NAMES: Final = "local_names"
@@ -189,7 +190,8 @@ def _find_loops(entries: Sequence[LocalNameSection], path: str) -> Iterator[Prob
             chain.add(name)
             name = target
         if name in chain:
-            yield Problem(path, f"the CNAME of {name[:-1]} leads back to that name.")
+            text = "the CNAME of {name} leads back to that name."
+            yield Problem(path, Message.quoting(text, "the CNAMEs form a loop.", name=name[:-1]))
 
 
 def entries_for(

@@ -10,6 +10,7 @@ from dns_node.config.section import section_shape
 from dns_node.config.typed_values import PROBLEMS_MAX, UNREADABLE, ParseContext, Shape, list_of
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Message
 
 VIEWS_MAX: Final = 64
 
@@ -44,11 +45,18 @@ def _find_mistakes(
         is_for_devices = "devices" in written[number]
         if not (view.networks or view.countries or view.continents or view.keys or is_for_devices):
             hint = "Give it networks, devices, countries, continents or keys."
-            yield Problem(here, f"the view {view.name} has no clients.", hint)
+            fallback = "a view would have no clients."
+            what = Message.quoting("the view {view} has no clients.", fallback, view=view.name)
+            yield Problem(here, what, hint)
         for key in ("keys", "devices", "countries", "continents"):
             for item in getattr(view, key):
                 if (first := taken.setdefault((key, item), number)) != number:
-                    what = f"{item} belongs to the view {views[first].name} already."
+                    what = Message.quoting(
+                        "{item} belongs to the view {view} already.",
+                        "an item belongs to another view already.",
+                        item=item,
+                        view=views[first].name,
+                    )
                     yield Problem(f"{here}.{key}", what, "Remove it from one of them.")
         for at, text in enumerate(view.networks):
             if number not in (owners := _owners_within(ranges, text, number)):
@@ -87,11 +95,14 @@ def _owners_within(ranges: dict[int, Ranges], network: str, wanted: int) -> set[
 
 def _shadowed_problem(where: str, clients: str, view: ViewSection, earlier: ViewSection) -> Problem:
     if clients in earlier.networks:
-        what = f"{clients} can't be in both the view {earlier.name} and the view {view.name}."
-        return Problem(where, what, "Remove it from one of them.")
-    return Problem(
-        where,
-        f"{clients} of the view {view.name} overlaps with the view {earlier.name}, which comes "
-        "first, so no client can match it.",
-        "Put the view with the narrower network first.",
-    )
+        text = "{clients} can't be in both the view {earlier} and the view {view}."
+        fallback, hint = "this network can't be in two views.", "Remove it from one of them."
+    else:
+        text = (
+            "{clients} of the view {view} overlaps with the view {earlier}, which comes first, so "
+            "no client can match it."
+        )
+        fallback = "an earlier view has all of these clients."
+        hint = "Put the view with the narrower network first."
+    what = Message.quoting(text, fallback, clients=clients, view=view.name, earlier=earlier.name)
+    return Problem(where, what, hint)

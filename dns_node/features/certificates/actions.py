@@ -239,7 +239,8 @@ async def replace_account_key(call: Call[ChangeOptions]) -> Answer:
     try:
         edits = replace(await replace_key(section, store), reason="ACME account key replaced")
     except OrderError as error:
-        return Refused.because(Code.CONFLICT, str(error))
+        why = Message.private(str(error), "the certificate authority has not replaced the key.")
+        return Refused.because(Code.CONFLICT, why)
     # The authority accepts only the new key, so store it even if the revision has changed.
     return await store.change(actor, edits, structs.replace(options, if_revision=None))
 

@@ -12,6 +12,7 @@ from dns_node.config.acme_section import AcmeSection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Message
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.differences import merge
 from dns_node.dns.zone.owner import Cluster, File, Panel, Secondary, describe_owner, owner_of
@@ -74,13 +75,19 @@ class ChallengePlaces:
                     places.append(self._follow(node[CNAME].rdatas[0].lower()))
                     self._require_trusted(_update(public[0], start, CNAME), places[-1])
         except _UnusableError as error:
-            what = f"the cluster can't prove that it controls {name}: {error}."
+            what = Message.quoting(
+                "the cluster can't prove that it controls {name}: {why}.",
+                "the cluster can't prove that it controls all names of the certificate. Their "
+                "_acme-challenge names must lead to zones that it can change.",
+                name=name,
+                why=str(error),
+            )
             hint = (
                 f"Host the zone here, or point a CNAME record at {plain(start)} to a name in one "
                 "of your zones, and give that name as the alias."
             )
             hint = hint if isinstance(error, _ElsewhereError) else ""
-            raise InputError([Problem("", what, hint)]) from None
+            raise InputError([Problem("", what, Message.private(hint) if hint else "")]) from None
         return list(dict.fromkeys(places))
 
     def find_warnings(self) -> Iterator[str]:

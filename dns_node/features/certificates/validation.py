@@ -6,6 +6,7 @@ from functools import partial
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.settings import changed_settings
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.certificates.challenges import ChallengePlaces
 from dns_node.features.certificates.state import SETTINGS, effective_section
@@ -36,7 +37,12 @@ def check_certificate_settings(change: PendingChange) -> Refused | None:
         for apex, owner in places.find(name):
             may = partial(change.actor.may, Need("update", plain(apex), plain(owner), TXT))
             if not may(change.now_ms):
-                what = f"{change.actor.name} has no right to publish the challenge for {name}"
-                what += f"{explain_expiry(change.actor.rules, change.now_ms, may)}."
-                return Refused.because(Code.FORBIDDEN, what)
+                denial = Message.quoting(
+                    "{account:public} has no right to publish the challenge for {name:name}"
+                    "{expiry:public}.",
+                    account=change.actor.name,
+                    name=name,
+                    expiry=explain_expiry(change.actor.rules, change.now_ms, may),
+                )
+                return Refused.because(Code.FORBIDDEN, denial)
     return None

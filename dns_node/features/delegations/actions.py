@@ -73,13 +73,14 @@ async def show_delegation(call: Call) -> Delegation:
             return Delegation()
         obstacle = find_obstacle(snapshot, cut, settings, keys)
         fault = find_fault(snapshot, cut.above, apex, settings, keys) if cut.is_managed else None
+        messages = call.api.store.message_filter(call.actor)
         return Delegation(
             name_text(cut.above),
             [name_text(server) for server in cut.servers],
             [rdata_text(DS, rdata) for rdata in sorted(cut.ds)],
             cut.is_managed,
             count_hidden(snapshot, cut),
-            f"{obstacle.what} {obstacle.hint}" if obstacle else None,
+            str(messages.filter_problem(obstacle)) if obstacle else None,
             str(fault.what) if fault else None,
         )
 

@@ -12,6 +12,7 @@ from msgspec import UNSET, Struct, UnsetType
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.alarm_text import summary_of
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import (
     ALGORITHMS,
@@ -250,17 +251,20 @@ class SigningActions:
 
 def _find_obstacle(call: Call, findings: Findings) -> str:
     """Return what has to happen before any step for the zone's keys is safe, or ''."""
+    readable = call.api.store.message_filter(call.actor).filter
     if outdated := find_outdated(call.api.members()):
-        return f"first, these members must come back or be removed: {', '.join(outdated)}"
+        text = "first, these members must come back or be removed: {members}"
+        fallback = "first, a member must come back or be removed"
+        return readable(Message.quoting(text, fallback, members=tuple(outdated))).text
     if call.api.store.signing_time().is_disputed:
         return "first, the clocks of the members must agree"
     if not findings.secondaries:
         store = call.api.store
         keys = find_keys(store.shared_snapshot(), _read_apex(call), store.keys())
         return "first, all servers must catch up" if keys and keys.is_suspended else ""
-    if not call.actor.may(Need("read"), call.api.store.now_ms()):
-        return "first, a secondary server must catch up"
-    return f"first, these secondary servers must catch up: {', '.join(findings.secondaries)}"
+    text = "first, these secondary servers must catch up: {servers}"
+    fallback = "first, a secondary server must catch up"
+    return readable(Message.quoting(text, fallback, servers=tuple(findings.secondaries))).text
 
 
 def report_signing(call: Call, findings: Findings = NO_FINDINGS) -> SigningReport:

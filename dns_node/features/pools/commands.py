@@ -34,7 +34,7 @@ from dns_node.features.pools.addresses import (
     is_overridden,
     put_pool,
 )
-from dns_node.features.pools.own_ports import describe_owned
+from dns_node.features.pools.own_ports import own_port_problem
 from dns_node.features.pools.state import PoolStates
 from dns_node.features.pools.stored import StoredPool, find_obstacle, find_pool, read_view_nodes
 from dns_node.features.pools.votes import Verdict, health_of, target_of, verdicts_on
@@ -58,11 +58,7 @@ FindOwners = Callable[[Sequence[str]], Awaitable[Mapping[str, str]]]
 PoolEdit = Callable[[Pool | None], Pool | None]
 """A function from the current pool to the new one (None: no pool).  May raise InputError."""
 
-_UNNAMED_RISK = Problem(
-    "",
-    "no member that is known to be up would be left to serve.",
-    Hint("Add force if that is intended."),
-)
+_UNNAMED_RISK = "no member that is known to be up would be left to serve."
 
 
 class NoPoolError(InputError):
@@ -170,7 +166,7 @@ async def _plan(
         published = address_operations(apex, owner, pool, chosen, node, view_nodes, before)
         operations = put_pool(apex, owner, pool), *published
         if stored and not options.is_forced and (risk := _risk(stored, pool, pools.verdicts)):
-            return Refused(Code.NEEDS_FORCE, (risk if may_read else _UNNAMED_RISK,))
+            return Refused(Code.NEEDS_FORCE, (risk,))
         notes = list(_change_notes(before, pool) if before else _creation_notes(pool, node))
         notes += _view_warnings(pool, before, view_nodes)
     condition = OverlayHas(apex, POOLS, owner, POOL, stored.rrset if stored else None)
@@ -189,12 +185,21 @@ def _risk(stored: StoredPool, pool: Pool, verdicts: Mapping[str, Verdict]) -> Pr
     if not left:
         return None
     if all(address in new for address in left):
-        what = f"only members that are down would be left to serve: {', '.join(left)}."
-        return Problem("", what, Hint("Add force if that is intended."))
-    what = f"only members that have not passed the check yet would be served: {', '.join(left)}."
-    hint = Hint(
-        f"Keep a working member until another is up in POOL show {stored.name}, or add force.",
-        page="Keep a working member until another is up.",
+        text = "only members that are down would be left to serve: {members:data}."
+        hint = Hint("Add force if that is intended.")
+    else:
+        text = "only members that have not passed the check yet would be served: {members:data}."
+        hint = Hint(
+            f"Keep a working member until another is up in POOL show {stored.name}, or add force.",
+            page="Keep a working member until another is up.",
+        )
+    what = Message.quoting(
+        text,
+        _UNNAMED_RISK,
+        members=tuple(left),
+        zone=name_text(stored.apex),
+        owner=stored.name,
+        type="ANY",
     )
     return Problem("", what, hint)
 
@@ -221,7 +226,7 @@ def _complete(api: "NodeApi", before: Pool | None, pool: Pool) -> Pool:
 async def _check_targets(find_owners: FindOwners, pool: Pool) -> None:
     owners = await find_owners([target_of(pool, each.address) for each in pool.members])
     if owners:
-        raise InputError([Problem(at, f"{describe_owned(node)}.") for at, node in owners.items()])
+        raise InputError([own_port_problem(at, node) for at, node in owners.items()])
 
 
 def _creation_notes(pool: Pool, node: Node) -> Iterator[Message]:

@@ -14,7 +14,7 @@ from dns_node.dns.zone.pool import Pool, adds_checks, parse_pool
 from dns_node.dns.zone.pool_checks import PoolCheck
 from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.snapshot import Overlay
-from dns_node.features.pools.own_ports import describe_owned, find_known_owners
+from dns_node.features.pools.own_ports import find_known_owners, own_port_problem
 from dns_node.features.pools.stored import checked_pools
 from dns_node.features.pools.votes import target_of
 from dns_node.service.changes.validation import (
@@ -85,7 +85,7 @@ def check_pools(change: PendingChange) -> None:
         elif pool and pool.check and adds_checks(before[place], pool):
             targets = [target_of(pool, member.address) for member in pool.members]
             owners = find_known_owners(targets, change.settings, snapshot.members())
-            problems += (Problem(at, f"{describe_owned(node)}.") for at, node in owners.items())
+            problems += (own_port_problem(at, node) for at, node in owners.items())
     if problems:
         raise InputError(problems)
 

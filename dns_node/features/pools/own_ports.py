@@ -6,6 +6,8 @@ from contextlib import suppress
 from dns_node.config.address import Address, parse_address
 from dns_node.config.nodes import NodeSettings
 from dns_node.config.schema import Settings
+from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Message
 from dns_node.features.pools.votes import Report
 from dns_node.store.rows import Member
 from dns_node.system.local_addresses import is_local_address
@@ -80,6 +82,12 @@ def find_own(node: NodeSettings, targets: Iterable[str]) -> tuple[str, ...]:
             if listens_at(places, parse_address(target), is_local_address):
                 found.append(target)
     return tuple(found)
+
+
+def own_port_problem(target: str, node: str) -> Problem:
+    """Return the problem that the *target* of a health check is a port of the member *node*."""
+    fallback = "checks never go to the cluster itself."
+    return Problem(target, Message.private(f"{describe_owned(node)}.", fallback))
 
 
 def describe_owned(node: str) -> str:

@@ -158,6 +158,8 @@ def _missing(wanted: RouteQuery, known: Sequence[str]) -> ActionError:
     near = did_you_mean(wanted.suffix, known)
     what = f"There is no route for {wanted.suffix}"
     if wanted.view:
-        return ActionError.of(Code.NOT_FOUND, f"{what} in the view {wanted.view}.", near)
+        return ActionError.of(
+            Code.NOT_FOUND, f"{what} in the view {wanted.view}.", Message.private(near)
+        )
     hint = near or Hint("ROUTE list shows them; the route of a view needs view=NAME.")
-    return ActionError.of(Code.NOT_FOUND, f"{what}.", hint)
+    return ActionError.of(Code.NOT_FOUND, f"{what}.", Message.private(hint))

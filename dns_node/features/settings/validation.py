@@ -15,7 +15,7 @@ from dns_node.config.setting_changes import describe_path
 from dns_node.config.shared_settings import LIVE, in_force
 from dns_node.config.typed_values import first_problems
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.messages import Hint, Message, Severity
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.features.accounts.openid.people import rules_of
 from dns_node.features.configuration.acceptance import find_unusable_settings
@@ -91,4 +91,9 @@ def warn_of_ineffective_settings(change: AcceptedChange) -> Iterator[Message]:
     previous = {each.key: each.before for each in change.history.settings} if change.history else {}
     for each in find_caused_warnings(change.settings, dict(change.snapshot.settings()), previous):
         on_page = f"{describe_path(each.where) or each.where}: {each.for_page()}"
-        yield Message.warning("ineffective_setting", "", Hint(str(each), on_page))
+        fallback = (
+            f"{each.where.partition('.')[0]}: part of this setting does not have the intended "
+            "effect. Ask somebody who may read the settings to check it."
+        )
+        message = Message.private(Hint(str(each), on_page), fallback)
+        yield message.replace(code="ineffective_setting", severity=Severity.WARNING)

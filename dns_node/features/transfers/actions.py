@@ -7,7 +7,7 @@ from msgspec import Struct
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.features.transfers.secondary_zones import SecondaryZones
+from dns_node.features.transfers.secondary_zones import SecondaryZones, describe_failure
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.arguments import Zone
@@ -136,7 +136,8 @@ class SecondaryZoneActions:
             if all(parse_name(each.name) != apex for each in self._zones.states()):
                 raise ActionError.of(Code.CONFLICT, f"{name_text(apex)} is not a secondary zone.")
         elif why := await self._zones.retransfer(apex):
-            raise ActionError.of(Code.CONFLICT, f"{why[0].upper()}{why[1:].removesuffix('.')}.")
+            sentence = f"{why[0].upper()}{why[1:].removesuffix('.')}."
+            raise ActionError.of(Code.CONFLICT, describe_failure(apex, sentence))
         with call.api.store.snapshot() as snapshot:
             zone = snapshot.zone(apex)
         return Transferred(name_text(apex), zone.serial if zone else None)

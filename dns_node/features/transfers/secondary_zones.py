@@ -13,7 +13,7 @@ from twisted.internet.task import deferLater
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.secondary_section import SecondarySection
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.statistics.cluster_statistics import MemberReadings
 from dns_node.features.statistics.readings import Readings
@@ -61,6 +61,12 @@ LEADER_POLL_S: Final = 5.0
 """Interval at which other nodes ask the leader which zones it could not refresh."""
 
 _MODULE: Final = "dns_node.features.transfers.processes.copying"
+
+
+def describe_failure(apex: WireName, why: str) -> Message:
+    """Return *why* a transfer failed. It may name the primaries, so only readers see it."""
+    name, fallback = name_text(apex), "The zone was not transferred."
+    return Message.quoting("{why:data}", fallback, why=why, zone=name, owner=name, type="ANY")
 
 
 class SecondaryZones:

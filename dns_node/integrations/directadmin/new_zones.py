@@ -4,6 +4,7 @@ A new zone takes over all names at and below its apex from the enclosing zone. T
 must therefore delegate it, unless the same account owns both zones.
 """
 
+from dns_node.diagnostics.messages import Message
 from dns_node.dns.zone.apex import public_suffix
 from dns_node.dns.zone.owner import Panel, describe_owner, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -12,7 +13,7 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS
 
 
-def rejection_reason(snapshot: ZoneSnapshot, apex: WireName, account: str) -> str:
+def rejection_reason(snapshot: ZoneSnapshot, apex: WireName, account: str) -> str | Message:
     """Return the reason why a DirectAdmin server logged in as *account* may not create a zone at
     *apex*, or '' if it may."""
     name = name_text(apex)
@@ -34,7 +35,10 @@ def rejection_reason(snapshot: ZoneSnapshot, apex: WireName, account: str) -> st
             break
         if NS in (snapshot.node(header.zone_id, cut) or {}):
             return ""
-    return (
-        f"{name} is a name in {name_text(top)}, which belongs to {describe_owner(owner)}; "
-        f"add NS records for {name} there first"
+    return Message.quoting(
+        "{name:public} is a name in {zone:public}, which belongs to {source:sender}; "
+        "add NS records for {name:public} there first",
+        name=name,
+        zone=name_text(top),
+        source=describe_owner(owner),
     )

@@ -226,7 +226,7 @@ class PanelRouter:
                 return Refused.because(Code.CONFLICT, "this node is stopping; ask another one")
             return report.answers[0]
 
-        await self._make((wanted.apex,), save)
+        await self._make(actor, (wanted.apex,), save)
 
     async def _delete(self, actor: Actor, wanted: DeleteZones) -> None:
         """Delete as many of the requested zones as allowed; raise PanelError with the reasons if
@@ -255,7 +255,7 @@ class PanelRouter:
             return await self._api.store.change(actor, edits)
 
         try:
-            await self._make(apexes, drop)
+            await self._make(actor, apexes, drop)
         except PanelError as error:
             if len(apexes) == 1 or error.status == 503:
                 return [error]
@@ -268,7 +268,7 @@ class PanelRouter:
             zone = snapshot.zone(apex)
         return None if zone is None else (zone.zone_id, zone.serial)
 
-    async def _make(self, apexes: tuple[WireName, ...], change: Change) -> None:
+    async def _make(self, actor: Actor, apexes: tuple[WireName, ...], change: Change) -> None:
         """Run *change* while holding the locks of the zones at *apexes*. Retries until `TIMEOUT_S`
         while the outcome is unknown or the refusal is temporary. Raises PanelError unless the
         change is committed."""
@@ -290,6 +290,7 @@ class PanelRouter:
                 self._locks[apex].release()
                 if not self._locks[apex].locked:
                     del self._locks[apex]
+        answer = self._api.store.readable(actor, answer)
         if isinstance(answer, Unknown):
             raise PanelError(503, f"{answer.why}; the outcome is not known: send it again")
         if isinstance(answer, Refused):

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from dns_node.config.network_ranges import spans_of
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import Message
 
 Listed = dict[str, Any]
 """One entry of the setting `views`, as parsed JSON."""
@@ -47,8 +48,12 @@ def _in_order(views: list[Listed]) -> list[Listed]:
         number = next((each for each in left if not inner[each] & left.keys()), None)
         if number is None:
             names = ", ".join(left[each]["name"] for each in left)
-            what = f"The views {names} can't be ordered: each contains a network of another."
             hint = "Here the first matching view wins, so split the wider network."
+            what = Message.quoting(
+                "The views {views} can't be ordered: each contains a network of another.",
+                "Some views would each contain a network of another.",
+                views=names,
+            )
             raise InputError([Problem("", what, hint)])
         found.append(left.pop(number))
     return found

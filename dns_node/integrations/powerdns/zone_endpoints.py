@@ -29,7 +29,7 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.dns.zone.zone_text import portable_text
 from dns_node.features.history.zone_history import SMALL_OCTETS, parts_of
 from dns_node.features.transfers.notify_requests import NotifyRequests
-from dns_node.features.transfers.secondary_zones import SecondaryZones
+from dns_node.features.transfers.secondary_zones import SecondaryZones, describe_failure
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.access_metadata import master_key_edits
@@ -478,7 +478,8 @@ async def retrieve_zone(features: Features, call: Call) -> HttpReply:
     zones = features.get(SecondaryZones)
     await zones.wait_for(entry)
     if why := await zones.retransfer(apex):
-        raise ActionError.of(Code.INVALID, f"Domain '{name}' was not retrieved: {why}")
+        failure = describe_failure(apex, f"Domain '{name}' was not retrieved: {why}")
+        raise ActionError.of(Code.INVALID, failure)
     return replies.reply({"result": f"Retrieved '{name}' from its primary"})
 
 

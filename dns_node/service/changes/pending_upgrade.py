@@ -35,7 +35,7 @@ def name_members(
 ) -> tuple[Problem, ...]:
     """Return *problems* with a hint for each ``NOT YET``. *schema* is the cluster's current one."""
     return tuple(
-        structs.replace(each, hint=_describe_wait(needed, schema, replica))
+        structs.replace(each, hint=Message.private(_describe_wait(needed, schema, replica)))
         if (needed := needed_schema_of(each))
         else each
         for each in problems

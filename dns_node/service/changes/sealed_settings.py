@@ -23,7 +23,7 @@ from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.config.list_passwords import HIDDEN, take_list_passwords
 from dns_node.config.openid_section import Provider
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.service.changes.request import Edits
 from dns_node.store.rows import StoreSnapshot
 
@@ -140,7 +140,9 @@ def _seal_lists(
         if password == HIDDEN:
             if snapshot.secret(name) is None:
                 hint = f"Write the password in place of {HIDDEN}."
-                raise InputError([Problem(change.name, f"{url} has no stored password.", hint)])
+                fallback = "a list has no stored password."
+                missing = Message.quoting("{url} has no stored password.", fallback, url=url)
+                raise InputError([Problem(change.name, missing, hint)])
         elif key is None:
             what = "this node does not have the key yet with which passwords are encrypted."
             raise InputError([Problem(change.name, what, "Try again in a few seconds.")])

@@ -13,6 +13,7 @@ from dns_node.cluster.operations.conditions import Precondition, RRsetIs, ViewSh
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.well_formed import TTL_S_MAX
+from dns_node.diagnostics import messages
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.check import ALLOWED_WITH_CNAME
@@ -55,12 +56,12 @@ _parse_cached: Final = lru_cache(maxsize=128)(parse)
 class NotDoneError(Exception):
     """The update is not carried out; *rcode* is the response code."""
 
-    def __init__(self, rcode: int, reason: str):
+    def __init__(self, rcode: int, reason: str | messages.Message):
         super().__init__(reason)
-        self.rcode = rcode
+        self.rcode, self.reason = rcode, reason
 
 
-def _refuse(rcode: int, reason: str) -> NoReturn:
+def _refuse(rcode: int, reason: str | messages.Message) -> NoReturn:
     raise NotDoneError(rcode, reason)
 
 
@@ -75,7 +76,7 @@ def resolve_update(snapshot: StoreSnapshot, update: Update) -> Edits | Done | Re
     try:
         edits = read_update(snapshot, parse_update(update.octets), update.view_name)
     except NotDoneError as error:
-        return Refused(Code.CONFLICT, (Problem("", str(error)),), rcode=error.rcode)
+        return Refused(Code.CONFLICT, (Problem("", error.reason),), rcode=error.rcode)
     return edits if edits.operations else Done(snapshot.revision(), has_changed=False)
 
 
@@ -149,7 +150,8 @@ def _find_zone(snapshot: ZoneSnapshot, message: Message, view_name: str) -> Zone
         _refuse(NOTAUTH, f"there is no zone {name_text(asked.qname)} here")
     if isinstance(owner := owner_of(header), Secondary):
         name = name_text(asked.qname)
-        _refuse(REFUSED, f"zone {name} belongs to {describe_owner(owner)}; update it there")
+        text = "zone {zone:public} belongs to {source:owner}; update it there"
+        _refuse(REFUSED, messages.Message.quoting(text, zone=name, source=describe_owner(owner)))
     return ZoneBefore(snapshot, asked.qname, view_name)
 
 
