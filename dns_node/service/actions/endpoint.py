@@ -10,6 +10,7 @@ from typing_extensions import TypeVar
 
 from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.sent_files import FetchFiles
 from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
@@ -70,6 +71,14 @@ class Upload:
     JSON."""
 
 
+class NeedsConfirmationError(Exception):
+    """Nothing was changed, because the user has to see the *warning* and agree first."""
+
+    def __init__(self, warning: Message):
+        super().__init__(warning.code)
+        self.warning = warning
+
+
 class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
     """The context passed to an action: the node's *api*, the authenticated caller (*actor*), and
     the request's path variables, query and body. An action that reads the last two names their
@@ -100,6 +109,9 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
     """Set if the client can send files that the node can't open."""
     turn: Turn | None = None
     """Set if the change of this call is pipelined with others."""
+    asks_first: bool = False
+    """Whether a person at a terminal can be asked, and has not agreed yet. An action then raises
+    `NeedsConfirmationError` instead of making a change that is probably unintended."""
 
     @property
     def is_new_only(self) -> bool:

@@ -49,12 +49,15 @@ class OkLine(str):
 
 class VerbReply(msgspec.Struct, frozen=True):
     """The reply to one console command. *is_quit* asks the console to end the session. *is_stale*
-    means that the *lines* were read from a store that may lack recent changes."""
+    means that the *lines* were read from a store that may lack recent changes. With
+    *needs_confirmation*, the lines are a warning, and the command is repeated if the user agrees.
+    """
 
     lines: tuple[str, ...] = ()
     exit_status: int = DONE
     is_quit: bool = False
     is_stale: bool = False
+    needs_confirmation: bool = False
 
 
 def parse_error(error: DnsNodeError) -> VerbReply:

@@ -41,6 +41,7 @@ class Invocation(msgspec.Struct, frozen=True):
     - *for_json* is called instead by ``ctl -o json``, for the few listings whose text is truncated
       or much cheaper to produce than their JSON document.
     - *warnings* are about the line itself, and are shown with the result.
+    - *may_ask* lets the action ask for confirmation on a terminal; see `Call.asks_first`.
     """
 
     action: Callable[..., Awaitable[Any]] | None = None
@@ -53,6 +54,7 @@ class Invocation(msgspec.Struct, frozen=True):
     is_text_only: bool = False
     for_json: "Invocation | None" = None
     warnings: tuple[str, ...] = ()
+    may_ask: bool = False
 
     if TYPE_CHECKING:
 
@@ -70,6 +72,7 @@ class Invocation(msgspec.Struct, frozen=True):
             is_text_only: bool = False,
             for_json: "Invocation | None" = None,
             warnings: tuple[str, ...] = (),
+            may_ask: bool = False,
         ): ...
 
 
