@@ -111,6 +111,14 @@ class Terminal:
         except (EOFError, KeyboardInterrupt):
             return True
 
+    def confirm_change(self) -> bool:
+        """Return whether the user wants the change that a node has just warned of."""
+        return self._reader is not None and self._reader.confirm_change()
+
+    def poll_interrupt(self) -> bool:
+        """Return whether ctrl-C was pressed since the last line was read."""
+        return self._reader is not None and self._reader.poll_interrupt()
+
     def close(self) -> None:
         """Restore the terminal; `say` keeps working."""
         if self._reader is not None:

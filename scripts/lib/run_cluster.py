@@ -9,11 +9,13 @@ import argparse
 import contextlib
 import ctypes
 import os
+import queue
 import shlex
 import signal
 import subprocess
 import sys
 import threading
+from collections import deque
 from pathlib import Path
 from typing import NoReturn
 
@@ -23,7 +25,13 @@ from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.diagnostics.printable import fit_to_terminal
 from dns_node.interfaces.console.ctl import completions
 from dns_node.interfaces.console.line_reader import prompt_for
-from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, share_terminal
+from dns_node.interfaces.console.shared_terminal import (
+    ANSWERED,
+    ASK_MARK,
+    NEEDS_CONFIRMATION,
+    PROGRESS_MARK,
+    share_terminal,
+)
 from dns_node.interfaces.console.transaction_lines import (
     ends_transaction,
     fails_transaction,
@@ -35,6 +43,7 @@ from scripts.lib.cluster_terminal import OutputFilter, Terminal, labelled
 
 READY_LINE = "Starting DNS server on port"
 STOP_TIMEOUT_S = 20
+REPLY_POLL_S = 0.1
 NODE_PROGRAM = (sys.executable, "-P", "-m", "dns_node")
 PR_SET_PDEATHSIG = 1
 
@@ -49,6 +58,8 @@ class RunningNode:
     def __init__(self, node_id: str, words: list[str], cluster: "RunningCluster"):
         self.node_id = node_id
         self._cluster = cluster
+        self._unanswered: deque[queue.SimpleQueue[bool]] = deque()
+        """For each line with `ASK_MARK`, the queue that learns whether it needs confirmation."""
         shared = share_terminal(
             len(f"[{node_id}] "), is_interactive=cluster.terminal.is_interactive
         )
@@ -71,6 +82,8 @@ class RunningNode:
             line = octets.decode(errors="replace").rstrip("\r\n")
             if line.startswith(PROGRESS_MARK):
                 self._cluster.terminal.show_progress(self.node_id, line[1:])
+            elif line in (NEEDS_CONFIRMATION, ANSWERED) and self._unanswered:
+                self._unanswered.popleft().put(line == NEEDS_CONFIRMATION)
             elif self._cluster.output.is_shown(self.node_id, line):
                 self._cluster.say(labelled(self.node_id, line))
             if READY_LINE in line:
@@ -79,7 +92,27 @@ class RunningNode:
         self._cluster.on_exit(self, self.process.wait())
 
     def type_line(self, line: str) -> None:
-        """Give the node's console one line."""
+        """Give the node's console one line. On a terminal, a risky one has to be confirmed."""
+        terminal = self._cluster.terminal
+        if terminal.is_interactive and _may_ask(line):
+            self._write_confirmed(line, terminal)
+        else:
+            self._write(line)
+
+    def _write_confirmed(self, line: str, terminal: Terminal) -> None:
+        needs_confirmation: queue.SimpleQueue[bool] = queue.SimpleQueue()
+        self._unanswered.append(needs_confirmation)
+        self._write(ASK_MARK + line)
+        while self.thread.is_alive():
+            with contextlib.suppress(queue.Empty):
+                if needs_confirmation.get(timeout=REPLY_POLL_S) and terminal.confirm_change():
+                    self._write(line)
+                return
+            if terminal.poll_interrupt():
+                terminal.say("The command goes on, unless it needs confirmation.")
+                return
+
+    def _write(self, line: str) -> None:
         assert self.process.stdin is not None
         # Octets that are not UTF-8 stay as they are, and the node refuses other surrogates.
         errors = "surrogatepass" if "\ud800" in line else "surrogateescape"
@@ -238,6 +271,14 @@ class RunningCluster:
                 self.say(f"[{node.node_id}] did not stop in {STOP_TIMEOUT_S} s and was killed")
                 node.process.kill()
             node.thread.join(1)
+
+
+def _may_ask(line: str) -> bool:
+    try:
+        request = verb_table(FEATURES).parse(line)
+    except DnsNodeError:
+        return False
+    return request is not None and request.invocation.may_ask
 
 
 def _die_with_parent() -> None:

@@ -33,7 +33,14 @@ from dns_node.interfaces.console.line_reader import (
 from dns_node.interfaces.console.log_listener import LogListener
 from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.session import LONG_LINE_OCTETS_MAX, Session
-from dns_node.interfaces.console.shared_terminal import PROGRESS_MARK, shared_columns
+from dns_node.interfaces.console.shared_terminal import (
+    ANSWERED,
+    ASK_MARK,
+    NEEDS_CONFIRMATION,
+    PROGRESS_MARK,
+    is_run_by_cluster_script,
+    shared_columns,
+)
 from dns_node.service.actions.progress import SHOWN_EVERY_S, ProgressLine
 from dns_node.service.actions.replies import DONE, STALE, UNKNOWN, VerbReply
 
@@ -181,11 +188,16 @@ class Console:
         if self._is_terminal and not self._session.talk.is_silent:
             self._print(("", *CLOSED))
 
-    def _answer_from(self, first: str) -> bool:
+    def _answer_from(self, first: str, *, is_confirmed: bool = False) -> bool:
         """Answer the line *first*, and the waiting lines that are sent together with it. Return
         whether the console goes on."""
         talk, reader = self._session.talk, self._reader or self._script
         talk.terminal = self._describe_terminal()
+        is_relayed = first.startswith(ASK_MARK) and is_run_by_cluster_script()
+        is_watched = talk.terminal is not None and self._reader is not None and not talk.is_silent
+        talk.asks_first = (is_relayed or is_watched) and not is_confirmed
+        if is_relayed:
+            first = first.removeprefix(ASK_MARK)
         lines = [first, *(reader.waiting() if talk.transaction is None else ())]
         self._reactor.callFromThread(lambda: ensureDeferred(self._handle(lines)))
         count = self._counts.get()
@@ -199,6 +211,10 @@ class Console:
             if not replies or not self._print_replies(replies):
                 self._reactor.callFromThread(talk.interrupt)
                 return False
+            if is_relayed:
+                self._print((NEEDS_CONFIRMATION if replies[0].needs_confirmation else ANSWERED,))
+            elif replies[0].needs_confirmation and self._reader and self._reader.confirm_change():
+                return self._answer_from(first, is_confirmed=True)
             for reply in replies:
                 line, status = unanswered.popleft(), reply.exit_status
                 self._failed.note(line, has_failed=status != DONE, is_unknown=status == UNKNOWN)

@@ -53,6 +53,8 @@ class Conversation:
     """The interface whose verbs are available, if it is not the actor's."""
     terminal: Terminal | None = None
     """None if replies go to a file or a pipe, where they are neither wrapped nor coloured."""
+    asks_first: bool = False
+    """Whether the interface would ask the user to confirm the current line."""
     reading: str = ""
     """The most recent line in regular words, if it was written with synonyms."""
     undo_stack: UndoStack = field(default_factory=UndoStack)

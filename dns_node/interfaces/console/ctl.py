@@ -8,7 +8,9 @@ The protocol is one JSON object per line. Requests:
   ``"terminal": {"columns": …, "has_colour": …}`` asks for a reply that fits a terminal. With
   ``"sends_files": true``, the node may ask for the files that the line names (`file_transfer`).
   ``"waiting": […]`` offers the next lines. If the node starts some of them too, it first sends
-  ``{"taken": …}`` with their number, and then answers each line.
+  ``{"taken": …}`` with their number, and then answers each line. With
+  ``"asks_first": true``, the node may refuse a risky line with a warning and
+  ``"needs_confirmation": true``. If the user agrees, the line is sent again without that field.
 - ``{"protocol": …}`` does nothing. Its reply shows whether the node is of release 1.0.0, which
   ignores ``arguments`` and takes options with dashes for data.
 - ``{"complete": …}`` completes an unfinished line.
@@ -30,7 +32,7 @@ import os
 import re
 import socket
 import struct
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
@@ -40,6 +42,7 @@ from dns_node.interfaces.console.ctl_output import Output
 from dns_node.interfaces.console.ctl_words import find_flag, join_words, with_options
 from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.script_reader import ScriptReader
+from dns_node.interfaces.console.shell_question import confirm_in_shell, is_typed_command
 from dns_node.system.unix_socket import path_to_connect
 
 if TYPE_CHECKING:
@@ -66,15 +69,17 @@ class _Outcome(NamedTuple):
     is_answered: bool = True
     protocol: int = 1
     has_failed_transaction: bool = False
+    needs_confirmation: bool = False
 
 
 class _Line(NamedTuple):
     """A line of input. *is_typed*: the user has seen all earlier replies. *reader* may have further
-    lines waiting."""
+    lines waiting. *confirm* asks the user whether to make a risky change; scripts have none."""
 
     text: str
     is_typed: bool = False
     reader: "ScriptReader | LineReader | None" = None
+    confirm: Callable[[], bool] | None = None
 
 
 def run_ctl(
@@ -138,7 +143,8 @@ class _Client:
                 "into a file, and run them with: dns-node ctl - <FILE",
                 self._output.err)  # fmt: skip
             return REFUSED
-        return self.run_script(iter([_Line(words[0])]), words[1:])
+        confirm = confirm_in_shell if is_typed_command() else None
+        return self.run_script(iter([_Line(words[0], confirm=confirm)]), words[1:])
 
     def run_script(self, script: Iterator[_Line], arguments: Sequence[str] = ()) -> int:
         """Run each line of *script*, followed by *arguments*; return the worst exit status."""
@@ -167,7 +173,7 @@ class _Client:
         if waiting:
             request["waiting"] = [with_options(each, self.options) for each in waiting]
         self._taken = 0
-        worst = self._run(request)
+        worst = self._run_confirmed(line, request)
         self._note(line.text)
         if line.reader:
             line.reader.skip(self._taken)
@@ -181,6 +187,14 @@ class _Client:
                 self._output.err,
             )
         return worst
+
+    def _run_confirmed(self, line: _Line, request: dict[str, Any]) -> int:
+        """Like `_run`, but ask the user first if the node finds *line* risky."""
+        if line.confirm and self._output.is_terminal:
+            status = self._run({**request, "asks_first": True})
+            if not (self.last.needs_confirmation and line.confirm()):
+                return status
+        return self._run(request)
 
     def _note(self, text: str) -> None:
         status = self.last.exit_status
@@ -221,6 +235,7 @@ class _Client:
                         is_open,
                         protocol=protocol,
                         has_failed_transaction=bool(reply.get("failed")),
+                        needs_confirmation=bool(reply.get("needs_confirmation")),
                     )
                     break
                 if "taken" in reply:
@@ -258,7 +273,7 @@ def _read_typed_lines(data_dir: str, client: _Client) -> Iterator[_Line]:
                 return
             if line.strip(" \t:;").upper() in ("QUIT", "EXIT"):
                 return
-            yield _Line(line, is_typed, reader)
+            yield _Line(line, is_typed, reader, reader.confirm_change)
 
 
 class _UnreadableError(Exception):

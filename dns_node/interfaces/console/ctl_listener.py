@@ -124,7 +124,9 @@ class ControlProtocol(LineOnlyReceiver):
             return
         talk = session.talk
         talk.fetch_files = self._fetch_files if request.get("sends_files") else None
-        if request.get("output") == "json":
+        is_json = request.get("output") == "json"
+        talk.asks_first = bool(request.get("asks_first")) and not is_json
+        if is_json:
             session = JsonSession(talk)
         if request.get("end"):
             await self._send_in_chunks(await session.end())
@@ -184,13 +186,15 @@ class ControlProtocol(LineOnlyReceiver):
             await slices.rest()
             end = min(start + LINES_AT_ONCE, len(reply.lines) - len(last))
             self.transport.write(_compose_lines(reply.lines[start:end]))
-        self._answer(VerbReply(last, reply.exit_status))
+        self._answer(msgspec.structs.replace(reply, lines=last))
 
     def _send_notice(self, text: str) -> None:
         self.transport.write(f"{json.dumps({'text': text, 'stderr': True})}\n".encode())
 
     def _answer(self, reply: VerbReply) -> None:
         end: dict[str, Any] = {"exit": reply.exit_status, "protocol": PROTOCOL}
+        if reply.needs_confirmation:
+            end["needs_confirmation"] = True
         if self._session is not None and self._session.talk.transaction is not None:
             end["transaction"] = True
             if self._session.talk.has_failed_transaction:

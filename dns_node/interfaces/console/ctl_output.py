@@ -25,15 +25,15 @@ class Output:
     def __init__(self, out: TextIO | None, err: TextIO | None, is_json: bool = False):
         self._out, self.err, self._is_json = out or sys.stdout, err or sys.stderr, is_json
         tolerate_encoding(self._out, is_json=is_json)
-        self._is_terminal = self._out.isatty() and not is_json
+        self.is_terminal = self._out.isatty() and not is_json
         is_plain = os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
-        self._has_colour = self._is_terminal and not is_plain
+        self._has_colour = self.is_terminal and not is_plain
         self._excerpt: list[str] = []
         self._progress: ProgressLine | None = None
 
     def format(self) -> dict[str, Any]:
         """Return the fields of a request that tell the node how to format its reply."""
-        if not self._is_terminal:
+        if not self.is_terminal:
             return {"output": "json" if self._is_json else "text"}
         columns = os.get_terminal_size(self._out.fileno()).columns or 80
         return {"output": "text", "terminal": {"columns": columns, "has_colour": self._has_colour}}

@@ -28,7 +28,6 @@ from prompt_toolkit.layout.processors import TabsProcessor
 from prompt_toolkit.output import ColorDepth
 from prompt_toolkit.output.vt100 import Vt100_Output
 
-from dns_node.diagnostics.printable import counted
 from dns_node.interfaces.console.history_file import read_history
 from dns_node.interfaces.console.plain_reader import (
     Completer,
@@ -36,7 +35,7 @@ from dns_node.interfaces.console.plain_reader import (
     is_background,
     terminal_columns,
 )
-from dns_node.interfaces.console.script_reader import has_input
+from dns_node.interfaces.console.script_reader import has_input, split_lines
 from dns_node.interfaces.console.tab_key import (
     PASTE_GAP_MS,
     last_word,
@@ -123,9 +122,8 @@ class LineEditor(LineReader):
         keys = self._keyboard.read_keys()
         end = max((at for at, press in enumerate(keys, 1) if press.key == Keys.ControlC), default=0)
         self._keyboard.typed_ahead = keys[end:]
-        if end and (skipped := sum(map(bool, self._pasted))):
-            self._pasted.clear()
-            self.say(f"Skipped the last {counted(skipped, 'line')} of the pasted text.")
+        if end:
+            self._skip_pasted()
         return bool(end)
 
     def say(self, text: str) -> None:
@@ -180,6 +178,23 @@ class LineEditor(LineReader):
 
     def _read_answer(self, prompt: str) -> str:
         return self._edit(self._make_session(DummyHistory()), prompt)
+
+    def _read_new_answer(self, prompt: str) -> str:
+        """Set earlier input aside while *prompt* is answered."""
+        self._keyboard.acquire()
+        earlier = self._keyboard.read_keys()
+        while has_input(0, PASTE_GAP_MS) and not (self._keyboard.closed or is_background()):
+            if self._is_closed.is_set():
+                break
+            earlier += self._keyboard.read_keys()
+        try:
+            answer = self._read_answer(prompt)
+        except (EOFError, KeyboardInterrupt):
+            lines = split_lines("".join(press.data for press in earlier))
+            self._skip_pasted(sum(map(bool, lines)))
+            raise
+        self._keyboard.typed_ahead[:0] = earlier
+        return answer
 
     def _edit(self, session: PromptSession[str], prompt: str) -> str:
         """Return the entered text. A suspended job continues with its unfinished line."""

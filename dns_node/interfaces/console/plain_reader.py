@@ -3,10 +3,13 @@
 import contextlib
 import os
 import sys
+import termios
+import tty
 from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from dns_node.diagnostics.printable import counted
 from dns_node.interfaces.console.continued_lines import first_whole_lines, join_record
 from dns_node.interfaces.console.history_file import append_history, read_history
 from dns_node.interfaces.console.script_reader import has_input, split_lines
@@ -15,6 +18,8 @@ from dns_node.service.actions.progress import ProgressLine
 
 DEFAULT_COLUMNS: Final = 80
 CONTINUATION_PROMPT: Final = "(...)> "
+_YES: Final = ("y", "yes")
+_NO: Final = ("", "n", "no")
 
 Completer = Callable[[str], Sequence[str]]
 """Returns the replacements for the last word of an unfinished line."""
@@ -34,6 +39,19 @@ def is_background() -> bool:
         return os.tcgetpgrp(0) != os.getpgrp()
     except OSError:
         return False
+
+
+def _has_typed_ahead() -> bool:
+    """Return whether the terminal has unread input, even an unfinished line. None is consumed."""
+    try:
+        mode = termios.tcgetattr(0)
+        try:
+            tty.setcbreak(0, termios.TCSANOW)
+            return has_input(0, PASTE_GAP_MS)
+        finally:
+            termios.tcsetattr(0, termios.TCSANOW, mode)
+    except termios.error:  # The window was closed.
+        raise EOFError from None
 
 
 class LineReader:
@@ -80,7 +98,38 @@ class LineReader:
     def confirm(self, question: str) -> bool:
         """Ask *question*, and return whether the answer is yes. Raises as `read` does."""
         self._pasted.clear()
-        return self._read_answer(f"{question} [y/N] ").strip().lower() in ("y", "yes")
+        return self._read_answer(f"{question} [y/N] ").strip().lower() in _YES
+
+    def confirm_change(self) -> bool:
+        """Ask whether to make the change that was just warned of. Earlier input is never the
+        answer, and runs afterwards. Ctrl-C and Ctrl-D mean no, and skip the rest of a paste."""
+        try:
+            answer = self._read_new_answer("Do it anyway? [y/N] ")
+        except (EOFError, KeyboardInterrupt, OSError):
+            self._skip_pasted()
+            answer = ""
+        if answer is None:
+            self.say("More input is waiting. To confirm this command, enter it by itself.")
+        elif answer.strip().lower() in _YES:
+            return True
+        elif answer.strip().lower() not in _NO:
+            self.say("That answer counts as no. It was not run as a command.")
+        self.say("REFUSED without confirmation: nothing changed.")
+        return False
+
+    def _read_new_answer(self, prompt: str) -> str | None:
+        """Return what is typed after *prompt* appears; None if earlier input is in the way. Such
+        input may be meant for the shell, and can't be put back once it is read."""
+        try:
+            return None if _has_typed_ahead() else self._read_text(prompt)
+        except (EOFError, KeyboardInterrupt):
+            self._write("\n")
+            raise
+
+    def _skip_pasted(self, unread_lines: int = 0) -> None:
+        if skipped := sum(map(bool, self._pasted)) + unread_lines:
+            self._pasted.clear()
+            self.say(f"Skipped the last {counted(skipped, 'line')} of the pasted text.")
 
     def is_idle(self) -> bool:
         """Return whether no input is pending, so the user sees a reply before the next line."""

@@ -31,12 +31,13 @@ from dns_node.interfaces.console.started_lines import StartedLines, may_start_ea
 from dns_node.interfaces.console.transaction_lines import change_to_collect, is_meant_as_begin
 from dns_node.interfaces.console.verb_table import SETTINGS, Request, verb_table
 from dns_node.service.actions import foreign_terms
-from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.endpoint import Call, NeedsConfirmationError
 from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.options import bad_line, join_options
 from dns_node.service.actions.progress import Progress
 from dns_node.service.actions.replies import (
     DONE,
+    REFUSED,
     UNKNOWN,
     Detail,
     OkLine,
@@ -158,6 +159,8 @@ class Session:
         call = self.call_of(request)
         try:
             result = await self.invoke_and_remember(request, call)
+        except NeedsConfirmationError as error:
+            return VerbReply((str(error.warning),), REFUSED, needs_confirmation=True)
         except Exception as error:
             explain = invocation.explain
             if explain is not None and (reply := explain(error, call)) is not None:
@@ -189,6 +192,7 @@ class Session:
             options=request.options,
             working_dir=talk.working_dir,
             fetch_files=talk.fetch_files,
+            asks_first=talk.asks_first and wanted.may_ask and not request.options.is_dry_run,
         )
 
     async def invoke(self, invocation: Invocation, call: Call) -> Any:

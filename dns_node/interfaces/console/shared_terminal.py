@@ -9,6 +9,11 @@ from dns_node.interfaces.console.line_reader import terminal_columns
 _VARIABLE: Final = "_DNS_NODE_SHARED_TERMINAL"
 PROGRESS_MARK: Final = "\x1e"
 """Begins an output line that replaces the progress line. Replies never contain this character."""
+ASK_MARK: Final = "\x05"
+"""Begins an input line that the user can be asked to confirm. One of the next two lines follows
+its reply. If the user agrees, the input line is sent again without the mark."""
+NEEDS_CONFIRMATION: Final = f"{ASK_MARK}?"
+ANSWERED: Final = f"{ASK_MARK}."
 
 
 def share_terminal(label_columns: int, *, is_interactive: bool) -> dict[str, str]:

@@ -2,6 +2,7 @@
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.zone_files.verbs import LoadResult
+from dns_node.service.actions.endpoint import NeedsConfirmationError
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed
 from dns_node.service.changes.answer import Done, Refused, Unknown
@@ -28,7 +29,7 @@ class UndoStack:
                 self.note(verb_name, report.answers[0], has_store_changed=has_store_changed)
             case Unknown() | ActionError(code=Code.OUTCOME_UNKNOWN):
                 self._clear(f"The outcome of the last {verb_name} is not known.")
-            case Refused():
+            case Refused() | NeedsConfirmationError():
                 pass
             case _ if has_store_changed:
                 self._clear(f"UNDO alone can't reverse what {verb_name} did.")
