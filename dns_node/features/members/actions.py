@@ -14,7 +14,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
-from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.endpoint import Call, NeedsConfirmationError
 from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import Result, changed, options_of, submit
@@ -155,6 +155,8 @@ async def delete_member(call: Call) -> MemberRemoval:
         member, revision = snapshot.member(node), snapshot.revision()
     if member is None:
         raise ActionError.of(Code.NOT_FOUND, f"There is no member {node}.")
+    if call.asks_first and member.role == "voter":
+        _ask_if_healthy(call, node, member.raft_loc)
     if not options_of(call).is_dry_run:
         answer = await call.api.remove_member(node, call.actor)
     elif why := call.api.check_removal(node):
@@ -162,6 +164,25 @@ async def delete_member(call: Call) -> MemberRemoval:
     else:
         answer = Done(revision, has_changed=True)
     return MemberRemoval(answer, member.role, member.raft_loc)
+
+
+def _ask_if_healthy(call: Call, node: str, address: str) -> None:
+    """Raise NeedsConfirmationError if the voter *node* is healthy, and could be removed."""
+    status = call.api.status()
+    is_connected = any(each.node == node and each.is_connected for each in status.members)
+    # This count includes the voters that only the leader can reach.
+    is_reachable = is_connected or status.replica.reachable == status.replica.voters
+    if is_reachable and node not in call.api.unfit_nodes() and not call.api.check_removal(node):
+        raise NeedsConfirmationError(
+            Message.warning(
+                "healthy_voter",
+                "node {node} at {address} is a healthy voter. Once removed, it can return only as "
+                "a new node, without its data.",
+                "For maintenance, just stop it: it catches up when it starts again.",
+                node=node,
+                address=address,
+            )
+        )
 
 
 @action("PUT /v1/leader", Leader, right=Need("members"), body=NextLeader)

@@ -43,7 +43,7 @@ MEMBER: Final = Verb(
     "any number of nodes, until REVOKE-TOKENS unless a time is given. With edge, it admits only "
     "edges; with from, only nodes that connect from these networks.\n\n"
     "After a removal, the cluster keys that the node had are renewed, and so is the secret of DNS "
-    "cookies.",
+    "cookies. On a terminal, removing a healthy voter asks first.",
     rank=200,
     topic=Topic.CLUSTER,
     may_lag=True,
@@ -195,7 +195,9 @@ def remove_by_older_verb(id_: Id) -> Invocation:
 
 def _removal(node: str, subject: str) -> Invocation:
     render, explain = partial(_render_removal, subject), partial(_explain_missing, subject)
-    return Invocation(actions.delete_member, {"id": node}, render=render, explain=explain)
+    return Invocation(
+        actions.delete_member, {"id": node}, render=render, explain=explain, may_ask=True
+    )
 
 
 @form(REVOKE_TOKENS, "", "revoke all join tokens", example="REVOKE-TOKENS", writes=NAMES)
