@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from dns_node.cluster.operations.overlays import PutInOverlay
-from dns_node.config.block_lists import LAYERS_SINCE
+from dns_node.config.block_lists import KEEP_OWN_RULES, LAYERS_SINCE
 from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
 from dns_node.config.device_rules import DEVICE_RULES, DeviceRules
 from dns_node.config.devices_section import DEVICES, parse_reference
@@ -17,13 +17,14 @@ from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import LIVE, find_setting, in_force, read_shared
 from dns_node.config.views_section import Group, ViewSection
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking.device_views import DeviceLocator, give_view, view_name_for
 from dns_node.features.blocking.own_rules import concerns_own_rules
 from dns_node.features.blocking.requests import ClientOptions
 from dns_node.resolver.feeds.layers import Layers, Section
 from dns_node.resolver.feeds.policy_tables import policy_directory
-from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.endpoint import Call, NeedsConfirmationError
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft
@@ -37,6 +38,8 @@ Body = TypeVar("Body")
 
 POLICY: Final = "recursion.policy"
 GROUPS_NOTED: Final = 20
+_ADD_ALONE: Final = "For this device only, add the word alone."
+_ADD_KEEP: Final = f"To keep those rules, add the word {KEEP_OWN_RULES}."
 _RESOURCES: Final = tuple(
     Resource.setting(name)
     for name in LIVE
@@ -75,6 +78,11 @@ class Draft(SettingsDraft):
         self.is_changed = False
         self.is_first_rule = False
         """Whether the target is a device that had neither rules nor a view that lists it."""
+        self.side_effect: Message | None = None
+        """The warning to confirm if the edit lifts rules of clients that the call does not name."""
+        self._named: DeviceRules | None = None
+        self.other_clients = ""
+        """The other clients of the view that is edited although the call names only a device."""
         view, device = self._select(clients, call.body)
         self.layers = Layers(self.policy, view, device, self.now_s)
         self.target: Section = device or view or self.policy
@@ -94,8 +102,36 @@ class Draft(SettingsDraft):
         if clients.alone or (is_own and self.has_layers and not view_name):
             return device.view, rules
         view_name, self._records = give_view(self, device, view_name)
+        self._named = device.rules
+        self._note_sharing(is_view_named=bool(clients.view))
         views = read_shared(VIEWS, parse_setting(find_setting(VIEWS), json.dumps(self[VIEWS])))
         return _find_view(views, view_name), None
+
+    def _note_sharing(self, *, is_view_named: bool) -> None:
+        for at, note in enumerate(self.notes):
+            if note.code == "view_shared" and is_view_named:
+                # The hint recommends the option alone, which can't be combined with a view.
+                self.notes[at] = note.replace(hint=Hint("", page="."))
+            elif note.code == "view_shared":
+                self.other_clients = note.values["clients"]
+
+    def note_lifting(self, hint: str = _ADD_ALONE) -> None:
+        """Record that the edit lifts a rule of the target. *hint* says how to do that for only one
+        device of a shared view."""
+        if self.other_clients:
+            text = "{view} is shared, so this would also lift rules for {clients}."
+            self.side_effect = Message.warning(
+                "would_lift_shared_rules", text, hint, view=self.label(), clients=self.other_clients
+            )
+
+    def note_overriding(self, groups: Iterable[Group], hint: str = _ADD_KEEP) -> None:
+        """Like `note_lifting`, for an edit that also lifts own rules of the higher *groups*. *hint*
+        says how to keep those rules."""
+        if self.other_clients:
+            self.note_lifting()
+        elif labels := self.labels(each for each in groups if each != self._named):
+            text = "this would also override the rules of {clients}."
+            self.side_effect = Message.warning("would_lift_own_rules", text, hint, clients=labels)
 
     @cached_property
     def locator(self) -> DeviceLocator:
@@ -216,7 +252,10 @@ async def change_blocking(
         edit(draft, call.body)
         if draft.is_first_rule and not draft.is_changed:
             raise ActionError.of(Code.CONFLICT, f"This changes nothing for {call.query.device}.")
-        return draft.edits()
+        edits = draft.edits()
+        if call.asks_first and draft.is_changed and draft.side_effect:
+            raise NeedsConfirmationError(draft.side_effect)
+        return edits
 
     async def plan() -> Edits:
         return await store.plan(call.actor.name, partial(draft_edits, now_ms=store.now_ms()))

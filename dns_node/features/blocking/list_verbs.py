@@ -72,7 +72,10 @@ def show_list(list_: arguments.UsedList) -> Invocation:
     LIST,
     "add LIST...",
     "subscribe to lists",
-    example=("LIST add hagezi-normal", "LIST add https://example.com/good.txt allow view=kids"),
+    example=(
+        "LIST add hagezi-normal",
+        "LIST add https://example.com/good.txt allow device=Tablet alone",
+    ),
     also=("create|new LIST...",),
     writes=NAMES,
 )

@@ -60,7 +60,7 @@ def show_blocked(
     BLOCK,
     "add NAME... [for TIME]",
     "block names, permanently or for a time",
-    example=("BLOCK add example.com", "BLOCK add example.com for 2h view=kids"),
+    example=("BLOCK add example.com keep-own-rules", "BLOCK add example.com for 2h view=kids"),
     also=("[add|create|new] NAME... [for TIME]",),
     writes=NAMES,
 )
@@ -141,7 +141,10 @@ def show_allowed(
     ALLOW,
     "add NAME... [for TIME]",
     "exempt names, permanently or for a time",
-    example=("ALLOW add example.com", "ALLOW add example.com for 2h view=kids"),
+    example=(
+        "ALLOW add example.com keep-own-rules",
+        "ALLOW add example.com for 2h device=Tablet alone",
+    ),
     also=("[add|create|new] NAME... [for TIME]",),
     writes=NAMES,
 )

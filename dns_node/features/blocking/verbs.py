@@ -20,7 +20,8 @@ from dns_node.service.actions.verb import Invocation, Topic, Verb
 NAMES_SHOWN: Final = 20
 LAYER_OPTIONS: Final = (
     "If a view lists the device, the change is for that whole view, unless you add the word alone. "
-    "With keep-own-rules, the rules of single views and devices stay in force."
+    "With keep-own-rules, the rules of single views and devices stay in force. On a terminal, a "
+    "command that would lift the rules of other devices asks first."
 )
 _SWITCHES: Final = {"on": True, "off": False, "default": None}
 
@@ -51,6 +52,7 @@ def change(
         query=requests.ClientOptions(view=view, device=device, alone=alone),
         body=body,
         subject=subject,
+        may_ask=True,
     )
 
 
@@ -85,7 +87,7 @@ def show_blocking(
     BLOCKING,
     "pause [for TIME]",
     "lift lists and blocked names, by default for 5 minutes",
-    example="BLOCKING pause for 30m",
+    example="BLOCKING pause for 30m keep-own-rules",
     also=("pause TIME",),
     writes=NAMES,
 )
@@ -111,7 +113,7 @@ def pause(
     BLOCKING,
     "more-time [for TIME]",
     "put off only the bedtime, by default by 30 minutes",
-    example="BLOCKING more-time device=Tablet",
+    example="BLOCKING more-time device=Tablet alone",
     also=("more-time TIME",),
     writes=NAMES,
 )
@@ -170,7 +172,10 @@ def set_safe_search(
     BLOCKING,
     "filter-aaaa SWITCH [NAME...]",
     "remove IPv6 addresses from answers, for all names or some domains",
-    example=("BLOCKING filter-aaaa on", "BLOCKING filter-aaaa on video.example device=Tablet"),
+    example=(
+        "BLOCKING filter-aaaa on",
+        "BLOCKING filter-aaaa on video.example device=Tablet alone",
+    ),
     writes=NAMES,
 )
 def set_aaaa_filter(

@@ -1,4 +1,4 @@
-"""Tells how a pause or a single name affects the own rules of views and devices."""
+"""Tells how a pause, a list or a single name affects the own rules of views and devices."""
 
 from collections.abc import Collection, Iterable
 from typing import Final
@@ -19,6 +19,7 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 NAMES_NOTED: Final = 5
+_FOR_ONE_DEVICE: Final = "For one device only, name just that device: device=NAME alone."
 
 
 def note_pause(draft: Draft, *, keeps_own_rules: bool) -> None:
@@ -30,6 +31,7 @@ def note_pause(draft: Draft, *, keeps_own_rules: bool) -> None:
         or _own_lists(draft, each)
         or current_entries(each.blocked_names, draft.now_s)
     ]
+    draft.note_overriding(() if keeps_own_rules else affected)
     _note_own_rules(draft, affected, are_kept=keeps_own_rules)
     if labels := draft.labels(each for each in draft.higher if each.schedule):
         text = "the schedules of these clients stay in force: {views}"
@@ -53,6 +55,7 @@ def note_exception(draft: Draft, names: Collection[WireName], *, keeps_own_rules
         )
 
     affected = list(filter(may_block, draft.higher))
+    draft.note_overriding(() if keeps_own_rules else affected)
     if affected and keeps_own_rules and (plain := _find_plain_exception(draft, names)):
         text = "the exception for {name} still overrides the rules of {clients}"
         message = Message.warning(
@@ -61,6 +64,33 @@ def note_exception(draft: Draft, names: Collection[WireName], *, keeps_own_rules
         draft.notes.append(message.replace(fallback="another exception overrides some rules"))
     else:
         _note_own_rules(draft, affected, are_kept=keeps_own_rules)
+
+
+def note_allow_list(draft: Draft) -> None:
+    """Record that the target gets an allow list, which wins over the block lists of any layer."""
+    affected = (each for each in draft.higher if _own_lists(draft, each))
+    draft.note_overriding(affected, _FOR_ONE_DEVICE)
+
+
+def note_list_switches(draft: Draft, enabled: Collection[str], disabled: Collection[str]) -> None:
+    """Record whose rules are lifted by the lists that are switched on and off."""
+    allow_lists = [rule.value for rule in draft.layers.allow_lists]
+    if any(has_list(allow_lists, each) for each in enabled):
+        affected = (each for each in draft.higher if _own_lists(draft, each))
+        hint = "For one device only, write LIST add LIST allow device=NAME alone."
+        if draft.is_common:
+            hint = f"Remove the list instead. {hint}"
+        draft.note_overriding(affected, hint)
+        draft.note_lifting(hint)
+
+    def loses_list(group: Group) -> bool:
+        scheduled = (each for period in group.schedule for each in period.block_lists)
+        return any(has_list(disabled, each) for each in (*_own_lists(draft, group), *scheduled))
+
+    if draft.is_common:  # Only this switch reaches the lists of higher layers.
+        draft.note_overriding(filter(loses_list, draft.higher), _FOR_ONE_DEVICE)
+    elif not all(has_list(allow_lists, each) for each in disabled):
+        draft.note_lifting()
 
 
 def _find_plain_exception(draft: Draft, names: Iterable[WireName]) -> str | None:
@@ -91,6 +121,8 @@ def _note_own_rules(draft: Draft, groups: Iterable[Group], *, are_kept: bool) ->
         draft.notes.append(message.replace(fallback="views and devices keep their own rules"))
         return
     hint = Hint(f". To keep those, repeat the command with {KEEP_OWN_RULES}", page=".")
+    if draft.other_clients:  # The warning about the shared view has the remedy.
+        hint = Hint("", page=".")
     text = "this also overrides the rules of {clients}"
     message = Message.warning("own_rules_lifted", text, hint, clients=labels)
     draft.notes.append(message.replace(fallback="this also overrides the rules of some clients"))

@@ -43,6 +43,7 @@ def give_more_time(draft: Draft, wanted: requests.MoreTime) -> None:
         raise ActionError.of(Code.CONFLICT, "There is no bedtime to put off.", hint)
     until = compose_instant(ceil(start_s) + wanted.duration_s)
     draft.set("bedtime_lifted_until", until)
+    draft.note_lifting()
     draft.notes.append(
         Message.note(
             "bedtime_lifted",
