@@ -17,6 +17,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.draft import Draft
+from dns_node.features.blocking.edits.higher_layers import note_allow_list, note_list_switches
 from dns_node.features.blocking.edits.refusals import (
     FILE_SUFFIXES,
     about_target,
@@ -58,6 +59,7 @@ def change_lists(draft: Draft, wanted: requests.ListChange) -> None:
     for entries, is_on in ((wanted.enable, True), (wanted.disable, False)):
         for entry in map(list_entry, entries):
             _switch_list(draft, read_value(block_list(), entry), is_on=is_on)
+    _note_lifting(draft, wanted)
     names = ", ".join(view.name for view in draft.settings.views if view.block_lists is not None)
     if names and wanted.add and draft.is_common and not wanted.is_allow_list:
         draft.notes.append(
@@ -68,6 +70,15 @@ def change_lists(draft: Draft, wanted: requests.ListChange) -> None:
                 views=names,
             )
         )
+
+
+def _note_lifting(draft: Draft, wanted: requests.ListChange) -> None:
+    if wanted.add and wanted.is_allow_list:
+        note_allow_list(draft)
+    if wanted.remove and not wanted.is_allow_list:
+        draft.note_lifting()
+    enabled, disabled = map(list_entry, wanted.enable), map(list_entry, wanted.disable)
+    note_list_switches(draft, list(enabled), list(disabled))
 
 
 def _is_inherited_by_device(draft: Draft, wanted: requests.ListChange, entry: str) -> bool:

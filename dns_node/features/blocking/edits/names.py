@@ -50,6 +50,7 @@ def block(draft: Draft, wanted: requests.NameRule) -> None:
     devices for the same names, unless it is to keep their rules."""
     names = _add_names(draft, BLOCKED, ALLOWED, wanted)
     is_removing = draft.is_common and wanted.duration_s is None and not wanted.keep_own_rules
+    overridden = []
     for group in [each for each in draft.higher if each.allowed_names]:
         allowed = _current_names(group.allowed_names, draft.now_s)
         may_remove = is_removing and not draft.is_in_file(setting_of(group))
@@ -59,7 +60,10 @@ def block(draft: Draft, wanted: requests.NameRule) -> None:
                 Message.note("exception_removed", text, clients=draft.labels([group]))
             )
             allowed -= names.keys()
+            overridden.append(group)
         warn_of_precedence(draft, group, "allows", allowed, names)
+    if overridden:
+        draft.note_overriding(overridden)
     if draft.layers.paused_by(max(draft.layers.sections)) is not None:
         draft.notes.append(
             Message.warning(
@@ -92,6 +96,8 @@ def remove_names(draft: Draft, wanted: requests.NameRemoval) -> None:
     for key, texts in ((BLOCKED, wanted.blocked), (ALLOWED, wanted.allowed)):
         if texts:
             _remove(draft, key, texts, wanted.until)
+    if wanted.blocked:
+        draft.note_lifting("For this device only, use ALLOW add with the word alone.")
 
 
 def _remove(draft: Draft, key: str, texts: list[str], until: str | None) -> None:

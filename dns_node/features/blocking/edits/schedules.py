@@ -1,5 +1,7 @@
 """Adds, removes and moves the periods of a schedule."""
 
+from typing import Final
+
 import msgspec
 
 from dns_node.config.block_lists import (
@@ -21,6 +23,8 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
 
+_LEAVE_VIEW: Final = "To give this device other hours, take it out of the view first."
+
 
 def change_schedule(draft: Draft, wanted: requests.ScheduleChange) -> None:
     """Add and remove periods of a schedule."""
@@ -32,6 +36,7 @@ def change_schedule(draft: Draft, wanted: requests.ScheduleChange) -> None:
         found = [each for each, _ in periods if _matches(each, pattern)]
         if not found:
             raise missing(draft, "schedule", f"{pattern.start[:9]}-{pattern.end[:9]}")
+        draft.note_lifting(_LEAVE_VIEW)
         exact = [each for each in found if _blocked_kinds(each) == _blocked_kinds(pattern)]
         periods = [pair for pair in periods if pair[0] not in (exact or found)]
     for added in wanted.add:
@@ -82,6 +87,7 @@ def move_period(draft: Draft, wanted: requests.PeriodMove) -> None:
     new = read_value(period(), moved)
     others = [each for each in values if each is not found[0] and read_value(period(), each) != new]
     draft.set("schedule", [*others, moved])
+    draft.note_lifting(_LEAVE_VIEW)
 
 
 def warn_of_period(draft: Draft, new: Period) -> None:
