@@ -266,7 +266,7 @@ def test_a_number_that_is_no_node_is_not_sent_to_one(terminal):
     assert terminal.until("no node") == "there is no node 3; the nodes are 0, 1, 2"
 
 
-def test_tab_completes_from_the_node_that_the_line_is_for(tmp_path):
+def test_tab_and_confirmations_reach_the_node_that_the_line_is_for(tmp_path):
     raft, query = (f"127.0.0.1:{port}" for port in free_ports(2))
     node = {"raft_loc": raft, "query_loc": query}
     (tmp_path / "conf.json").write_text(json.dumps({"nodes": {"one": node}, "workers": 1}))
@@ -285,6 +285,13 @@ def test_tab_completes_from_the_node_that_the_line_is_for(tmp_path):
         window.complete("ww", "completed.example")
         window.type("\n")
         window.wait_for("www.completed.example. 3600 IN A 192.0.2.1")
+        window.type("BLOCK add own.example device=192.0.2.7\n")
+        for answer, outcome in (("n", "REFUSED"), ("y", "OK revision")):
+            window.type("one BLOCKING pause\nSHOW www.completed.example\n")
+            window.wait_for("[y/N]")
+            window.type(f"{answer}\n")
+            window.wait_for(outcome)
+            window.wait_for("IN A 192.0.2.1")
         window.popen.terminate()
         assert window.popen.wait(20) == 0
     finally:
