@@ -18,6 +18,7 @@ from dns_node.service.actions.progress import ProgressLine
 
 DEFAULT_COLUMNS: Final = 80
 CONTINUATION_PROMPT: Final = "(...)> "
+_SIGNAL_POLL_MS: Final = 200
 _YES: Final = ("y", "yes")
 _NO: Final = ("", "n", "no")
 
@@ -52,6 +53,18 @@ def _has_typed_ahead() -> bool:
             termios.tcsetattr(0, termios.TCSANOW, mode)
     except termios.error:  # The window was closed.
         raise EOFError from None
+
+
+def _read_terminal_line() -> str:
+    """Return the next line. Raises EOFError if the input ends before the line does."""
+    line = b""
+    while not line.endswith(b"\n"):
+        # A blocking read would miss a Ctrl-C that arrives just before it begins.
+        if has_input(0, _SIGNAL_POLL_MS):
+            if not (octet := os.read(0, 1)):
+                raise EOFError
+            line += octet
+    return line.decode(errors="replace")
 
 
 class LineReader:
@@ -120,8 +133,11 @@ class LineReader:
     def _read_new_answer(self, prompt: str) -> str | None:
         """Return what is typed after *prompt* appears; None if earlier input is in the way. Such
         input may be meant for the shell, and can't be put back once it is read."""
+        if _has_typed_ahead():
+            return None
         try:
-            return None if _has_typed_ahead() else self._read_text(prompt)
+            self._write(prompt)
+            return _read_terminal_line()
         except (EOFError, KeyboardInterrupt):
             self._write("\n")
             raise
