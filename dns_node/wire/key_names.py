@@ -16,7 +16,12 @@ _TEXTS: Final = [chr(octet) if octet in _PLAIN else f"\\{octet:03}" for octet in
 
 def key_text(name: WireName) -> str:
     """Return the canonical text of the key name *name*; `parse_name` is the inverse."""
-    return ".".join("".join(_TEXTS[octet] for octet in label) for label in labels(name)) or "."
+    return ".".join(map(label_text, labels(name))) or "."
+
+
+def label_text(label: bytes) -> str:
+    """Return the canonical text of one *label*."""
+    return "".join(_TEXTS[octet] for octet in label)
 
 
 def canonical_key_name(text: str) -> str:
