@@ -89,6 +89,16 @@ class LoginSession(msgspec.Struct, frozen=True, array_like=True):
     until_ms: int
 
 
+class StoredLink(msgspec.Struct, frozen=True, array_like=True):
+    """An unused invitation or reset link: the SHA-256 of its code (hexadecimal), its expiry (Unix
+    time), and the credentials that it resets."""
+
+    code_hash: str
+    until_ms: int
+    resets_password: bool = False
+    resets_totp: bool = False
+
+
 OF_PROVIDER: Final = "openid "
 """The prefix of `AccountRow.identity` if the owner logs in through the identity provider."""
 
@@ -112,6 +122,7 @@ class AccountRow(msgspec.Struct, frozen=True, array_like=True):
     totp_step: int = 0
     sessions: tuple[LoginSession, ...] = ()
     identity: str = ""
+    links: tuple[StoredLink, ...] = ()
 
 
 def totp_secret(account: str) -> str:
