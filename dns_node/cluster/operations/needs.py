@@ -24,6 +24,13 @@ and the key-value entry with instructions for signing the zone (`note_keys.signi
 CHECKS: Final = "checks"
 """The right to set up health checks, which make the nodes connect to a pool's members."""
 
+EXCEPTIONS: Final = "exceptions"
+"""The right to allow sites and to give extra time."""
+
+_WITH_EXCEPTIONS: Final = re.compile(
+    rf"[\s,]*(?:(?!(?:on|names|principals)\b)[\w-]++[\s,]++)+{EXCEPTIONS}\b", re.IGNORECASE
+)
+
 DENIALS_SINCE: Final = 5
 """The first schema with rules that deny. Older releases would skip them, and so allow too much."""
 
@@ -53,6 +60,11 @@ def is_denial(rule: str) -> bool:
 def names_principals(rule: str) -> bool:
     """Return whether the text *rule* is for Kerberos principals."""
     return "@" in rule and PRINCIPALS_CLAUSE.search(rule) is not None
+
+
+def names_exceptions(rule: str) -> bool:
+    """Return whether `EXCEPTIONS` is among the verbs of the text *rule*."""
+    return _WITH_EXCEPTIONS.match(rule) is not None
 
 
 class Need(msgspec.Struct, frozen=True):

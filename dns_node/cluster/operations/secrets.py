@@ -15,6 +15,7 @@ from dns_node.cluster.operations.needs import (
     AuthorizationContext,
     Need,
     is_denial,
+    names_exceptions,
     names_principals,
 )
 from dns_node.cluster.operations.operation import LogOperation
@@ -22,6 +23,7 @@ from dns_node.cluster.operations.sealing import sealing_key_id
 from dns_node.cluster.operations.well_formed import ID_OCTETS_MAX, TEXT_OCTETS_MAX, is_id
 from dns_node.store.history import SecretChanged
 from dns_node.store.rows import AccountRow, Keyring, totp_secret
+from dns_node.wire.key_names import is_key_text
 
 TSIG_SECRETS = "tsig "
 """Name prefix of the secrets that hold the accounts' TSIG keys (`features.accounts.tsig_keys`)."""
@@ -30,6 +32,11 @@ ACCOUNT_OCTETS_MAX = ID_OCTETS_MAX
 schema 2 if they exceed this length."""
 SESSIONS_MAX = 20
 """Maximum number of sessions per account."""
+LINKS_MAX = 2
+"""An account has at most one invitation and one reset link."""
+PEOPLE_SINCE = 14
+"""The first schema with stored links, the right `exceptions`, and mail addresses as account names
+that are too long for DNS."""
 
 _OF_ACCOUNTS = TSIG_SECRETS, totp_secret("")
 
@@ -118,6 +125,12 @@ class PutAccount(LogOperation, frozen=True, tag="account"):
         return "" if _is_account(self.name, self.account) else "name or rules are too long"
 
     def needed_schema(self) -> int:
+        if self.account is not None and (
+            self.account.links
+            or any(map(names_exceptions, self.account.rules))
+            or ("\\064" in self.name and not is_key_text(self.name))
+        ):
+            return PEOPLE_SINCE
         if self.account is not None and any(map(names_principals, self.account.rules)):
             return PRINCIPALS_SINCE
         if self.account is not None and any(map(is_denial, self.account.rules)):
@@ -152,6 +165,9 @@ def _describe(before: AccountRow | None, account: AccountRow | None) -> Iterator
         yield "has a new password" if account.password else "has no password any more"
     if account.has_totp != before.has_totp:
         yield f"needs {'a' if account.has_totp else 'no'} one-time password"
+    for link in account.links:
+        if link not in before.links:
+            yield "has a link to reset its password" if link.resets_password else "was invited"
     if set(account.sessions) - set(before.sessions):
         yield "logged in"
     elif set(before.sessions) - set(account.sessions):
@@ -207,11 +223,13 @@ def _is_account(name: str, account: AccountRow | None) -> bool:
     if account is None:
         return is_id(name)
     hashes = (account.token_hash, *(session.cookie_hash for session in account.sessions))
+    hashes += tuple(link.code_hash for link in account.links)
     return (
         len(name.encode()) <= ACCOUNT_OCTETS_MAX
         and sum(len(rule.encode()) for rule in account.rules) <= TEXT_OCTETS_MAX
         and len(account.password.encode()) <= ID_OCTETS_MAX
         and len(account.sessions) <= SESSIONS_MAX
+        and len(account.links) <= LINKS_MAX
         and all(len(text.encode()) <= ID_OCTETS_MAX for text in hashes)
         and 0 <= account.totp_step < 1 << 63
     )

@@ -20,7 +20,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import lru_cache
 
-from dns_node.cluster.operations.needs import PRINCIPALS_CLAUSE, Need, is_denial
+from dns_node.cluster.operations.needs import EXCEPTIONS, PRINCIPALS_CLAUSE, Need, is_denial
 from dns_node.config.patterns import matches
 from dns_node.config.spellings import ascii_pattern, network_hint
 from dns_node.diagnostics.errors import InputError, Problem
@@ -52,6 +52,8 @@ VERBS = {
     "keys": "change the key-value store; `names` are keys",
     "resolver": "read and empty the resolver's caches",
     "settings": "change the settings of the cluster",
+    EXCEPTIONS: "allow a site or give extra time, and undo that; see the devices, their next "
+    "bedtimes, and recently blocked names. `settings` also allows these changes",
     "members": "add and remove nodes; whoever runs a node can change everything",
     "accounts": "create and delete accounts, and thereby grant any right, even to itself",
     "plain-http": "use the interface for DirectAdmin without HTTPS; anyone on the network path can "
@@ -122,7 +124,9 @@ class Rule:
         A client without an address counts as being in every network."""
         if not self.is_denial or not self._is_in_force(now_ms, interface):
             return False
-        if need.verb != "all" and self.verbs.isdisjoint(("all", need.verb)):
+        # The right to make exceptions has parts of these rights, and must not bypass their denial.
+        implied = ("read", "resolver", "settings") if need.verb == EXCEPTIONS else ()
+        if need.verb != "all" and self.verbs.isdisjoint(("all", need.verb, *implied)):
             return False
         if self.networks is not None and address and not self.networks.lists(address):
             return False
@@ -329,6 +333,7 @@ TEMPLATES: dict[str, tuple[str, ...]] = {
     "administrator": ("allow all",),
     "operator": ("allow read, update, apex, create, drop, keys, resolver",),
     "viewer": ("allow read",),
+    "parent": (f"allow {EXCEPTIONS}",),
     "zone": ("allow read, update on {zone}",),
     "zone-viewer": ("allow read on {zone}",),
     # Only this interface keeps a server from changing other servers' zones.
