@@ -1,6 +1,6 @@
 """Accounts for programs, which authenticate with a token, and for people, who use a password.
 
-An account's name is a domain name, because it is also the name of its TSIG key (`wire.key_names`).
+An account's name is stored in the form of the name of its TSIG key (`wire.account_names`).
 A token or session cookie consists of the account name, ``_`` and 48 hexadecimal digits. The cluster
 stores only its SHA-256 hash, which is sufficient for a random secret.
 """
@@ -27,6 +27,7 @@ from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options, 
 from dns_node.service.changes.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import OF_PROVIDER, AccountRow
+from dns_node.wire.account_names import display_name, is_mail_address
 from dns_node.wire.key_names import is_key_text
 
 RULES_OCTETS_MAX = 4000
@@ -53,8 +54,9 @@ def check_account(name: str, rules: Sequence[str]) -> None:
     """Validate an account's *name* and *rules*. Raises InputError with every problem."""
     problems = []
     if not _is_name(name):
-        what = f"an account needs a domain name of up to {ACCOUNT_OCTETS_MAX} characters."
-        problems.append(Problem(name[:63], what, "For example: ci, dhcp_key, ns2.example.com"))
+        what = "the name is too long, has an empty part between dots, or has invalid characters."
+        hint = "For example: anna, anna@example.org, dhcp_key, ns2.example.com"
+        problems.append(Problem(display_name(name)[:63], what, hint))
     if not rules:
         problems.append(Problem("", "an account needs a rule.", "For example: allow read"))
     for rule in rules:
@@ -85,7 +87,7 @@ def require_local(name: str, row: AccountRow | None) -> None:
 def _is_name(name: str) -> bool:
     if _FIRST_NAMES.fullmatch(name):
         return True
-    return len(name) <= ACCOUNT_OCTETS_MAX and is_key_text(name)
+    return len(name) <= ACCOUNT_OCTETS_MAX and (is_key_text(name) or is_mail_address(name))
 
 
 async def make_account(
@@ -123,7 +125,7 @@ async def make_account(
             token_hash=hash_of(token) if token else row.token_hash,
             has_totp=row.has_totp and not resets_totp,
         )
-        return row if password is None else replace(row, password=password, sessions=())
+        return row if password is None else replace(row, password=password, sessions=(), links=())
 
     answer = await change_account(store, actor, name, edit, options=options, is_new=is_new)
     if not isinstance(answer, Done):

@@ -1,7 +1,7 @@
 """Actions that list, create, change and delete accounts."""
 
 import secrets
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Annotated
 
@@ -15,6 +15,7 @@ from dns_node.diagnostics.messages import Hint, Severity
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts import accounts
 from dns_node.features.accounts.logins import Logins
+from dns_node.features.accounts.missing_zones import warn_of_missing_zones
 from dns_node.features.accounts.tsig_keys import MD5, make_tsig_key, new_secret, parse_secret
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
@@ -24,13 +25,15 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import Result, changed, options_of
+from dns_node.service.actions.tokens import quote
 from dns_node.service.changes.answer import Done
 from dns_node.store.rows import AccountRow
-from dns_node.wire.key_names import canonical_key_name
+from dns_node.wire.account_names import account_name, display_name
 
 
 class Account(Struct):
-    """A program or person that may use this API, with its access rules."""
+    """A program or person that may use this API, with its access rules. *display_name* is *name*
+    without escapes; paths and logins accept both."""
 
     name: str
     rules: list[str]
@@ -40,6 +43,7 @@ class Account(Struct):
     has_totp: bool = False
     has_tsig: bool = False
     has_provider: bool = False
+    display_name: str = ""
 
 
 class Accounts(Struct):
@@ -107,6 +111,7 @@ async def list_accounts(call: Call) -> Accounts:
                 row.has_totp,
                 snapshot.secret(f"{TSIG_SECRETS}{name}") is not None,
                 accounts.is_provider_account(row),
+                display_name(name),
             )
             for name, row in snapshot.accounts()
             if call.path.get("name", name) == name
@@ -116,7 +121,7 @@ async def list_accounts(call: Call) -> Accounts:
 @action(right=Need("accounts"))
 async def show_account(call: Call) -> Accounts:
     """List one account, which must exist."""
-    _existing_account(call)
+    existing_account(call)
     return await list_accounts(call)
 
 
@@ -135,8 +140,8 @@ class AccountActions:
     )
     async def put_account(self, call: Call[object, NewAccount]) -> AccountSaved:
         """Create an account, or give it new rules, a new token or a new password."""
-        name = canonical_key_name(call.path["name"])
-        with only_new(call, f"The account {name[:63]}", AccountIs(name, None)):
+        name = account_name(call.path["name"])
+        with only_new(call, f"The account {display_name(name)[:63]}", AccountIs(name, None)):
             return await self._put_account(call, name, call.body, is_new=call.is_new_only)
 
     @action(right=Need("accounts"))
@@ -145,22 +150,23 @@ class AccountActions:
         name = call.path["name"]
         with call.api.store.snapshot() as snapshot:
             if snapshot.account(name) is not None:
+                shown = quote(display_name(name))
                 hint = Hint(
-                    f"ACCOUNT set {name} RULES replaces its rules.", page="Edit that account."
+                    f"ACCOUNT set {shown} RULES replaces its rules.", page="Edit that account."
                 )
-                raise ActionError.of(Code.ALREADY_EXISTS, f"The account {name} exists.", hint)
+                raise ActionError.of(Code.ALREADY_EXISTS, f"The account {shown} exists.", hint)
         return await self._put_account(call, name, call.body, is_new=True)
 
     @action(right=Need("accounts"))
     async def set_account(self, call: Call[object, NewAccount]) -> AccountSaved:
         """Change an account, which must exist."""
-        name, _ = _existing_account(call)
+        name, _ = existing_account(call)
         return await self._put_account(call, name, call.body)
 
     @action(right=Need("accounts"))
     async def renew_token(self, call: Call) -> AccountSaved:
         """Issue a new token for an account, keeping its rules."""
-        name, row = _existing_account(call)
+        name, row = existing_account(call)
         return await self._put_account(call, name, NewAccount(list(row.rules), token=True))
 
     async def _put_account(
@@ -171,6 +177,10 @@ class AccountActions:
             return await _share_key(call, name, rules, asked.tsig, is_new=is_new)
         with call.api.store.snapshot() as snapshot:
             before = snapshot.account(name)
+        if before is not None and (
+            (asked.password and before.password) or (asked.reset_totp and before.has_totp)
+        ):
+            refuse_own_session(call, name)
         # A token would have no rights if all rules are for Kerberos principals.
         is_usable = not all(names_principals(rule) or is_denial(rule) for rule in rules)
         wants_token = before is None and is_usable if asked.token is None else asked.token
@@ -191,8 +201,24 @@ class AccountActions:
         if wants_token:
             effects += tuple(_describe_secret(call, "token", is_replaced=had_token))
         credentials = messages.Credentials(made.name, made.token or None, rules)
+        _add_warnings(credentials, "no_such_zone", warn_of_missing_zones(call, rules))
         keeps_token = had_token and not wants_token
         return AccountSaved(credentials, made.done, effects, keeps_token=keeps_token)
+
+
+def refuse_own_session(call: Call, name: str) -> None:
+    """Raise ActionError if *call* comes from a session of the account *name*. The session may be
+    stolen, so it must not replace the account's credentials without knowing them."""
+    if call.session and call.actor.name == name:
+        what = "You can't reset or invite the account with which you are logged in."
+        raise ActionError.of(Code.FORBIDDEN, what, "Ask another administrator, or use the shell.")
+
+
+def _add_warnings(credentials: messages.Credentials, code: str, texts: Iterable[str]) -> None:
+    for text in texts:
+        credentials.warnings.append(text)
+        item = messages.MessageItem(code, Severity.WARNING, text)
+        credentials.messages = [*(credentials.messages or ()), item]
 
 
 def _describe_rules(
@@ -201,7 +227,8 @@ def _describe_rules(
     """Yield the old and new rules in full if they differ, because their order matters."""
     texts = tuple(" ".join(rule.split()) for rule in rules)
     if before is None and options_of(call).is_dry_run:
-        yield f"the account {name} would be created with the rules: {'; '.join(texts)}"
+        shown = display_name(name)
+        yield f"the account {shown} would be created with the rules: {'; '.join(texts)}"
     elif before is not None and texts and texts != before.rules:
         yield f"old rules: {'; '.join(before.rules)}"
         yield f"new rules: {'; '.join(texts)}"
@@ -238,11 +265,9 @@ async def _share_key(
         *_describe_rules(call, name, before, rules),
         *_describe_secret(call, "TSIG key", is_replaced=had_key),
     )
-    credentials = messages.Credentials(name, None, rules, warnings=list(shared.warnings))
-    if shared.warnings:
-        credentials.messages = [
-            messages.MessageItem("weak_key", Severity.WARNING, text) for text in shared.warnings
-        ]
+    credentials = messages.Credentials(name, None, rules)
+    _add_warnings(credentials, "weak_key", shared.warnings)
+    _add_warnings(credentials, "no_such_zone", warn_of_missing_zones(call, rules))
     if options.is_dry_run:
         return AccountSaved(credentials, made, effects)
     credentials = structs.replace(credentials, tsig=shared.option(name))
@@ -252,19 +277,19 @@ async def _share_key(
 @action("DELETE /v1/accounts/{name}", Changed, right=Need("accounts"))
 async def delete_account(call: Call) -> AccountDeleted:
     """Delete an account; its token is refused from now on."""
-    name, row = _existing_account(call)
+    name, row = existing_account(call)
     answer = await accounts.delete_account(call.api.store, call.actor, name, options_of(call))
     if not isinstance(answer, Done):
         raise from_answer(answer)
     return AccountDeleted(answer, row.rules)
 
 
-def _existing_account(call: Call) -> tuple[str, AccountRow]:
+def existing_account(call: Call) -> tuple[str, AccountRow]:
     """Return the name and the stored row of the account named in the request path. Raises
     ActionError if there is no such account."""
-    name = canonical_key_name(call.path["name"])
+    name = account_name(call.path["name"])
     with call.api.store.snapshot() as snapshot:
         row = snapshot.account(name)
     if row is None:
-        raise ActionError.of(Code.NOT_FOUND, f"There is no account {name[:63]}.")
+        raise ActionError.of(Code.NOT_FOUND, f"There is no account {display_name(name)[:63]}.")
     return name, row

@@ -1,9 +1,10 @@
 """Declares the components of the accounts feature."""
 
-from dns_node.features.accounts import actions, sessions, verbs
+from dns_node.features.accounts import actions, last_administrator, sessions, verbs
 from dns_node.features.accounts.actions import AccountActions
 from dns_node.features.accounts.automation_token import AutomationToken
 from dns_node.features.accounts.first_administrator import FirstAdministrator
+from dns_node.features.accounts.links import Links
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.openid import actions as openid_actions
 from dns_node.features.accounts.openid.actions import ProviderActions
@@ -19,12 +20,14 @@ FEATURE = Feature(
         openid_actions,
         sessions,
         verbs,
+        last_administrator,
         FirstAdministrator,
         AutomationToken,
         Logins,
         ProviderLogins,
         AccountActions,
         SessionActions,
+        Links,
         ProviderActions,
         LoginLinks,
     ),

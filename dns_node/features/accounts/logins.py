@@ -1,4 +1,4 @@
-"""Logins by password or one-time link, and the sessions that they create.
+"""Logins by password, and the sessions that they create.
 
 Sessions are stored in the cluster, so they are valid on every node.  If a session can't be written,
 because there is no majority or the node is an edge, it is valid only on the node that created it.
@@ -42,17 +42,16 @@ from dns_node.features.accounts.passwords import (
     hash_password,
     is_password,
 )
+from dns_node.service.actions.errors import from_answer
 from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rows import AccountRow, LoginSession, totp_secret
+from dns_node.store.rows import AccountRow, LoginSession, StoredLink, totp_secret
 
 SESSION_S: Final = 12 * 3600
 SKEW_S: Final = 3600
 """A session that seems to begin later than this was opened under a wrong clock, and is invalid."""
-LINK_S: Final = 600
-LINKS_MAX: Final = 100
 LOCAL_SESSIONS_MAX: Final = 1000
 VERIFIED_MAX: Final = 100
 """Size of the cache of verified passwords, for programs that send theirs with every request."""
@@ -87,7 +86,7 @@ async def _in_thread(function: Callable[..., Any], *arguments: Any) -> Any:
     return await deferToThread(function, *arguments)
 
 
-_Version = tuple[str, str]
+AccountVersion = tuple[str, str]
 """An account's identity and password hash; a change in either invalidates logins in progress."""
 
 
@@ -96,11 +95,12 @@ def _is_current(until_ms: int, now_ms: int) -> bool:
     return 0 < until_ms - now_ms <= (SESSION_S + SKEW_S) * 1000
 
 
-def _version(row: AccountRow) -> _Version:
+def version_of(row: AccountRow) -> AccountVersion:
+    """Return the version of the account *row*."""
     return row.identity, row.password
 
 
-class _StaleError(Exception):
+class StaleAccountError(Exception):
     """The account has changed since the password was checked."""
 
 
@@ -112,8 +112,7 @@ class Logins:
         self.in_thread: Callable[..., Awaitable[Any]] = _in_thread
         self._limits = LoginLimits()
         self._checks = LoginQueue()
-        self._links: dict[str, tuple[str, float, _Version]] = {}
-        self._local_sessions: dict[str, tuple[int, _Version]] = {}
+        self._local_sessions: dict[str, tuple[int, AccountVersion]] = {}
         """Expiry time and account version of sessions that are valid only on this node, by hash.
         An expiry of 0 marks a session that was logged out here."""
         self._steps: dict[str, int] = {}
@@ -138,7 +137,7 @@ class Logins:
             return False
         hashed, now_ms = hash_of(secret), self._store.now_ms()
         until_ms, version = self._local_sessions.get(hashed, (0, None))
-        if version == _version(row):
+        if version == version_of(row):
             return _is_current(until_ms, now_ms)
         return any(
             session.cookie_hash == hashed and _is_current(session.until_ms, now_ms)
@@ -161,16 +160,16 @@ class Logins:
         if step is None:
             return self._refuse(name)
         try:
-            session = await self._begin(name, _version(row), step)
-        except _StaleError:
+            session = await self.begin(name, version_of(row), step)
+        except StaleAccountError:
             return self._refuse(name)
         self._limits.note_success(address, name)
         return session
 
     async def admit(self, name: str, identity: str) -> OpenSession | LoginRefusal:
         """Begin a session for a user whom the identity provider has authenticated."""
-        with suppress(_StaleError):
-            return await self._begin(name, (identity, ""))
+        with suppress(StaleAccountError):
+            return await self.begin(name, (identity, ""))
         return LoginRefusal(
             f"The account {name} was changed a moment ago. Log in again.", name=name
         )
@@ -215,29 +214,41 @@ class Logins:
             self._steps[name] = step
         return step
 
-    async def _begin(
-        self, name: str, version: _Version, step: int = 0, password: str | None = None
+    async def begin(
+        self,
+        name: str,
+        version: AccountVersion,
+        step: int = 0,
+        password: str | None = None,
+        link: StoredLink | None = None,
     ) -> OpenSession:
         """Begin a session of the account *name*. If *password* is given, it is stored as the
-        account's new password hash, and all other sessions end.
+        account's new password hash, and all other sessions and links end. *link* is used up.
 
-        Raises _StaleError if the account no longer matches *version*, or if the TOTP *step* was
-        already used on another node.
+        Raises StaleAccountError if the account no longer matches *version*, or if the TOTP *step*
+        or the *link* was already used. Raises ActionError if the link's use can't be stored.
         """
         secret, now_ms = compose_token(name, os.urandom(SECRET_OCTETS)), self._store.now_ms()
         session = LoginSession(hash_of(secret), now_ms + SESSION_S * 1000)
 
         def edit(row: AccountRow | None) -> AccountRow:
-            if row is None or _version(row) != version or 0 < step <= row.totp_step:
-                raise _StaleError
+            if row is None or version_of(row) != version or 0 < step <= row.totp_step:
+                raise StaleAccountError
+            if link is not None:
+                if link not in row.links:
+                    raise StaleAccountError
+                others = tuple(each for each in row.links if each != link)
+                row = replace(row, links=others, has_totp=row.has_totp and not link.resets_totp)
             sessions = tuple(each for each in row.sessions if _is_current(each.until_ms, now_ms))
             if password is not None:
-                row, sessions = replace(row, password=password), ()
+                row, sessions = replace(row, password=password, links=()), ()
             sessions = (*sessions, session)[-SESSIONS_MAX:]
             return replace(row, sessions=sessions, totp_step=max(row.totp_step, step))
 
         answer = await change_account(self._store, Actor("http", name), name, edit)
         if not isinstance(answer, Done):
+            if link is not None:
+                raise from_answer(answer)
             if password is not None:
                 why = " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
                 raise InputError([Problem("", f"the password was not changed: {why}")])
@@ -263,7 +274,7 @@ class Logins:
         row = self._find(name)
         if row is None:
             return True
-        self._local_sessions[hashed] = 0, _version(row)
+        self._local_sessions[hashed] = 0, version_of(row)
         if edit(row) == row:
             return True
         answer = await change_account(self._store, Actor("http", name), name, edit)
@@ -329,30 +340,8 @@ class Logins:
 
     def _cache_key(self, row: AccountRow, password: str) -> bytes:
         """Return the cache key for *password*: an HMAC that also covers the account's version."""
-        text = "\0".join((*_version(row), password)).encode(errors="replace")
+        text = "\0".join((*version_of(row), password)).encode(errors="replace")
         return hmac.digest(self._hmac_key, text, "sha256")
-
-    # Links
-
-    def make_link(self, name: str) -> str:
-        """Return a single-use login code for the account *name*, valid for `LINK_S` seconds.
-        Raises InputError if there is no such account."""
-        code, now_s = compose_token(name, os.urandom(SECRET_OCTETS)), time.monotonic()
-        known = [(key, link) for key, link in self._links.items() if link[1] > now_s]
-        self._links = dict(known[-LINKS_MAX + 1 :])
-        row = self._find(name)
-        require_local(name, row)
-        version = _version(_existing(name, row))
-        self._links[hash_of(code)] = name, now_s + LINK_S, version
-        return code
-
-    async def use_link(self, code: str) -> OpenSession | LoginRefusal:
-        """Begin a session with a code from `make_link`."""
-        name, until_s, version = self._links.pop(hash_of(code), ("", 0.0, ("", "")))
-        if time.monotonic() < until_s:
-            with suppress(_StaleError):
-                return await self._begin(name, version)
-        return LoginRefusal("This link was used already, or is too old. LOGIN prints a new one.")
 
     # Changing the user's own password and one-time passwords
 
@@ -378,9 +367,26 @@ class Logins:
             self._limits.note_success(address, name)
         hashed = await self.hash(new)
         try:
-            return await self._begin(name, _version(_existing(name, row)), password=hashed)
-        except _StaleError:
+            return await self.begin(name, version_of(_existing(name, row)), password=hashed)
+        except StaleAccountError:
             return self._refuse(name)
+
+    async def reset_password(
+        self, name: str, row: AccountRow, link: StoredLink, new: str, code: str, address: str
+    ) -> OpenSession | LoginRefusal:
+        """Use the reset *link* of the account *row* to set its password to *new*. *code* is its
+        one-time password. Raises the errors of `begin`."""
+        step: int | None = 0
+        now_s = time.monotonic()
+        if row.has_totp and not link.resets_totp:
+            if wait_s := self._limits.wait_s(address, name, now_s):
+                return LoginRefusal("There were too many failed logins.", wait_s, name)
+            step = self._verify_totp(name, row, code)
+        if step is None:
+            self._limits.note_failure(address, name, now_s)
+            hint = "If you have lost its device, ask for a link that resets it too."
+            return LoginRefusal(f"The one-time password is missing or wrong. {hint}", name=name)
+        return await self.begin(name, version_of(row), step, await self.hash(new), link)
 
     async def begin_totp(self, name: str, secret: bytes, code: str) -> Answer:
         """Turn on one-time passwords for the account *name*, using *secret*.  Raises InputError if

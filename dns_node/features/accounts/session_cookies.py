@@ -41,11 +41,12 @@ def _find_cookies(header: str, wanted: str) -> Iterator[str]:
     for part in header.split(";"):
         name, _, value = part.strip().partition("=")
         if name == wanted:
-            yield value
+            yield value.replace("%5C", "\\")
 
 
 def compose_cookie(snapshot: LmdbReader, value: str, is_secure: bool) -> tuple[str, str]:
     """Return the header that sets the cookie, or with an empty *value* deletes it."""
+    value = value.replace("\\", "%5C")  # A cookie can't have a backslash (RFC 6265 section 4.1.1).
     age_s = SESSION_S if value else 0
     text = f"{cookie_name(snapshot)}={value}; Path=/; Max-Age={age_s}; HttpOnly; SameSite=Strict"
     return "Set-Cookie", f"{text}; Secure" if is_secure else text

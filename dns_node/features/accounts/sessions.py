@@ -11,7 +11,7 @@ from msgspec import Meta, Struct
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.accounts import is_provider_account
-from dns_node.features.accounts.logins import LINK_S, LoginRefusal, Logins, OpenSession
+from dns_node.features.accounts.logins import LoginRefusal, Logins, OpenSession
 from dns_node.features.accounts.passwords import (
     LENGTH_MAX,
     LENGTH_MIN,
@@ -27,7 +27,7 @@ from dns_node.service.actions.messages import Changed, ProblemItem
 from dns_node.service.actions.results import changed
 from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.request import actor_of
-from dns_node.wire.key_names import canonical_key_name
+from dns_node.wire.account_names import account_name, display_name
 
 Password = Annotated[str, Meta(max_length=LENGTH_MAX)]
 NewPassword = Annotated[str, Meta(min_length=LENGTH_MIN, max_length=LENGTH_MAX)]
@@ -39,23 +39,9 @@ _ISSUER = "dns-node"
 class Login(Struct, forbid_unknown_fields=True):
     """A login with a password; *code* is needed if the account has one-time passwords."""
 
-    name: Annotated[str, Meta(max_length=63)]
+    name: Annotated[str, Meta(max_length=300)]
     password: Password
     code: OneTimeCode = ""
-
-
-class Link(Struct, forbid_unknown_fields=True):
-    """The code from a login link that the LOGIN command printed."""
-
-    link: Annotated[str, Meta(max_length=200)]
-
-
-class LoginLink(Struct):
-    """A single-use login code (*link*), valid only on the node that issued it.  To use it, open
-    `/#/login/LINK` on that node's web page."""
-
-    link: str
-    valid_s: int
 
 
 class Me(Struct):
@@ -63,7 +49,8 @@ class Me(Struct):
 
     *reads_all*: it may read everything, not only some zones.  *key* is returned when a session
     begins; send it in the `X-Session-Key` header of every request, along with the cookie.
-    *has_provider*: the account logs in through the identity provider.
+    *has_provider*: the account logs in through the identity provider.  *display_name* is *name*
+    without escapes.
     """
 
     name: str
@@ -73,6 +60,7 @@ class Me(Struct):
     key: str | None = None
     reads_all: bool = False
     has_provider: bool = False
+    display_name: str = ""
 
 
 class ChangePassword(Struct, forbid_unknown_fields=True):
@@ -133,7 +121,7 @@ def _me(call: Call, name: str) -> Me:
     reads_all = actor.may(Need("read"), call.api.store.now_ms())
     return Me(
         name, list(row.rules), bool(row.password), row.has_totp,
-        reads_all=reads_all, has_provider=is_provider_account(row),
+        reads_all=reads_all, has_provider=is_provider_account(row), display_name=display_name(name),
     )  # fmt: skip
 
 
@@ -156,7 +144,7 @@ async def offer_totp(call: Call) -> TotpSecret:
     """Generate a secret for one-time passwords, to be added to an authenticator app and then
     confirmed."""
     secret = os.urandom(TOTP_SECRET_OCTETS)
-    uri = totp_uri(secret, call.actor.name, _ISSUER)
+    uri = totp_uri(secret, display_name(call.actor.name), _ISSUER)
     return TotpSecret(base64.b32encode(secret).decode(), uri)
 
 
@@ -170,23 +158,9 @@ class SessionActions:
     async def log_in(self, call: Call[object, Login]) -> WithHeaders:
         """Log in with a password.  The session's cookie and key authenticate later requests."""
         asked = call.body
-        name = asked.name.lower()
+        name = account_name(asked.name)
         found = await self._logins.log_in(name, asked.password, asked.code, call.origin())
         return reply_with_session(call, found)
-
-    @action("POST /v1/session/link", Me, right=Access.ANYBODY, body=Link)
-    async def follow_link(self, call: Call[object, Link]) -> WithHeaders:
-        """Begin a session with a single-use login link that the LOGIN command printed."""
-        return reply_with_session(call, await self._logins.use_link(call.body.link))
-
-    @action("POST /v1/accounts/{name}/login-link", LoginLink, right=Need("accounts"))
-    async def make_link(self, call: Call) -> LoginLink:
-        """Create a single-use link with which somebody can log in to the given account."""
-        name = canonical_key_name(call.path["name"])
-        with call.api.store.snapshot() as snapshot:
-            if snapshot.account(name) is None:
-                raise ActionError.of(Code.NOT_FOUND, f"There is no account {name[:63]}.")
-        return LoginLink(self._logins.make_link(name), LINK_S)
 
     @action("DELETE /v1/session", Me, right=_session_only)
     async def log_out(self, call: Call) -> WithHeaders:

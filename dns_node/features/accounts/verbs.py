@@ -12,20 +12,24 @@ from typing import Annotated, Final
 from msgspec import structs
 
 from dns_node.config.address import Address
+from dns_node.config.durations import parse_duration
 from dns_node.config.image import is_in_docker
 from dns_node.config.nodes import NodeSettings
 from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.messages import warning_line
+from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.accounts import accounts, actions
 from dns_node.features.accounts.accounts import ADMINISTRATOR, NewAccount
 from dns_node.features.accounts.actions import AccountActions
-from dns_node.features.accounts.logins import LINK_S, Logins
+from dns_node.features.accounts.links import LINK_S, LINK_S_MAX, LinkOptions, Links
+from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
 from dns_node.features.accounts.tsig_keys import MD5
 from dns_node.service.access.rule_warnings import find_rule_warnings
 from dns_node.service.access.rules import (
+    DAY_S,
     INTERFACES,
     TEMPLATES,
     VERBS,
@@ -34,13 +38,13 @@ from dns_node.service.access.rules import (
     known_rules,
 )
 from dns_node.service.actions.action import action
-from dns_node.service.actions.arguments import TYPE_NAMES, find_similar_zone, zone_names
+from dns_node.service.actions.arguments import TYPE_NAMES, zone_names
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Completing, Kind, Remainder, form
 from dns_node.service.actions.options import DRY_RUN, NAMES, bad_line
 from dns_node.service.actions.replies import REFUSED, Detail, VerbReply, refused, reply_to
 from dns_node.service.actions.results import options_of
-from dns_node.service.actions.tokens import Word
+from dns_node.service.actions.tokens import Word, quote
 from dns_node.service.actions.verb import (
     INTERACTIVE,
     Invocation,
@@ -52,8 +56,7 @@ from dns_node.service.actions.verb import (
 from dns_node.service.changes.request import Actor
 from dns_node.service.local_networks import NetworkReader
 from dns_node.service.node import NodeApi
-from dns_node.wire.key_names import canonical_key_name
-from dns_node.wire.names import ParseError, name_text, parse_name
+from dns_node.wire.account_names import account_name, display_name
 
 ACCOUNT: Final = Verb(
     "ACCOUNT",
@@ -79,7 +82,7 @@ _SUBCOMMANDS: Final = ("list", "show", "add", "remove", "set", "delete", "create
 _MISPLACED: Final = {
     "for": "To limit a rule in time, end it with: until 2027-01-31",
     "force": "ACCOUNT needs no force.",
-    "password": "People set their own password, with a link from LOGIN NAME.",
+    "password": "People set their own password, with a link from: LOGIN NAME reset",
     "rename": "An account can't be renamed; add another, and remove this one.",
     "token": "For a new token, write: ACCOUNT set NAME token",
     "tsig": "For a TSIG key, write: ACCOUNT add NAME tsig RULES",
@@ -93,13 +96,18 @@ _CLAUSES: Final = ("on", "names", "types", "from", "until", "through", "principa
 
 def _account_names(context: Completing) -> list[str]:
     with context.api.store.snapshot() as snapshot:
-        return [name for name, _ in snapshot.accounts()]
+        return [display_name(name) for name, _ in snapshot.accounts()]
+
+
+def _shown(name: str) -> str:
+    """Return the stored *name* as people type it on the console."""
+    return quote(display_name(name))
 
 
 def _read_new_name(text: str) -> str:
     if text.lower() in ("tsig", "allow", "deny"):
         raise bad_line(f'the name of the account is missing before "{text}".')
-    return canonical_key_name(text)
+    return account_name(text)
 
 
 def _read_secret(text: str) -> str:
@@ -131,7 +139,7 @@ def _complete_rules(context: Completing) -> Iterable[str]:
     return values.get(next((each for each in reversed(words) if each in _CLAUSES), ""), ())
 
 
-Account = Annotated[str, Kind("NAME", canonical_key_name, _account_names)]
+Account = Annotated[str, Kind("NAME", account_name, _account_names)]
 NewName = Annotated[str, Kind("NAME", _read_new_name)]
 Secret = Annotated[str, Kind("SECRET", _read_secret)]
 Rules = Annotated[str, Remainder(_join_rules, _complete_rules, hint=_ROLES_HINT)]
@@ -338,9 +346,9 @@ def _refuse_stray_words(rules: tuple[str, ...]) -> None:
 
 
 def _explain(error: Exception, call: Call) -> VerbReply | None:
-    name, near = call.path["name"], ""
+    name, near = _shown(call.path["name"]), ""
     with suppress(StoreError), call.api.store.snapshot() as snapshot:
-        near = did_you_mean(name, (each for each, _ in snapshot.accounts()))
+        near = did_you_mean(name, (_shown(each) for each, _ in snapshot.accounts()))
     hint = f". {near}" if near else "; ACCOUNT lists them"
     missing = if_missing(f"there is no account {name}{hint}")
     return missing(error, call) or as_parse_error(error, call)
@@ -361,43 +369,28 @@ def _render_one(found: actions.Accounts, call: Call) -> Iterator[str]:
 
 def _render_list(found: actions.Accounts, call: Call) -> Iterator[str]:
     for each in found.accounts:
-        yield f"{each.name}  {'; '.join(each.rules)}  (made by {' '.join(each.made_by.split())})"
+        made_by = " ".join(map(display_name, each.made_by.split()))
+        yield f"{_shown(each.name)}  {'; '.join(each.rules)}  (made by {made_by})"
     if not found.accounts:
-        missing = f"there is no such account: {call.path.get('name')}; see HELP ACCOUNT"
+        name = display_name(call.path.get("name", ""))
+        missing = f"there is no such account: {name}; see HELP ACCOUNT"
         yield missing if call.path else "no accounts yet"
     for each in found.accounts:
-        yield from (warning_line(one) for one in find_rule_warnings(each.rules, each.name))
+        yield from (warning_line(one) for one in find_rule_warnings(each.rules, each.display_name))
 
 
 def _render_saved(saved: actions.AccountSaved, call: Call, warning: str = "") -> Iterator[str]:
-    name = saved.credentials.name
+    name = _shown(saved.credentials.name)
     yield from filter(None, (saved.credentials.token, saved.tsig_clause, saved.credentials.tsig))
     if saved.keeps_token:
         yield f"the token stays; ACCOUNT set {name} token makes a new one"
     yield from map(Detail, filter(None, (*saved.effects, warning)))
     yield from (Detail(warning_line(each)) for each in saved.credentials.warnings)
-    yield from map(Detail, _warn_of_missing_zones(call, saved.credentials.rules))
     yield from reply_to(saved.done, f"ACCOUNT {name}", options_of(call)).lines
 
 
-def _warn_of_missing_zones(call: Call, rules: Iterable[str]) -> Iterator[str]:
-    """Yield a warning for each zone of *rules* that looks like a mistyped zone of the cluster."""
-    zones = {zone for rule in known_rules(tuple(rules)) for zone in rule.zones if "*" not in zone}
-    for zone in sorted(zones):
-        # The change is already committed, so a read error here must not fail the command.
-        with suppress(StoreError, ParseError), call.api.store.snapshot() as snapshot:
-            above = snapshot.enclosing_zone(name := parse_name(zone))
-            if above and above[0] != name:
-                clauses = f"on {name_text(above[0]).removesuffix('.')} names {zone}"
-                yield warning_line(
-                    f"there is no zone {zone}. For a name in a zone, write: {clauses}"
-                )
-            elif not above and (near := find_similar_zone(snapshot, zone)):
-                yield warning_line(f"there is no zone {zone}. Did you mean {near}?")
-
-
 def _render_deleted(deleted: actions.AccountDeleted, call: Call) -> Iterator[str]:
-    name, options = call.path["name"], options_of(call)
+    name, options = _shown(call.path["name"]), options_of(call)
     what = "would remove" if options.is_dry_run else "removed"
     yield Detail(f"{what} the account {name} with the rules: {'; '.join(deleted.rules)}")
     yield from reply_to(deleted.done, f"ACCOUNT {name}", options).lines
@@ -426,7 +419,9 @@ LOGIN: Final = Verb(
     "LOGIN",
     "print a login link for the web page",
     "The link works once, within ten minutes. Without an account it is for admin, who may do "
-    "everything; the first LOGIN makes that account. People set a password once they are in.",
+    "everything; the first LOGIN makes that account. People set a password once they are in.\n\n"
+    "An invitation or a reset link can last up to 30 days, and works on every voter. Using a reset "
+    "link ends the account's other logins. With totp, it also turns off one-time passwords.",
     rank=390,
     topic=Topic.ACCESS,
     interfaces=INTERACTIVE,
@@ -435,17 +430,57 @@ LOGIN: Final = Verb(
 
 @form(LOGIN, "[ACCOUNT]", "print a link that logs you in", example="LOGIN anna", writes=(DRY_RUN,))
 def print_link(account: Account = ADMINISTRATOR) -> Invocation:
-    return Invocation(LoginLinks.login, {"name": account})
+    return Invocation(LoginLinks.login, {"name": account}, query=LinkOptions())
+
+
+def _read_lifetime(text: str) -> int:
+    lifetime_s = parse_duration(text)
+    if not lifetime_s or lifetime_s > LINK_S_MAX:
+        raise bad_line(f"a link lasts up to {_lifetime_text(LINK_S_MAX)}.", "For example: for 3d")
+    return lifetime_s
+
+
+def _lifetime_text(lifetime_s: int) -> str:
+    for unit, unit_s in (("day", DAY_S), ("hour", 3600), ("minute", 60)):
+        if lifetime_s % unit_s == 0:
+            return counted(lifetime_s // unit_s, unit)
+    return counted(lifetime_s, "second")
+
+
+Lifetime = Annotated[int, Kind("TIME", _read_lifetime, lambda _: ("1h", "1d", "7d"))]
+
+
+@form(
+    LOGIN,
+    "ACCOUNT for TIME",
+    "print an invitation that lasts longer",
+    example="LOGIN anna for 3d",
+    writes=(DRY_RUN,),
+)
+def print_invitation(account: Account, time: Lifetime) -> Invocation:
+    return Invocation(LoginLinks.login, {"name": account}, query=LinkOptions(time))
+
+
+@form(
+    LOGIN,
+    "ACCOUNT reset [totp] [for TIME]",
+    "print a link that resets a forgotten password",
+    example="LOGIN anna reset",
+    writes=(DRY_RUN,),
+)
+def print_reset_link(account: Account, totp: bool = False, time: Lifetime = LINK_S) -> Invocation:
+    wanted = LinkOptions(time, reset_password=True, reset_totp=totp)
+    return Invocation(LoginLinks.login, {"name": account}, query=wanted)
 
 
 class LoginLinks:
     """Prints links with which people log in to the web page."""
 
-    def __init__(self, logins: Logins, networks: NetworkReader):
-        self._logins, self._networks = logins, networks
+    def __init__(self, links: Links, networks: NetworkReader):
+        self._links, self._networks = links, networks
 
     @action(right=Need("accounts"))
-    async def login(self, call: Call) -> VerbReply:
+    async def login(self, call: Call[LinkOptions]) -> VerbReply:
         """Print a link with which one browser can log in."""
         places = call.api.launch.node.http_loc
         if not places:
@@ -461,28 +496,37 @@ class LoginLinks:
                     "-e DNS_NODE_HTTP_LOC=0.0.0.0:8080 -p 8080:8080"
                 )
             return refused("LOGIN", why)
-        name = call.path["name"]
+        name, is_reset = call.path["name"], call.query.reset_password
+        shown = _shown(name)
         with call.api.store.snapshot() as snapshot:
             row = snapshot.account(name)
-        if row is None and name != ADMINISTRATOR:
+        if row is None and (name != ADMINISTRATOR or is_reset):
             with call.api.store.snapshot() as snapshot:
-                near = get_close_matches(name, [each for each, _ in snapshot.accounts()], 1, 0.7)
-            hint = f"Did you mean {near[0]}?" if near else f"ACCOUNT add {name} ROLE creates it."
-            return refused("LOGIN", f"There is no account {name}. {hint}")
+                names = [_shown(each) for each, _ in snapshot.accounts()]
+            near = get_close_matches(shown, names, 1, 0.7)
+            hint = f"Did you mean {near[0]}?" if near else f"ACCOUNT add {shown} ROLE creates it."
+            return refused("LOGIN", f"There is no account {shown}. {hint}")
         if options_of(call).is_dry_run:
             accounts.require_local(name, row)
-            who = name if row else f"a new account {name} that may do everything"
+            who = shown if row else f"a new account {name} that may do everything"
             return VerbReply((f"OK would print a link for {who} (dry run: nothing was changed)",))
         if row is None:
             rules = TEMPLATES["administrator"]
             made = await accounts.make_account(call.api.store, call.actor, name, rules, None)
             if not isinstance(made, NewAccount):
                 return reply_to(made, f"ACCOUNT {name}")
-        code = self._logins.make_link(name)
-        return VerbReply((
-            *await self._link_lines(call.api.launch.node, f"/#/login/{code}"),
-            f"OK the link logs you in as {name}, once, within {LINK_S // 60} minutes",
-        ))  # fmt: skip
+        issued = await self._links.make_link(call)
+        screen, effect = (
+            ("reset", "sets a password for") if is_reset else ("login", "logs you in as")
+        )
+        lines = await self._link_lines(call.api.launch.node, f"/#/{screen}/{issued.link}")
+        if is_reset and row is not None and row.has_totp and not call.query.reset_totp:
+            hint = f"If its device is lost, write: LOGIN {shown} reset totp"
+            lines.append(Detail(f"the link asks for the one-time password. {hint}"))
+        if is_reset and row is not None and row.token_hash:
+            lines.append(Detail(f"the token stays; ACCOUNT set {shown} token makes a new one"))
+        lifetime = _lifetime_text(issued.valid_s)
+        return VerbReply((*lines, f"OK the link {effect} {shown}, once, within {lifetime}"))
 
     async def _link_lines(self, node: NodeSettings, path: str) -> list[str]:
         """Return the link to *path*, and for a container also the link for other machines."""

@@ -72,7 +72,9 @@ _TERMS: Final = {
     "diff": "HISTORY shows what has changed, and dry-run after a line shows what it would change.",
     "token tsig": "Tokens and TSIG keys belong to accounts; see HELP ACCOUNT.",
     "key": "For TSIG keys, see HELP ACCOUNT; for zone keys, HELP DNSSEC; for values, HELP KV.",
-    "passwd password": "Passwords are set on the web page; LOGIN prints a link to it.",
+    "passwd password": (
+        "Passwords are set on the web page. LOGIN NAME reset prints a link that sets a new one."
+    ),
     "whoami": "The console has all rights and no account. ACCOUNT list shows the accounts.",
     "join leave": "To add or remove a node, see HELP MEMBER.",
     "stop shutdown restart kill systemctl": (
