@@ -15,6 +15,7 @@ from dns_node.features.blocking.catalog import CATALOG, KnownList, list_entry, l
 from dns_node.features.blocking.draft import POLICY, change_blocking, current_settings
 from dns_node.features.blocking.edits import lists, names, pauses, schedules, switches
 from dns_node.features.blocking.overview import BlockingOverview, describe_blocking
+from dns_node.features.blocking.parents import make_exception
 from dns_node.features.blocking.policy_feeds import update_row
 from dns_node.features.blocking.requests import ClientOptions
 from dns_node.resolver.feeds.policy_settings import feed_zones
@@ -22,6 +23,9 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.exceptions_right import (
+    unless_excepted,
+)
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
@@ -30,6 +34,7 @@ from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
 
 _CHANGE: dict[str, Any] = {"right": Need("settings"), "query": ClientOptions}
+_EXCEPTION: dict[str, Any] = {**_CHANGE, "right": lambda call: unless_excepted(call, "settings")}
 
 
 class KnownLists(Struct):
@@ -72,10 +77,10 @@ async def block_names(call: Call[ClientOptions, requests.NameRule]) -> Answer:
     return await change_blocking(call, names.block)
 
 
-@action("POST /v1/blocking/allow", Changed, body=requests.NameRule, **_CHANGE)
+@action("POST /v1/blocking/allow", Changed, body=requests.NameRule, **_EXCEPTION)
 async def allow_names(call: Call[ClientOptions, requests.NameRule]) -> Answer:
     """Exempt names from blocking."""
-    return await change_blocking(call, names.allow)
+    return await make_exception(call, names.allow)
 
 
 @action("POST /v1/blocking/remove", Changed, body=requests.NameRemoval, **_CHANGE)
@@ -114,10 +119,10 @@ async def set_safe_search(call: Call[ClientOptions, requests.SafeSearch]) -> Ans
     return await change_blocking(call, switches.set_safe_search)
 
 
-@action("POST /v1/blocking/more-time", Changed, body=requests.MoreTime, **_CHANGE)
+@action("POST /v1/blocking/more-time", Changed, body=requests.MoreTime, **_EXCEPTION)
 async def give_more_time(call: Call[ClientOptions, requests.MoreTime]) -> Answer:
     """Put off the current or the next bedtime. All other blocking stays in force."""
-    return await change_blocking(call, pauses.give_more_time)
+    return await make_exception(call, pauses.give_more_time)
 
 
 @action(
