@@ -21,11 +21,15 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.features.blocking.restored_rules import submit_undo
 from dns_node.features.history.search import AUTOMATIC_INTERFACES, HistoryFilter, search_history
-from dns_node.features.history.wording import history_lines, is_slow_to_describe
+from dns_node.features.history.wording import history_lines, is_slow_to_describe, with_account_name
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.exceptions_right import (
+    as_exception,
+    is_own_exception,
+)
 from dns_node.service.actions.messages import (
     Changed,
     ChangeOptions,
@@ -49,6 +53,7 @@ from dns_node.store.history import (
     parse_event,
 )
 from dns_node.store.rewind import LEARNT_KEYS
+from dns_node.wire.account_names import display_name
 from dns_node.wire.display import display_text
 from dns_node.wire.names import ParseError, name_text, parse_name
 
@@ -120,12 +125,14 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
 
 def revision_of(row: HistoryRow, lines_max: int | None = None) -> Revision:
     """Return the API representation of a history row, with at most *lines_max* lines of text."""
+    actor = display_name(row.actor)
     return Revision(
         row.revision, row.at_ms, row.interface, row.actor, row.node, row.reason,
         [name_text(apex) for apex in zones_of(row)], list(islice(_lines(row), lines_max)),
         automatic=row.interface in AUTOMATIC_INTERFACES,
         settings=row.changed_settings() or msgspec.UNSET,
         affects=sorted(set(_affected(row))) or msgspec.UNSET,
+        display_actor=actor if actor != row.actor else msgspec.UNSET,
     )  # fmt: skip
 
 
@@ -260,6 +267,7 @@ def _other_in_words(text: str) -> str:
                 return f"Detached {zone} from {file}"
             verb = "Reverted the import of" if mode == "undo" else "Imported"
             return f"{verb} {zone} from {file}"
+    text = with_account_name(text)
     return text[:1].upper() + text[1:]
 
 
@@ -268,8 +276,13 @@ def _other_in_words(text: str) -> str:
 )
 async def undo(call: Call[ChangeOptions]) -> Changed:
     """Reverse one revision, unless the data that it touched has changed since."""
-    request = Undo(_find_revision(call, ReadFilter.may_read_revision))
-    return changed(await submit_undo(call, request))
+    revision = _find_revision(
+        call, lambda shown, row: shown.may_read_revision(row) or is_own_exception(call, row)
+    )
+    row = call.api.store.shared_snapshot().history(revision)
+    if row is not None and is_own_exception(call, row):
+        call = as_exception(call)
+    return changed(await submit_undo(call, Undo(revision)))
 
 
 @action("GET /v1/history/{revision}/reach", Reach, right=Access.CHECKED_INSIDE)

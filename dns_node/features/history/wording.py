@@ -1,5 +1,6 @@
 """Formats history rows as lines of text."""
 
+import re
 import time
 from collections.abc import Iterator, Sequence
 
@@ -26,6 +27,7 @@ from dns_node.store.history import (
     parse_event,
 )
 from dns_node.store.rewind import LEARNT_KEYS
+from dns_node.wire.account_names import display_name
 from dns_node.wire.names import name_text
 from dns_node.wire.spelling import differing_records
 
@@ -47,7 +49,7 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
     Rules, devices and local names are described in sentences, unless *has_json* is set."""
     at = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(row.at_ms / 1000))
     # For its own changes a node is both the actor and the node: name it once.
-    actor = "" if row.actor == f"node {row.node}" else row.actor
+    actor = "" if row.actor == f"node {row.node}" else display_name(row.actor)
     who = f"{row.interface} {actor}".strip() + (f" on node {row.node}" if row.node else "")
     reason = f'  "{row.reason}"' if row.reason else ""
     yield f"revision {row.revision}  {at} UTC  by {who}{reason}"
@@ -65,7 +67,13 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
         else:
             yield from _entry_lines(setting, row.renames_in(setting.key))
     for other in row.others:
-        yield f"    {_describe_event(other)}"
+        yield f"    {_describe_event(other if has_json else with_account_name(other))}"
+
+
+def with_account_name(line: str) -> str:
+    """Return the stored *line*, with the name of the account that it concerns unescaped."""
+    about_account = r"^(account |secret (?:totp|tsig) )([^\s:]+)"
+    return re.sub(about_account, lambda found: found[1] + display_name(found[2]), line)
 
 
 def _values(setting: KeyDiff) -> str:

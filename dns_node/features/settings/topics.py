@@ -17,6 +17,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.reading import SettingState, list_settings
 from dns_node.service.slices import Slices
 from dns_node.store.history import parse_history
+from dns_node.wire.account_names import display_name
 
 REVISIONS_MAX: Final = 200_000
 """Maximum number of history rows searched for the last change of each setting."""
@@ -67,6 +68,7 @@ class SettingAuthor(Struct):
     actor: str
     at_ms: int
     revision: int
+    display_actor: str
 
 
 class SettingAuthors(Struct):
@@ -122,5 +124,7 @@ async def list_authors(call: Call) -> SettingAuthors:
             row = parse_history(value)
             for name in sorted(wanted.intersection(row.changed_settings())):
                 wanted.remove(name)
-                found.authors.append(SettingAuthor(name, row.actor, row.at_ms, row.revision))
+                found.authors.append(
+                    SettingAuthor(name, row.actor, row.at_ms, row.revision, display_name(row.actor))
+                )
     return found

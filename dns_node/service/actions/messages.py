@@ -400,7 +400,8 @@ class Revision(Struct):
     """One change in the history: who made it, when (Unix time in ms), through which interface
     (*door*), and what it changed. *automatic* is true if the node made it by itself, for example
     for a pool or for signing. *settings* names the changed settings, and *affects* has `keys`,
-    `pools` or `views` if their data changed; each is omitted if it is empty.
+    `pools` or `views` if their data changed; each is omitted if it is empty. *display_actor*
+    is *actor* without escapes, if it has any.
 
     Listings add three fields: *description*, a readable version of *text* in Unicode; *partial*,
     true if a filter omitted part of the change; and *undoable*, false if an undo would be rejected.
@@ -419,6 +420,7 @@ class Revision(Struct):
     partial: bool | UnsetType = UNSET
     undoable: bool | UnsetType = UNSET
     settings: list[str] | UnsetType = UNSET
+    display_actor: str | UnsetType = UNSET
     affects: list[str] | UnsetType = UNSET
 
 
