@@ -9,6 +9,7 @@ from typing import Final
 
 from twisted.internet.defer import ensureDeferred, gatherResults
 
+from dns_node.cluster.operations.needs import EXCEPTIONS, Need
 from dns_node.config.devices_section import Devices, Sender, parse_address, parse_mac
 from dns_node.config.local_names import names_by_address
 from dns_node.config.schema import Settings
@@ -44,7 +45,8 @@ _Owners = dict[str, list[tuple[WireName, WireName]]]
 class DeviceNames:
     """The names of clients. *seconds* is a monotonic clock.
 
-    A name may come from any zone, so only accounts that may read everything get names.
+    A name may come from any zone, so only accounts that may read everything get names. Parents
+    get those in the setting `devices`.
     """
 
     def __init__(self, api: NodeApi, seconds: Callable[[], float] = time.monotonic):
@@ -58,9 +60,10 @@ class DeviceNames:
     async def find(self, call: Call, senders: Iterable[Sender]) -> dict[Sender, str]:
         """Return the name of each of the *senders* that has one. Waits at most `TIMEOUT_S` for
         reverse lookups. Names are untrusted text."""
-        if not call.read_filter().may_read_all:
-            return {}
         devices = Devices(self._api.settings.devices)
+        if not call.read_filter().may_read_all:
+            shown = senders if call.may(Need(EXCEPTIONS)) else ()
+            return {each: named.name for each in shown if (named := devices.find(each))}
         local = names_by_address(self._api.settings.local_names)
         found, unnamed = {}, {}
         for sender in dict.fromkeys(senders):

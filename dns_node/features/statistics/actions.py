@@ -1,5 +1,6 @@
 """Requests for the statistics of all members, and for the alarms of this node."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from msgspec import UNSET, Struct, UnsetType
@@ -12,13 +13,14 @@ from dns_node.features.statistics.cluster_statistics import NO_ANSWER, MemberRea
 from dns_node.features.statistics.history import Report, SpanName
 from dns_node.features.statistics.messages import Question
 from dns_node.features.statistics.readings import Readings, add_readings
-from dns_node.features.statistics.recent_blocks import Block, merge_blocks
+from dns_node.features.statistics.recent_blocks import merge_blocks
 from dns_node.features.statistics.summary import History, summarize
 from dns_node.features.statistics.traffic import TrafficStatistics
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.exceptions_right import unless_excepted
 from dns_node.service.alarms import Place
 
 NOT_CONNECTED = "the node that was asked is not connected to it"
@@ -65,6 +67,12 @@ class RecentBlock(Struct):
     address: str | None
     device: str | None
     is_named: bool
+
+
+class RecentBlocks(Struct):
+    """A sample of the names that were blocked in the last 15 minutes."""
+
+    blocks: list[RecentBlock]
 
 
 class Traffic(Statistics):
@@ -177,12 +185,29 @@ class StatisticsActions:
             entry.device = names.get(Sender.parse(entry.key))
         traffic = Traffic(present.members, present.total, history)
         if question.wants_blocks:
-            reports = [each for each in found.values() if isinstance(each, Report)]
-            blocks = merge_blocks((one for each in reports for one in each.blocks), question.now_s)
-            traffic.recent_blocks = await self._describe_blocks(call, blocks[:BLOCKS_SHOWN])
+            traffic.recent_blocks = await self._describe_blocks(call, found.values(), question)
         return traffic
 
-    async def _describe_blocks(self, call: Call, blocks: list[Block]) -> list[RecentBlock]:
+    @action(
+        "GET /v1/statistics/blocks",
+        RecentBlocks,
+        right=lambda call: unless_excepted(call, "read", "resolver"),
+        is_survey=True,
+        may_lag=True,
+    )
+    async def list_recent_blocks(self, call: Call) -> RecentBlocks:
+        """List recently blocked names without the other statistics, which parents may not see."""
+        api = call.api
+        nodes = {api.node_id, *(each.node for each in api.members() if each.is_connected)}
+        question = Question("1h", api.store.now_ms() // 1000, wants_blocks=True)
+        found = await self._traffic.ask(nodes, question)
+        return RecentBlocks(await self._describe_blocks(call, found.values(), question))
+
+    async def _describe_blocks(
+        self, call: Call, answers: Iterable[Report | str], question: Question
+    ) -> list[RecentBlock]:
+        reported = (one for each in answers if isinstance(each, Report) for one in each.blocks)
+        blocks = merge_blocks(reported, question.now_s)[:BLOCKS_SHOWN]
         devices = Devices(call.api.settings.devices)
         macs = self._seen.macs_of(devices)
         senders = [

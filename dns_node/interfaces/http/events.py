@@ -8,6 +8,7 @@ from typing import Any, Final
 import msgspec
 from twisted.internet.task import deferLater
 
+from dns_node.cluster.operations.needs import EXCEPTIONS
 from dns_node.diagnostics.metrics import latency_quantile_us
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import Logins
@@ -38,12 +39,14 @@ _encoder = msgspec.json.Encoder()
 
 
 def _right_to_follow(call: Call) -> list[Need]:
-    """Require the right to read at least one zone."""
+    """Require the right to read at least one zone. A parent may connect too, and gets no data."""
     return [] if _may_follow(call) else [READ]
 
 
 def _may_follow(call: Call) -> bool:
-    return call.actor.may_in_some_zone("read", call.api.store.now_ms())
+    return call.actor.may_in_some_zone("read", call.api.store.now_ms()) or call.may(
+        Need(EXCEPTIONS)
+    )
 
 
 def _jobs(call: Call) -> dict[str, Job]:
