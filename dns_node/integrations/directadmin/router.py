@@ -51,6 +51,7 @@ from dns_node.service.changes.answer import Answer, Refused, Unknown
 from dns_node.service.changes.request import Actor, Edits, Options
 from dns_node.service.node import NodeApi
 from dns_node.transports.clients import LOOPBACK
+from dns_node.wire.account_names import account_name
 from dns_node.wire.rrset import WireName
 
 TIMEOUT_S: Final = 20.0
@@ -316,4 +317,4 @@ def _credentials(headers: Mapping[str, str]) -> tuple[str, str]:
         name, _, secret = base64.b64decode(given.strip(), validate=True).decode().partition(":")
     except (binascii.Error, UnicodeDecodeError):
         return "", ""
-    return name.lower(), secret
+    return account_name(name), secret

@@ -24,6 +24,7 @@ from dns_node.service.changes.request import Actor, Options
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
 from dns_node.store.reader import LmdbReader
+from dns_node.wire.account_names import display_name
 from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rdata import parse_type
 from dns_node.wire.rrset import WireName
@@ -145,7 +146,8 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
     def forbidden(self, what: str, is_allowed_at: Callable[[int], object]) -> ActionError:
         """Return the error for an actor who has no right to do *what*; see `explain_expiry`."""
         expiry = explain_expiry(self.actor.rules, self.api.store.now_ms(), is_allowed_at)
-        return ActionError.of(Code.FORBIDDEN, f"{self.actor.name} has no right to {what}{expiry}.")
+        name = display_name(self.actor.name)
+        return ActionError.of(Code.FORBIDDEN, f"{name} has no right to {what}{expiry}.")
 
     def may(self, need: Need) -> bool:
         """Return whether the caller has the permission *need*."""

@@ -25,6 +25,7 @@ from dns_node.service.changes.request import Actor
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.store.setting_entries import ACCESS_PREFIX, access_apex
+from dns_node.wire.account_names import display_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import ANY
@@ -189,7 +190,8 @@ def find_forbidden_import(
 
 def _problem(actor: Actor, missing: Need, now_ms: int, change: int = 0) -> Problem:
     expiry = explain_expiry(actor.rules, now_ms, partial(actor.may, missing))
-    return Problem("", f"{actor.name} has no right to {_text(missing)}{expiry}.", change=change)
+    name = display_name(actor.name)
+    return Problem("", f"{name} has no right to {_text(missing)}{expiry}.", change=change)
 
 
 def _text(need: Need) -> str:
