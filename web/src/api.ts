@@ -92,9 +92,23 @@ export const isStale = signal(false);
 
 const KEY = "dns-node-session-key";
 
+/** Settles when the last request for a new session has ended, and its key is stored. */
+let beginning: Promise<unknown> = Promise.resolve();
+
 /** Send a request as the person who has logged in. Programs on other ports of this host get the
  * cookie too, but not the key, which is stored for this port alone. */
 export async function send(method: string, path: string, body?: unknown, more: Record<string, string> = {}): Promise<Response> {
+  const key = localStorage.getItem(KEY);
+  const account = me.peek()?.name;
+  const reply = await sendOnce(method, path, body, more);
+  if (reply.status !== 401) return reply;
+  // A new password ends the old session before the key of the new one arrives.
+  await beginning;
+  const isRenewed = key !== localStorage.getItem(KEY) && (method === "GET" || account === me.peek()?.name);
+  return isRenewed ? sendOnce(method, path, body, more) : reply;
+}
+
+async function sendOnce(method: string, path: string, body: unknown, more: Record<string, string> = {}): Promise<Response> {
   const isFile = body instanceof Blob;
   const headers = { "X-Session-Key": localStorage.getItem(KEY) ?? "", ...(isFile ? { "Content-Type": "text/dns" } : {}), ...more };
   try {
@@ -108,9 +122,13 @@ export async function send(method: string, path: string, body?: unknown, more: R
 
 /** Begin a session, and keep its key. */
 export async function begin(method: string, path: string, body: unknown): Promise<void> {
-  const found = await ask<Me>(method, path, body);
-  if (found.key) localStorage.setItem(KEY, found.key);
-  me.value = found;
+  const begun = sendOnce(method, path, body).then(async (reply) => {
+    const found = await read<Me>(reply);
+    if (found.key) localStorage.setItem(KEY, found.key);
+    me.value = found;
+  });
+  beginning = begun.catch(() => undefined);
+  await begun;
 }
 
 export async function ask<T>(method: string, path: string, body?: unknown, headers?: Record<string, string>): Promise<T> {
@@ -201,7 +219,7 @@ function fits(name: string, pattern: string): boolean {
 }
 
 /** What a rule for some zones, names or types never allows. */
-const OF_CLUSTER = ["settings", "members", "accounts", "all"];
+const OF_CLUSTER = ["settings", "exceptions", "members", "accounts", "all"];
 
 /** Whether the account may do something in *zone*, or without it at least somewhere; the node decides
  * in each case. */

@@ -1,6 +1,6 @@
 // What happens on the node, as it happens: changes, alarms.
 import { computed, effect, signal, type Signal } from "@preact/signals";
-import { findMe, get, me, send, type Revision } from "./api";
+import { findMe, get, may, me, send, type Revision } from "./api";
 import type { components } from "./openapi";
 
 export type Alarm = components["schemas"]["Alarm"];
@@ -9,6 +9,8 @@ export type Alarm = components["schemas"]["Alarm"];
 export const alarms = signal<Alarm[] | undefined>(undefined);
 export const changes = signal<Revision[]>([]);
 export const isConnected = signal(false);
+/** Whether the last attempt to connect has failed. A stream that ends, as after a new password, is not a failure. */
+export const isOffline = signal(false);
 
 /** Browsers allow six connections to a node over HTTP/1.1, for all tabs together: one that nobody has
  * looked at for a while gives its own back. */
@@ -42,6 +44,7 @@ export async function follow(): Promise<void> {
   const own = ++run;
   while (own === run && me.value) {
     let isForbidden = false;
+    let hasEnded = false;
     if (isAway()) {
       await new Promise((resolve) => setTimeout(resolve, 300));
       continue;
@@ -51,11 +54,14 @@ export async function follow(): Promise<void> {
       // The node answers, though this account may read nothing.
       isForbidden = reply.status === 403;
       await read(reply, () => own === run && !isAway());
+      hasEnded = reply.ok;
     } catch {
       // The node is away: the connection is tried again.
     }
+    if (own !== run) return;
     isConnected.value = isForbidden;
-    await new Promise((resolve) => setTimeout(resolve, isForbidden ? FORBIDDEN_MS : 2000));
+    isOffline.value = !isForbidden && !hasEnded;
+    await new Promise((resolve) => setTimeout(resolve, isForbidden ? FORBIDDEN_MS : hasEnded ? 300 : 2000));
     if (own === run) await findMe().catch(() => undefined);
   }
 }
@@ -64,6 +70,7 @@ async function read(reply: Response, isWanted: () => boolean): Promise<void> {
   const reader = reply.body?.pipeThrough(new TextDecoderStream()).getReader();
   if (!reply.ok || !reader) return;
   isConnected.value = true;
+  isOffline.value = false;
   let text = "";
   while (isWanted()) {
     const { value, done } = await reader.read();
@@ -80,6 +87,8 @@ async function read(reply: Response, isWanted: () => boolean): Promise<void> {
   await reader.cancel();
 }
 
+const mayList = computed(() => may("read") || may("update"));
+
 /** Return a list that is loaded once the node is connected, and again after each change that *isRelevant*. */
 export function followed<T>(isRelevant: (change: Revision) => unknown, load: () => Promise<T[]>): Signal<T[]> {
   const found = signal<T[]>([]);
@@ -89,7 +98,8 @@ export function followed<T>(isRelevant: (change: Revision) => unknown, load: () 
     void last.value;
     const own = ++turn;
     // An account that may not read it has none.
-    if (isConnected.value) void load().catch(() => []).then((list) => own === turn && (found.value = list));
+    if (!mayList.value) found.value = [];
+    else if (isConnected.value) void load().catch(() => []).then((list) => own === turn && (found.value = list));
   });
   return found;
 }
@@ -97,5 +107,5 @@ export function followed<T>(isRelevant: (change: Revision) => unknown, load: () 
 export function stop(): void {
   run++;
   alarms.value = undefined;
-  isConnected.value = false;
+  isConnected.value = isOffline.value = false;
 }

@@ -7,6 +7,7 @@ import { hadSession, Login } from "./parts/login";
 import { Health, Navigation, SkipLink } from "./parts/navigation";
 import { isOfferingPassword, Notices } from "./parts/notices";
 import { OpenQuestion, isConfirmed } from "./parts/question";
+import { accountOf, ResetPassword } from "./parts/reset_password";
 import { Search, isSearching } from "./parts/search";
 import { Tray } from "./drafts/tray";
 import { knownPools } from "./pools";
@@ -16,6 +17,7 @@ import { Access } from "./screens/access";
 import { Activity } from "./screens/activity";
 import { Blocking } from "./screens/blocking";
 import { Cluster } from "./screens/cluster";
+import { Family } from "./screens/family";
 import { Home } from "./screens/home";
 import { Pools } from "./screens/pools";
 import { Resolver } from "./screens/resolver";
@@ -27,7 +29,7 @@ import { t } from "./texts";
 import { applyTheme, theme, type Theme } from "./theme";
 import { knownViews } from "./views";
 
-const SCREENS = { home: Home, zones: Zones, views: Views, pools: Pools, activity: Activity, blocking: Blocking, resolver: Resolver, cluster: Cluster, access: Access, settings: Settings };
+const SCREENS = { home: Home, family: Family, zones: Zones, views: Views, pools: Pools, activity: Activity, blocking: Blocking, resolver: Resolver, cluster: Cluster, access: Access, settings: Settings };
 type Name = keyof typeof SCREENS;
 
 function Screen() {
@@ -49,13 +51,14 @@ computed(() => route.value[0]).subscribe(() => document.querySelector("main")?.s
 
 function mayOpen(name: Name): boolean {
   if (name === "access") return true;
+  if (name === "family") return may("exceptions") && !may("settings");
   if (name === "resolver") return may("resolver");
   return ["zones", "pools", "activity"].includes(name) ? may("read") : readsAll();
 }
 
 /** Return the screen that the address names, or else the first one that this account can use. */
 function shownScreen(): Name {
-  return ([route.value[0], "home", "zones", "resolver"] as Name[]).find((name) => name in SCREENS && mayOpen(name)) ?? "access";
+  return ([route.value[0], "home", "family", "zones", "resolver"] as Name[]).find((name) => name in SCREENS && mayOpen(name)) ?? "access";
 }
 
 function isUseful(name: Name): boolean {
@@ -65,9 +68,12 @@ function isUseful(name: Name): boolean {
   return name !== "access" || may("accounts");
 }
 
+const maySearch = () => may("read") || may("resolver");
+
 function App() {
   // What index.html shows already.
   if (me.value === undefined) return <header class="bar"><a href="#/" class="brand">dns-node</a></header>;
+  if (route.value[0] === "reset" && route.value[1]) return <ResetPassword key={route.value[1]} code={route.value[1]} />;
   if (me.value === null) return <><Login /><OpenQuestion /></>;
   const current = shownScreen();
   return (
@@ -78,12 +84,14 @@ function App() {
           dns-node
         </a>
         <Navigation screens={(Object.keys(SCREENS) as Name[]).filter(isUseful)} current={current} />
-        <button class="search" onClick={() => (isSearching.value = true)}>
-          {t.search.label} <kbd>/</kbd>
-        </button>
+        {maySearch() && (
+          <button class="search" onClick={() => (isSearching.value = true)}>
+            {t.search.label} <kbd>/</kbd>
+          </button>
+        )}
         {readsAll() && <Health />}
         <button class="quiet" popovertarget="me">
-          {me.value.name}
+          {me.value.display_name}
         </button>
         <div id="me" popover="auto">
           <label>
@@ -124,7 +132,7 @@ function App() {
 
 addEventListener("keydown", (event) => {
   const isTyping = event.target instanceof HTMLElement && event.target.matches("input, textarea, select");
-  if (event.key === "/" && !isTyping && me.value) {
+  if (event.key === "/" && !isTyping && maySearch()) {
     event.preventDefault();
     isSearching.value = true;
   }
@@ -142,10 +150,10 @@ async function followLink(): Promise<boolean> {
   route.value = [];
   await findMe().catch(() => (me.value ??= null));
   // A link from somebody else must not decide silently in whose name you work.
-  const account = code.split("_")[0] ?? "";
-  const question = { title: t.login.title, lines: [t.login.follow(account, me.value?.name)], yes: t.login.as(account), isHarmless: true };
-  if (me.value?.name !== account && !(await isConfirmed(question))) return true;
-  await begin("POST", "/v1/session/link", { link: code }).then(
+  const account = accountOf(code);
+  const question = { title: t.login.title, lines: [t.login.follow(account, me.value?.display_name)], yes: t.login.as(account), isHarmless: true };
+  if (me.value?.display_name !== account && !(await isConfirmed(question))) return true;
+  await begin("POST", "/v1/session/link", { link: encodeURIComponent(code) }).then(
     () => (isOfferingPassword.value = true),
     (error) => (linkProblems.value = problemsOf(error)),
   );
@@ -167,7 +175,10 @@ async function start(): Promise<void> {
 }
 
 // Another tab has logged in or out.
-addEventListener("storage", () => void findMe().catch(() => undefined));
+addEventListener("storage", () => {
+  const wasLoggedOut = !me.value;
+  void findMe().then(() => void (wasLoggedOut && follow()), () => undefined);
+});
 addEventListener("hashchange", () => {
   linkProblems.value = [];
   void followLink().then((isNew) => void (isNew && follow()));

@@ -18,7 +18,7 @@ function duration(us: number): string {
 export const t = {
   screens: {
     home: "Home", zones: "Zones", activity: "Activity", blocking: "Blocking", resolver: "Resolver", cluster: "Cluster",
-    access: "Access", settings: "Settings", views: "Views", pools: "Pools",
+    access: "Access", settings: "Settings", views: "Views", pools: "Pools", family: "Family",
   },
   count, octets, duration,
   until: (time: string) => `until ${time}`, download: "Download", progress: "Progress",
@@ -56,6 +56,7 @@ export const t = {
   login: {
     title: "Log in", name: "Name", password: "Password", code: "One-time password", codeHint: "only if your account has one",
     submit: "Log in", help: "No password yet? Run this where a node runs, and open the link:",
+    forgotten: "Forgot your password? Ask an administrator for a reset link, or add the word “reset” to this command.", saveAndLogIn: "Save and log in",
     with: (label: string) => `Log in with ${label}`, local: "Or with an account of this cluster:",
     refused: (why: string) => `The identity provider did not log you in: ${why}`,
     account: "YOUR-ACCOUNT", logOut: "Log out", as: (name: string) => `Log in as ${name}`,
@@ -253,9 +254,13 @@ export const t = {
   },
   access: {
     title: "Access", name: "Name", rules: "Rules", rulesHint: "one per line", new: "New account", role: "Role", logsInWith: "Logs in with",
-    roles: { certificates: "Certificates of one zone", zone: "Records of one zone", zoneViewer: "Read one zone", server: "Another nameserver (transfers of a zone)", viewer: "Viewer", operator: "Operator", administrator: "Administrator", custom: "Rules of your own" },
+    roles: { certificates: "Certificates of one zone", zone: "Records of one zone", zoneViewer: "Read one zone", server: "Another nameserver (transfers of a zone)", parent: "Parent (allow sites, give extra time)", viewer: "Viewer", operator: "Operator", administrator: "Administrator", custom: "Rules of your own" },
     newToken: "New token", newKey: "New TSIG key", forProgram: "Create with a token", forPerson: "Create with a login link", forServer: "Create with a TSIG key", link: "Login link",
-    linkHelp: (name: string, minutes: number) => `This link lets ${name} in, once, within ${minutes} minutes. A password can be set after that.`,
+    linkHelp: (name: string, lifetime: string) => `This link lets ${name} in, once, within ${lifetime}. A password can be set after that.`,
+    lifetime: "A link lasts", lifetimes: { 600: "10 minutes", 86400: "1 day", 259200: "3 days", 604800: "7 days" } as Record<string, string>,
+    reset: "Reset password", resetTotp: "The reset link also turns off one-time passwords (for a lost phone)",
+    resetHelp: (name: string, lifetime: string) => `With this link, ${name} can set a new password, once, within ${lifetime}. That ends the account’s other logins.`,
+    deleteOwn: "This is your own account. You will be logged out.", qrCode: "QR code for your authenticator app",
     token: "Token", tokenHelp: "Copy the token now: it is shown only once. Programs send it in the header “Authorization: Bearer TOKEN”.",
     tsig: "TSIG key", tsigHelp: "Copy the key now: it is shown only once. The other server’s configuration needs it.",
     password: "Password", newPassword: "New password", current: "Current password", mine: "My account", hasPassword: "password", hasToken: "token", hasTotp: "one-time password", hasTsig: "TSIG key",
@@ -276,7 +281,7 @@ export const t = {
       groups: "Groups", group: "Group", addGroup: "Add a group",
       removeSure: "Remove the identity provider?", removeMeans: "Nobody can log in through it any more. Open logins last until they end, or until you remove their accounts.",
     },
-    totpBegin: "Turn on one-time passwords", totpHelp: "Enter this secret into your authenticator app, then type the code that it shows:", totpEnd: "Turn off one-time passwords",
+    totpBegin: "Turn on one-time passwords", totpHelp: "Scan this code with your authenticator app, or enter the secret below it. Then type the code that the app shows.", totpEnd: "Turn off one-time passwords",
   },
   settings: { title: "Settings", forceSure: "Make this change?", force: "Change it anyway", filter: "Filter settings", default: "Default", reset: "Restore the default", overridden: "set by the configuration file of this node", changedOnly: "Only changed ones",
     byCluster: (who?: string, when?: string) => (who ? `Set for the cluster by ${who}, ${when}` : "Set for the cluster"),

@@ -1,10 +1,11 @@
 // Makes an account or changes one; its token or login link is shown once.
 import { useState } from "preact/hooks";
-import { ApiError, ask, get, ONLY_NEW, type Account } from "../api";
+import { ApiError, ask, get, me, ONLY_NEW, type Account } from "../api";
 import { t } from "../texts";
 import { Dialog } from "./dialog";
 import { Problems, useAction } from "./loading";
 import { isConfirmed } from "./question";
+import { Warnings } from "./warnings";
 
 const { roles } = t.access;
 const RULES: Record<string, string> = {
@@ -12,6 +13,7 @@ const RULES: Record<string, string> = {
   [roles.zone]: "allow read, update on ZONE",
   [roles.zoneViewer]: "allow read on ZONE",
   [roles.server]: "allow transfer on ZONE",
+  [roles.parent]: "allow exceptions",
   [roles.viewer]: "allow read",
   [roles.operator]: "allow read, update, apex, create, drop, keys, resolver",
   [roles.administrator]: "allow all",
@@ -25,6 +27,8 @@ function roleOf(rules: string[]): [role: string, zone: string] {
   return [role ?? roles.custom, zone];
 }
 
+const SHORTEST_S = "600";
+
 type Secret = { title: string; help: string; text: string };
 
 type Props = { of?: Account; onClose: () => void; onEdit: (account: Account) => void };
@@ -33,13 +37,17 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
   const [firstRole, firstZone] = account ? roleOf(account.rules) : [roles.certificates, ""];
   const [role, setRole] = useState(firstRole);
   const [rules, setRules] = useState(account?.rules.join("\n") ?? "");
-  const [typed, setTyped] = useState(account?.name ?? "");
+  const [typed, setTyped] = useState(account?.display_name ?? "");
   const name = typed.trim().toLowerCase();
   // Somebody else's account of this name must not be replaced; the one that was made here may be.
-  const [own, setOwn] = useState(account?.name);
+  const [own, setOwn] = useState(account?.display_name);
   const [existing, setExisting] = useState<Account>();
   const [zone, setZone] = useState(firstZone);
   const [secret, setSecret] = useState<Secret>();
+  const [warnings, setWarnings] = useState<string[]>([]);
+  const [lifetime, setLifetime] = useState(SHORTEST_S);
+  const [resetsTotp, setResetsTotp] = useState(false);
+  const isMine = account?.name === me.value?.name;
   const { problems, isBusy, run } = useAction();
   const wanted = RULES[role] || rules;
   const path = `/v1/accounts/${encodeURIComponent(name)}`;
@@ -48,13 +56,14 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
     const body = { rules: wanted.replaceAll("ZONE", zone.trim()).split("\n").filter(Boolean), ...more };
     setExisting(undefined);
     try {
-      const made = await ask<T>("PUT", path, body, own === name ? {} : ONLY_NEW);
+      const made = await ask<T & { warnings: string[] }>("PUT", path, body, own === name ? {} : ONLY_NEW);
       setOwn(name);
+      setWarnings(made.warnings);
       return made;
     } catch (error) {
       if (error instanceof ApiError && error.status === 412) {
         const { accounts } = await get<{ accounts: Account[] }>("/v1/accounts");
-        setExisting(accounts.find((each) => each.name === name));
+        setExisting(accounts.find((each) => [each.name, each.display_name].includes(name.normalize())));
       }
       throw error;
     }
@@ -74,9 +83,19 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
     const [algorithm, key, text] = tsig.split(":");
     setSecret({ title: t.access.tsig, help: t.access.tsigHelp, text: `key "${key}" { algorithm ${algorithm}; secret "${text}"; };` });
   };
+  const linkTo = async (screen: string, query: string) => {
+    const { link } = await ask<{ link: string }>("POST", `${path}/login-link${query}`);
+    return `${location.origin}/#/${screen}/${link}`;
+  };
+  const lasts = t.access.lifetimes[lifetime] ?? "";
   const invite = async () => {
-    const { link, valid_s } = await ask<{ link: string; valid_s: number }>("POST", `${path}/login-link`);
-    setSecret({ title: t.access.link, help: t.access.linkHelp(name, valid_s / 60), text: `${location.origin}/#/login/${link}` });
+    // The plain link also works while the cluster is being upgraded.
+    const text = await linkTo("login", lifetime === SHORTEST_S ? "" : `?valid_s=${lifetime}`);
+    setSecret({ title: t.access.link, help: t.access.linkHelp(name, lasts), text });
+  };
+  const reset = async () => {
+    const text = await linkTo("reset", `?valid_s=${lifetime}&reset_password=true&reset_totp=${resetsTotp}`);
+    setSecret({ title: t.access.reset, help: t.access.resetHelp(name, lasts), text });
   };
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
@@ -90,9 +109,9 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
     });
   };
 
-  if (secret) return <SecretDialog {...secret} onClose={onClose} />;
+  if (secret) return <SecretDialog {...secret} warnings={warnings} onClose={onClose} />;
   return (
-    <Dialog title={account ? account.name : t.access.new} onClose={onClose}>
+    <Dialog title={account ? name : t.access.new} onClose={onClose}>
       <form onSubmit={submit}>
         {!account && (
           <label>
@@ -120,10 +139,26 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
             <textarea rows={4} required value={rules} placeholder="allow read" onInput={(event) => setRules(event.currentTarget.value)} />
           </label>
         )}
+        {!isMine && role !== roles.server && (
+          <label>
+            {t.access.lifetime}
+            <select value={lifetime} onChange={(event) => setLifetime(event.currentTarget.value)}>
+              {Object.entries(t.access.lifetimes).map(([seconds, label]) => (
+                <option key={seconds} value={seconds}>{label}</option>
+              ))}
+            </select>
+          </label>
+        )}
+        {!isMine && account?.has_totp && (
+          <label>
+            <input type="checkbox" checked={resetsTotp} onChange={(event) => setResetsTotp(event.currentTarget.checked)} />
+            {t.access.resetTotp}
+          </label>
+        )}
         <Problems of={problems} />
         {existing && (
           <button type="button" onClick={() => onEdit(existing)}>
-            {t.access.editExisting(existing.name)}
+            {t.access.editExisting(name)}
           </button>
         )}
         {account ? (
@@ -134,6 +169,9 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
             <button type="button" disabled={isBusy} onClick={() => run(invite)}>
               {t.access.link}
             </button>
+            {!isMine && (account.has_password || account.has_totp) && (
+              <button type="button" disabled={isBusy} onClick={() => run(reset)}>{t.access.reset}</button>
+            )}
             <button type="button" disabled={isBusy} onClick={() => run(renew)}>
               {t.access.newToken}
             </button>
@@ -141,11 +179,13 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
           </div>
         ) : (
           <div class="tools">
-            <button class="main" disabled={isBusy}>
-              {role === roles.server ? t.access.forServer : t.access.forProgram}
-            </button>
+            {role !== roles.parent && (
+              <button class="main" disabled={isBusy}>
+                {role === roles.server ? t.access.forServer : t.access.forProgram}
+              </button>
+            )}
             {role !== roles.server && (
-              <button id="person" disabled={isBusy}>
+              <button id="person" class={role === roles.parent ? "main" : ""} disabled={isBusy}>
                 {t.access.forPerson}
               </button>
             )}
@@ -156,11 +196,12 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
   );
 }
 
-function SecretDialog({ title, help, text, onClose }: Secret & { onClose: () => void }) {
+function SecretDialog({ title, help, text, warnings, onClose }: Secret & { warnings: string[]; onClose: () => void }) {
   const [isCopied, setCopied] = useState(false);
   const copy = () => navigator.clipboard?.writeText(text).then(() => setCopied(true));
   return (
     <Dialog title={title} onClose={onClose}>
+      <Warnings of={warnings.map((detail) => ({ detail }))} />
       <p>{help}</p>
       <pre>{text}</pre>
       <button class="main" onClick={copy}>

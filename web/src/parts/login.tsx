@@ -61,6 +61,7 @@ export function Login() {
         </button>
         <p class="dim">{t.login.help}</p>
         <code>dns-node ctl LOGIN {t.login.account}</code>
+        <p class="dim">{t.login.forgotten}</p>
       </form>
     </main>
   );

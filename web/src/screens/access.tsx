@@ -4,6 +4,7 @@ import { AccountDialog } from "../parts/account";
 import { Kerberos } from "../parts/kerberos";
 import { Contents, Problems, problemsOf, useAction, useLoad } from "../parts/loading";
 import { IdentityProvider } from "../parts/provider";
+import { QrCode } from "../parts/qr_code";
 import { isConfirmed } from "../parts/question";
 import { route } from "../route";
 import { t } from "../texts";
@@ -24,9 +25,10 @@ function Accounts() {
   const found = useLoad(() => get<{ accounts: Account[] }>("/v1/accounts"), []);
   const [opened, setOpened] = useState<Account | "new">();
   const { problems, run } = useAction();
-  const remove = ({ name, has_provider }: Account) =>
+  const remove = ({ name, display_name, has_provider }: Account) =>
     run(async () => {
-      if (!(await isConfirmed({ title: t.access.deleteSure(name), lines: [has_provider ? t.access.deletePerson : t.access.deleteMeans], yes: t.remove }))) return;
+      const own = name === me.value?.name ? [t.access.deleteOwn] : [];
+      if (!(await isConfirmed({ title: t.access.deleteSure(display_name || name), lines: [...own, has_provider ? t.access.deletePerson : t.access.deleteMeans], yes: t.remove }))) return;
       await ask("DELETE", `/v1/accounts/${encodeURIComponent(name)}`);
       found.reload();
     });
@@ -57,7 +59,7 @@ function Accounts() {
             <tbody>
               {accounts.map((account) => (
                 <tr key={account.name}>
-                  <td>{account.name}</td>
+                  <td>{account.display_name}</td>
                   <td>
                     {account.rules.map((rule) => (
                       <code key={rule}>{rule}</code>
@@ -73,11 +75,11 @@ function Accounts() {
                   </td>
                   <td class="number">
                     {!account.has_provider && (
-                      <button class="quiet" aria-label={`${t.edit} ${account.name}`} onClick={() => setOpened(account)}>
+                      <button class="quiet" aria-label={`${t.edit} ${account.display_name}`} onClick={() => setOpened(account)}>
                         {t.edit}
                       </button>
                     )}
-                    <button class="quiet" aria-label={`${t.remove} ${account.name}`} onClick={() => remove(account)}>
+                    <button class="quiet" aria-label={`${t.remove} ${account.display_name}`} onClick={() => remove(account)}>
                       {t.remove}
                     </button>
                   </td>
@@ -157,9 +159,11 @@ function MyAccount() {
         </form>
       ) : offer ? (
         <form class="row-form" onSubmit={(event) => change(event, "/v1/session/totp", { secret: offer.secret })}>
-          <p>
-            {t.access.totpHelp} <a href={offer.uri}><code>{offer.secret}</code></a>
-          </p>
+          <div class="totp-offer">
+            {t.access.totpHelp}
+            <QrCode text={offer.uri} label={t.access.qrCode} />
+            <a href={offer.uri}><code>{offer.secret}</code></a>
+          </div>
           <Code />
           <button class="main">{t.save}</button>
         </form>

@@ -1,0 +1,236 @@
+// The screen of the role "parent": allow a site, give extra time, and undo these changes.
+import { useEffect, useRef, useState } from "preact/hooks";
+import { ask, get } from "../api";
+import { changeBlocking, setName } from "../blocking";
+import { result } from "../drafts/results";
+import type { components } from "../openapi";
+import { Contents, Problems, useAction, useLoad } from "../parts/loading";
+import { t } from "../texts";
+import { texts } from "../texts/family";
+import { time, withLocalTimes } from "../times";
+
+type Overview = components["schemas"]["FamilyOverview"];
+type Block = components["schemas"]["RecentBlock"];
+type Client = Overview["clients"][number];
+type Props = { of: Overview; onChanged: () => void };
+type Choice = { site: string; client: string };
+
+/** A parent may not read the events about changes. */
+const RELOAD_MS = 15_000;
+const BLOCKED_MAX = 8;
+
+const labelOf = ({ device, view }: Client) => device ?? view ?? "";
+const keyOf = ({ device, view }: Client) => (device ? `device ${device}` : `view ${view}`);
+
+export function Family() {
+  const found = useLoad(() => get<Overview>("/v1/blocking/family"), []);
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || found.reload(), RELOAD_MS);
+    return () => clearInterval(timer);
+  }, []);
+  // An undo resets the form, whose confirmation may no longer be true.
+  const [undos, setUndos] = useState(0);
+  return (
+    <section class="screen scroll parent">
+      <header>
+        <h1>{t.screens.family}</h1>
+      </header>
+      <Contents of={found}>
+        {(overview) => (
+          <>
+            <Bedtimes of={overview} onChanged={found.reload} />
+            <AllowSite key={undos} of={overview} onChanged={found.reload} />
+            <OwnChanges
+              of={overview}
+              onChanged={() => {
+                setUndos(undos + 1);
+                found.reload();
+              }}
+            />
+          </>
+        )}
+      </Contents>
+    </section>
+  );
+}
+
+function Bedtimes({ of: { clients }, onChanged }: Props) {
+  const { problems, isBusy, run } = useAction();
+  const shown = clients.filter((each) => each.bedtime_at);
+  if (!shown.length) return null;
+  return (
+    <section class="card">
+      <h2>{texts.bedtimes}</h2>
+      <Problems of={problems} />
+      <ul>
+        {shown.map((client) => (
+          <li key={keyOf(client)}>
+            <div>
+              <b>{labelOf(client)}</b>
+              <p class="dim" aria-live="polite">
+                {client.is_bedtime
+                  ? texts.isBedtime
+                  : texts.nextBedtime(time(Date.parse(client.bedtime_at ?? "")))}
+              </p>
+            </div>
+            <button
+              type="button"
+              disabled={isBusy}
+              aria-label={`${texts.moreTime}: ${labelOf(client)}`}
+              onClick={() => run(() => changeBlocking("more-time", {}, client).then(onChanged))}
+            >
+              {texts.moreTime}
+            </button>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+function AllowSite({ of: overview, onChanged }: Props) {
+  const { problems, isBusy, run } = useAction();
+  const [choice, setChoice] = useState<Choice>({ site: "", client: "" });
+  const [seconds, setSeconds] = useState(3600);
+  const [allowed, setAllowed] = useState("");
+  const button = useRef<HTMLButtonElement>(null);
+  const client = overview.clients.find((each) => keyOf(each) === choice.client);
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    const site = (URL.canParse(choice.site) && new URL(choice.site).hostname) || choice.site.trim();
+    setAllowed("");
+    void run(async () => {
+      await setName("allow", [site], seconds, client ?? {}, false);
+      setAllowed(site);
+      setChoice({ ...choice, site: "" });
+      onChanged();
+    });
+  };
+  const choose = (block: Block) => {
+    const sender = overview.clients.find(
+      ({ device }) => device && [block.device, block.address].includes(device),
+    );
+    setChoice({ site: siteOf(block), client: sender ? keyOf(sender) : "" });
+    button.current?.focus();
+  };
+  return (
+    <section class="card">
+      <h2>{texts.allowTitle}</h2>
+      <form class="row-form" onSubmit={submit}>
+        <label>
+          {texts.site}
+          <input
+            value={choice.site}
+            placeholder="example.com"
+            inputMode="url"
+            autocapitalize="none"
+            required
+            onInput={(event) => setChoice({ ...choice, site: event.currentTarget.value })}
+          />
+        </label>
+        <label>
+          {texts.forWhom}
+          <select
+            value={choice.client}
+            onChange={(event) => setChoice({ ...choice, client: event.currentTarget.value })}
+          >
+            <option value="">{texts.everybody}</option>
+            {overview.clients.map((each) => (
+              <option key={keyOf(each)} value={keyOf(each)}>
+                {labelOf(each)}
+              </option>
+            ))}
+          </select>
+        </label>
+        <label>
+          {texts.duration}
+          <select
+            value={seconds}
+            onChange={(event) => setSeconds(Number(event.currentTarget.value))}
+          >
+            {Object.entries(texts.durations).map(([value, label]) => (
+              <option key={value} value={value}>
+                {label}
+              </option>
+            ))}
+          </select>
+        </label>
+        <button ref={button} type="submit" class="main" disabled={isBusy}>
+          {texts.allow}
+        </button>
+      </form>
+      <Problems of={problems} />
+      {allowed && <p role="status">{texts.allowed(allowed)}</p>}
+      {!client?.device && <p class="dim">{texts.keepsOwnRules}</p>}
+      <h3>{texts.blocked}</h3>
+      <Blocked onChoose={choose} />
+    </section>
+  );
+}
+
+const siteOf = ({ name }: Block) => name.replace(/\.$/, "");
+
+function Blocked({ onChoose }: { onChoose: (block: Block) => void }) {
+  const found = useLoad(async () => {
+    const { blocks } = await get<{ blocks: Block[] }>("/v1/statistics/blocks");
+    return blocks.filter((each) => siteOf(each).includes(".")).slice(0, BLOCKED_MAX);
+  }, []);
+  return (
+    <>
+      <Problems of={found.problems} />
+      {found.value?.length === 0 && <p class="dim">{texts.noneBlocked}</p>}
+      <ul>
+        {found.value?.map((block) => (
+          <li key={JSON.stringify(block)}>
+            <div>
+              {siteOf(block)}
+              <p class="dim">{block.device ?? block.address}</p>
+            </div>
+            <button
+              type="button"
+              aria-label={`${texts.choose} ${siteOf(block)}`}
+              onClick={() => onChoose(block)}
+            >
+              {texts.choose}
+            </button>
+          </li>
+        ))}
+      </ul>
+      <button type="button" onClick={found.reload}>
+        {texts.refresh}
+      </button>
+    </>
+  );
+}
+
+function OwnChanges({ of: { changes }, onChanged }: Props) {
+  const { problems, isBusy, run } = useAction();
+  const undo = (revision: number) => {
+    result.value = null;
+    return run(() => ask("POST", `/v1/history/${revision}/undo`).then(onChanged));
+  };
+  if (!changes.length) return null;
+  return (
+    <section class="card">
+      <h2>{texts.changes}</h2>
+      <Problems of={problems} />
+      <ul>
+        {changes.map(({ revision, at_ms, description, undoable }) => (
+          <li key={revision}>
+            <div>
+              {description.map((line) => (
+                <p key={line}>{withLocalTimes(line)}</p>
+              ))}
+              <p class="dim">{time(at_ms)}</p>
+            </div>
+            {undoable && (
+              <button type="button" disabled={isBusy} onClick={() => undo(revision)}>
+                {t.undo}
+              </button>
+            )}
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
