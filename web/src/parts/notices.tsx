@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { begin, isStale, me, readsAll, send } from "../api";
-import { alarms, isConnected } from "../live";
+import { alarms, isOffline } from "../live";
 import { link } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/home";
@@ -20,7 +20,7 @@ export const isOfferingPassword = signal(false);
 export function Notices() {
   return (
     <div class="notices" role="status">
-      {isConnected.value ? <StaleNotice /> : <p class="offline">{t.offline}</p>}
+      {isOffline.value ? <p class="offline">{t.offline}</p> : <StaleNotice />}
       {isOfferingPassword.value && !me.value?.has_password && !me.value?.has_provider && (
         <PasswordOffer />
       )}
@@ -85,7 +85,7 @@ function PasswordOffer() {
           <form onSubmit={submit}>
             <label>
               {t.login.name}
-              <input value={me.value?.name} autocomplete="username" readOnly />
+              <input value={me.value?.display_name} autocomplete="username" readOnly />
             </label>
             <label>
               {t.access.newPassword}

@@ -14,7 +14,7 @@ type Row = { group: string; role: string; more: string };
 
 const NAMES = ["openid.provider", "openid.groups"];
 const { provider: texts, roles } = t.access;
-const ROLES = { viewer: roles.viewer, "zone-viewer": roles.zoneViewer, zone: roles.zone, operator: roles.operator, administrator: roles.administrator, "": roles.custom };
+const ROLES = { viewer: roles.viewer, parent: roles.parent, "zone-viewer": roles.zoneViewer, zone: roles.zone, operator: roles.operator, administrator: roles.administrator, "": roles.custom };
 const NEW_ROW: Row = { group: "", role: "viewer", more: "" };
 
 async function load(): Promise<Found> {

@@ -100,7 +100,7 @@ export function RevisionRow({ of: revision, zone }: { of: Revision; zone?: strin
     <article class="revision">
       <header>
         <time dateTime={new Date(revision.at_ms).toISOString()}>{time(revision.at_ms)}</time>
-        <b>{revision.actor || revision.door}</b>
+        <b>{revision.display_actor || revision.actor || revision.door}</b>
         {revision.automatic && <span class="badge">{texts.byNode}</span>}
         {revision.note && <q>{revision.note}</q>}
         <span class="space" />

@@ -141,7 +141,7 @@ function Row(props: { of: SettingInForce; node: string; author?: SettingAuthor |
           </div>
         )}
         <p class="origin">
-          {origin === "default" ? t.settings.default : origin === "cluster" ? t.settings.byCluster(props.author?.actor, props.author && time(props.author.at_ms)) : t.settings.byNode(origin, place, props.node)}
+          {origin === "default" ? t.settings.default : origin === "cluster" ? t.settings.byCluster(props.author?.display_actor, props.author && time(props.author.at_ms)) : t.settings.byNode(origin, place, props.node)}
           {origin === "cluster" && isOpen && <button type="button" class="quiet" title={`${t.settings.default}: ${usual}`} onClick={reset}>{t.settings.reset}</button>}
           {screen && <a href={link(...screen.split("/"))}>{t.settings.open((t.screens as Record<string, string>)[screen.split("/")[0]!] ?? screen)}</a>}
         </p>
