@@ -13,6 +13,7 @@ LEFT_OUT = {
         "GET /v1/setting-topics", "GET /v1/setting-authors", "GET /v1/alarms", "GET /v1/stats",
         "GET /v1/statistics", "GET /v1/queries", "GET /v1/queries/csv", "GET /v1/backends",
         "GET /v1/secondaries", "GET /v1/certificate", "show_view", "history", "zones",
+        "GET /v1/blocking/family", "GET /v1/statistics/blocks",
     ),
     "They are other forms of actions that take part.": (
         "search_everywhere",

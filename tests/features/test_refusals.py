@@ -48,9 +48,9 @@ pytestmark = pytest.mark.usefixtures("no_threads")
 MARK = re.compile(r"unseen|198\.51\.100\.", re.IGNORECASE)
 ACCOUNTS = {
     "reader": anywhere("accounts"),
-    "writer": anywhere("read", "accounts"),
+    "writer": anywhere("read", "accounts", "exceptions"),
     "button": ("allow settings",),
-    "tenant": ("allow read on own.test, *hosted.test", *anywhere("read", "accounts")),
+    "tenant": ("allow read on own.test, *hosted.test", *anywhere("read", "accounts", "exceptions")),
     "host": ("allow update on *.test types A, CNAME, DNAME",),
 }
 UNLIMITED = (Need("read"), Need("accounts"), Need("all"))

@@ -22,7 +22,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.processes.node.features import FEATURES
-from dns_node.service.access.rules import VERBS, known_rules
+from dns_node.service.access.rules import TEMPLATES, VERBS, known_rules
 from dns_node.service.actions.action import Access, Action
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.results import document_of
@@ -54,6 +54,7 @@ ACCOUNTS, KEYS, MEMBERS = anywhere("accounts"), anywhere("keys"), anywhere("memb
 RESOLVER, SETTINGS = anywhere("resolver"), anywhere("settings")
 READ, UPDATE, APEX = in_zone("read"), in_zone("update"), in_zone("apex")
 CREATE, DROP, CHECKS = in_zone("create"), in_zone("drop"), in_zone("checks")
+EXCEPTIONS = anywhere("settings", "exceptions")
 SESSION = ("allow all",)
 """The tests use tokens, and no rule makes up for a session."""
 
@@ -108,11 +109,12 @@ REFUSED = {
     "POST /v1/blocking/pause": Case([SETTINGS], {}, "view=unknown"),
     "POST /v1/blocking/resume": Case([SETTINGS], query="view=unknown"),
     "POST /v1/blocking/block": Case([SETTINGS], {"names": ["a.example"]}, "view=unknown"),
-    "POST /v1/blocking/allow": Case([SETTINGS], {"names": ["a.example"]}, "view=unknown"),
+    "POST /v1/blocking/allow": Case([EXCEPTIONS], {"names": ["a.example"]}, "view=unknown"),
     "POST /v1/blocking/remove": Case([SETTINGS], {}),
     "POST /v1/blocking/lists": Case([SETTINGS], {}),
     "POST /v1/blocking/schedule": Case([SETTINGS], {}),
-    "POST /v1/blocking/more-time": Case([SETTINGS], {}),
+    "POST /v1/blocking/more-time": Case([EXCEPTIONS], {}),
+    "GET /v1/blocking/family": Case([(*anywhere("read", "exceptions"), "allow read on *")]),
     "POST /v1/blocking/filter-aaaa": Case([SETTINGS], {"enabled": True}, "view=unknown"),
     "GET /v1/blocking/rules": Case([READ_ALL], query="device=192.0.2.1"),
     "POST /v1/blocking/mode": Case([SETTINGS], {"mode": "address"}),
@@ -152,7 +154,7 @@ REFUSED = {
     "DELETE /v1/join-tokens": Case([MEMBERS]),
     "POST /v1/cluster-key/rotate": Case([ADMINISTRATOR]),
     "GET /v1/debug/profile": Case([ADMINISTRATOR]),
-    "GET /v1/events": Case([anywhere("read")]),
+    "GET /v1/events": Case([anywhere("read", "exceptions")]),
     "GET /metrics": Case([READ_ALL]),
     "GET /v1/status": Case([READ_ALL]),
     "GET /v1/pools/{name}": Case([READ], path=AT_POOL),
@@ -196,6 +198,9 @@ REFUSED = {
     "GET /v1/setting-authors": Case([READ_ALL]),
     "GET /v1/stats": Case([READ_ALL]),
     "GET /v1/statistics": Case([READ_ALL], query="node=unknown"),
+    "GET /v1/statistics/blocks": Case(
+        [anywhere("read", "exceptions"), anywhere("resolver", "exceptions")]
+    ),
     "GET /v1/alarms": Case([READ_ALL]),
     "GET /v1/queries": Case([READ_ALL]),
     "GET /v1/queries/csv": Case([READ_ALL, RESOLVER]),
@@ -358,9 +363,27 @@ def test_an_account_that_lacks_one_right_sees_nothing(cluster: Cluster, route: s
         assert reply.status in (200, 404) and b"secret" not in reply.octets, (rules, reply)
 
 
+def test_a_parent_may_use_only_the_routes_for_exceptions(cluster: Cluster) -> None:
+    parent = Client(cluster.node, *TEMPLATES["parent"])
+    routes = REFUSED.keys() - {"GET /v1/statistics/blocks"}  # It needs workers: see `tests.page`.
+    replies = {route: cluster.send(parent, route, REFUSED[route]) for route in routes}
+    assert {route for route, reply in replies.items() if reply.status != 403} == {
+        "POST /v1/blocking/allow",
+        "POST /v1/blocking/more-time",
+        "GET /v1/blocking/family",
+        "GET /v1/events",
+    }
+    for route, case in FILTERED.items():
+        assert b"secret" not in cluster.send(parent, route, case).octets
+
+
+@pytest.mark.parametrize("is_parent", [False, True])
 @pytest.mark.parametrize("name", LINES)
-def test_actions_without_a_route_check_their_right_too(cluster: Cluster, name: str) -> None:
+def test_actions_without_a_route_check_their_right_too(
+    cluster: Cluster, name: str, is_parent: bool
+) -> None:
     line, rules = LINES[name]
+    rules = TEMPLATES["parent"] if is_parent else rules
     session = session_at(cluster.node)
     request = session.table.parse(line.format_map(cluster.path))
     if request.invocation.action.__name__ != name:

@@ -182,7 +182,7 @@ def test_an_account_is_edited_with_the_role_that_it_has(person, api):
     api("PUT", "/v1/accounts/keeper", {"rules": ["allow read, update on a.test"]})
     person.open("access")
     person.click("Edit keeper")
-    assert person.page.locator("dialog select").input_value() == "Records of one zone"
+    assert person.page.get_by_label("Role").input_value() == "Records of one zone"
     assert person.page.get_by_placeholder("example.com").input_value() == "a.test"
 
 

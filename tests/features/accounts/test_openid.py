@@ -365,3 +365,15 @@ def test_only_those_who_may_grant_rights_change_these_settings(client):
     other = Client(client.node, "allow read, settings", name="other")
     assert put(other, "openid.groups", {"mine": "administrator"}) == 403
     assert put(other, "openid.provider", None) == 403
+
+
+def test_the_last_administrator_can_not_remove_the_provider_that_lets_them_in(client, provider):
+    ben = Browser(client)
+    assert log_in(ben, provider, groups="admins")[0] == 200
+    assert ben.ask("DELETE", "/v1/accounts/anna")[0] == 200
+    for name, value, status in (
+        ("provider", None, 409),
+        ("groups", {"admins": "viewer"}, 409),
+        ("groups", {"admins": "administrator"}, 200),
+    ):
+        assert ben.ask("PUT", f"/v1/settings/openid.{name}", {"value": value})[0] == status

@@ -149,12 +149,12 @@ def test_guessing_is_slowed_even_with_the_right_password_at_last(client):
 
 
 def test_a_link_lets_one_browser_in_once(client):
-    code = client.node.logins.make_link("anna")
+    code = client.ask("POST", "/v1/accounts/anna/login-link")[1]["link"]
     browser = Browser(client)
     assert browser.ask("POST", "/v1/session/link", {"link": code})[0] == 200
     assert browser.ask("GET", "/v1/session")[1]["name"] == "anna"
     assert Browser(client).ask("POST", "/v1/session/link", {"link": code})[0] == 401
-    code = client.node.logins.make_link("anna")
+    code = client.ask("POST", "/v1/accounts/anna/login-link")[1]["link"]
     client.ask("DELETE", "/v1/accounts/anna")
     client.ask("PUT", "/v1/accounts/anna", {"rules": ["allow all"]})
     assert Browser(client).ask("POST", "/v1/session/link", {"link": code})[0] == 401

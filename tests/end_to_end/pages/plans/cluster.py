@@ -51,7 +51,7 @@ PLANS = {
         before={
             "$ ctl WHY github.com": "start_internet; configure 'del(.access)'; ctl RELOAD",
             "$ ctl WHY www.bad.example": "ctl BLOCK add bad.example",
-            "ctl ACCOUNT show anna": "ctl ACCOUNT add anna operator",
+            "ctl LOGIN anna reset": "ctl ACCOUNT add anna operator",
         },
         after={
             "ctl NTA add": "soon answers 192.0.2.1 www.badsig.example",

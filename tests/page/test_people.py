@@ -1,0 +1,95 @@
+"""A second parent on a phone: the invitation, the daily jobs, and a forgotten password."""
+
+from typing import Any
+
+import pytest
+
+from tests.end_to_end.waiting import eventually
+from tests.page import test_home
+from tests.page.browser import Ask, Person
+from tests.page.test_family import LAPTOP, PHONE, TABLET, expect
+
+pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
+
+cluster = test_home.cluster
+upstream = test_home.upstream
+
+NAME = "zoë_b+dns@example.org"
+SMALL = {"width": 390, "height": 844}
+WATCH_NOTICES = """new MutationObserver(() => {
+    window.wasInterrupted ||= Boolean(document.querySelector(".offline, main.login"));
+}).observe(document.body, {childList: true, subtree: true})"""
+
+
+def test_a_second_parent_is_invited_does_the_daily_jobs_and_resets_the_password(
+    person: Person, api: Ask, browser: Any
+) -> None:
+    person.cluster.done(0, "DEVICE", "add", "Tablet", TABLET)
+    person.cluster.done(0, "DEVICE", "add", "Console", "127.0.4.9")
+    bedtime = {"from": "20:00", "to": "07:00", "block_all": True}
+    api("POST", "/v1/blocking/schedule?device=Console", {"add": [bedtime]})
+    api("POST", "/v1/blocking/block?device=Tablet", {"names": ["games.example.net"]})
+    expect(person, games=[PHONE, LAPTOP])
+    person.page.set_viewport_size(SMALL)
+    person.open("access")
+    person.click("New account")
+    person.page.get_by_label("Name", exact=True).fill(NAME)
+    person.page.get_by_label("Role").select_option("Parent (allow sites, give extra time)")
+    person.page.get_by_label("A link lasts").select_option("3 days")
+    person.click("Create with a login link")
+
+    def is_sampled() -> bool:
+        expect(person, games=[PHONE, LAPTOP])
+        return bool(api("GET", "/v1/statistics/blocks")["blocks"])
+
+    eventually(is_sampled, 30, "the block to be listed")
+    phone, refused = browser.new_page(viewport=SMALL), []
+    phone.on("response", lambda reply: reply.status == 403 and refused.append(reply.url))
+
+    def tap(name: str) -> None:
+        phone.get_by_role("button", name=name, exact=True).first.click()
+
+    phone.goto(person.page.locator("dialog pre").inner_text())
+    tap(f"Log in as {NAME}")
+    tap("Set a password")
+    phone.get_by_label("New password").fill("the first password")
+    tap("Save")
+    tap("Allow … games.example.net")
+    tap("Allow")
+    expect(person, games=[TABLET, PHONE, LAPTOP])
+    tap("Undo")
+    expect(person, games=[PHONE, LAPTOP])
+    with phone.expect_response("**/more-time?*") as given:
+        phone.get_by_role("button", name="Console").click()
+    assert given.value.ok and not refused
+    assert phone.locator("main").evaluate("it => it.scrollWidth <= it.clientWidth")
+
+    person.page.reload()
+    person.click(f"Edit {NAME}")
+    person.click("Reset password")
+    other = browser.new_page(viewport=SMALL)
+    other.goto(person.page.locator("dialog pre").inner_text())
+    other.get_by_label("New password").fill("the second password")
+    other.get_by_role("button", name="Save and log in").click()
+    other.get_by_role("heading", name="Family").wait_for()
+    phone.locator("main.login").wait_for()
+    other.goto(f"{person.base}/#/access/mine")
+    other.get_by_role("button", name="Turn on one-time passwords").click()
+    other.wait_for_function("() => document.querySelector('.qr-code')?.naturalWidth")
+    other.close()
+    phone.close()
+
+
+def test_a_slow_reply_to_a_new_password_interrupts_nothing(person: Person) -> None:
+    page, held = person.page, []
+    page.route("**/v1/session/password", lambda route: held.append((route, route.fetch())))
+    person.click("Set a password")
+    page.evaluate(WATCH_NOTICES)
+    page.get_by_label("New password").fill("the first password")
+    with page.expect_response(lambda reply: reply.status == 401):
+        person.click("Save")
+    while not held:
+        page.evaluate("new Promise(requestAnimationFrame)")
+    with page.expect_response(lambda reply: reply.ok and reply.url.endswith("/v1/events")):
+        held[0][0].fulfill(response=held[0][1])
+    assert not page.evaluate("window.wasInterrupted")
