@@ -293,6 +293,8 @@ class StoreSnapshot(ZoneSnapshot, Protocol):
 
 def compose_row(row: msgspec.Struct) -> bytes:
     """Encode *row* as msgpack for storage."""
+    if isinstance(row, AccountRow) and not row.links:  # Older members must store the same octets.
+        return _encoder.encode(msgspec.structs.astuple(row)[:-1])
     return _encoder.encode(row)
 
 
