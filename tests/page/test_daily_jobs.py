@@ -130,8 +130,8 @@ def test_a_foreign_schedule_names_its_zone_and_records_stay_as_typed(
 @pytest.mark.usefixtures("household")
 def test_without_top_lists_the_query_log_takes_three_taps_too(person: Person, api: Ask) -> None:
     def recent_clients() -> set[str]:
-        found = api("GET", "/v1/statistics?recent_blocks=true")
-        return {each["address"] for each in found["recent_blocks"]}
+        found = api("GET", "/v1/statistics/blocks")
+        return {each["address"] for each in found["blocks"]}
 
     api("PUT", "/v1/settings/logging.keep_queries", {"value": True})
     wait_blocked(person, SHOP, {CHILD: True, GUEST: True})

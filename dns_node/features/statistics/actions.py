@@ -1,9 +1,8 @@
 """Requests for the statistics of all members, and for the alarms of this node."""
 
-from collections.abc import Iterable
 from typing import Any
 
-from msgspec import UNSET, Struct, UnsetType
+from msgspec import Struct
 
 from dns_node.config.devices_section import Devices, Sender
 from dns_node.diagnostics.refusal_codes import Code
@@ -13,7 +12,7 @@ from dns_node.features.statistics.cluster_statistics import NO_ANSWER, MemberRea
 from dns_node.features.statistics.history import Report, SpanName
 from dns_node.features.statistics.messages import Question
 from dns_node.features.statistics.readings import Readings, add_readings
-from dns_node.features.statistics.recent_blocks import merge_blocks
+from dns_node.features.statistics.recent_blocks import Block, merge_blocks
 from dns_node.features.statistics.summary import History, summarize
 from dns_node.features.statistics.traffic import TrafficStatistics
 from dns_node.service.access.rules import Need
@@ -70,26 +69,24 @@ class RecentBlock(Struct):
 
 
 class RecentBlocks(Struct):
-    """A sample of the names that were blocked in the last 15 minutes."""
+    """A sample of the names that were blocked in the last 15 minutes. *has_names* is false if the
+    nodes keep no names."""
 
     blocks: list[RecentBlock]
+    has_names: bool
 
 
 class Traffic(Statistics):
-    """The current statistics of all nodes, and the requested *history* and *recent_blocks*."""
+    """The current statistics of all nodes, and the requested *history*."""
 
     history: History
-    recent_blocks: list[RecentBlock] | UnsetType = UNSET
 
 
 class TrafficQuery(Struct, forbid_unknown_fields=True):
-    """Selects the time *span*, which ends now, and one *node*; the default is all nodes.
-    *recent_blocks* asks for a sample of the names that were blocked in the last 15 minutes, which
-    needs the same right as the top lists."""
+    """Selects the time *span*, which ends now, and one *node*; the default is all nodes."""
 
     span: SpanName = "1h"
     node: str | None = None
-    recent_blocks: bool = False
 
 
 class Alarm(Struct):
@@ -159,8 +156,6 @@ class StatisticsActions:
         The top lists are included only if the account has the right `resolver`, which reading the
         query log's files also requires.
         """
-        if call.query.recent_blocks:
-            call.require(Need("resolver"))
         api, wanted = call.api, call.query.node
         members = {member.node: member.is_connected for member in api.members()} | {
             api.node_id: True
@@ -172,7 +167,7 @@ class StatisticsActions:
                 )
             members = {wanted: members[wanted]}
         present = await self.show_statistics(call)
-        question = Question(call.query.span, api.store.now_ms() // 1000, call.query.recent_blocks)
+        question = Question(call.query.span, api.store.now_ms() // 1000)
         found = await self._traffic.ask(filter(members.get, members), question)
         answers = {node: found.get(node, NOT_CONNECTED) for node in members}
         macs = self._seen.macs_of(Devices(api.settings.devices))
@@ -183,10 +178,7 @@ class StatisticsActions:
         names = await self._names.find(call, (Sender.parse(entry.key) for entry in clients))
         for entry in clients:
             entry.device = names.get(Sender.parse(entry.key))
-        traffic = Traffic(present.members, present.total, history)
-        if question.wants_blocks:
-            traffic.recent_blocks = await self._describe_blocks(call, found.values(), question)
-        return traffic
+        return Traffic(present.members, present.total, history)
 
     @action(
         "GET /v1/statistics/blocks",
@@ -196,18 +188,17 @@ class StatisticsActions:
         may_lag=True,
     )
     async def list_recent_blocks(self, call: Call) -> RecentBlocks:
-        """List recently blocked names without the other statistics, which parents may not see."""
+        """List recently blocked names with their clients."""
         api = call.api
         nodes = {api.node_id, *(each.node for each in api.members() if each.is_connected)}
         question = Question("1h", api.store.now_ms() // 1000, wants_blocks=True)
         found = await self._traffic.ask(nodes, question)
-        return RecentBlocks(await self._describe_blocks(call, found.values(), question))
+        reports = [each for each in found.values() if isinstance(each, Report)]
+        blocks = merge_blocks((one for each in reports for one in each.blocks), question.now_s)
+        described = await self._describe_blocks(call, blocks[:BLOCKS_SHOWN])
+        return RecentBlocks(described, any(each.has_names for each in reports))
 
-    async def _describe_blocks(
-        self, call: Call, answers: Iterable[Report | str], question: Question
-    ) -> list[RecentBlock]:
-        reported = (one for each in answers if isinstance(each, Report) for one in each.blocks)
-        blocks = merge_blocks(reported, question.now_s)[:BLOCKS_SHOWN]
+    async def _describe_blocks(self, call: Call, blocks: list[Block]) -> list[RecentBlock]:
         devices = Devices(call.api.settings.devices)
         macs = self._seen.macs_of(devices)
         senders = [

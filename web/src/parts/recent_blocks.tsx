@@ -1,6 +1,6 @@
 // The names that were just blocked, each with the buttons that allow it.
 import { useEffect, useState } from "preact/hooks";
-import { get, type Traffic } from "../api";
+import { get } from "../api";
 import type { components } from "../openapi";
 import { shownName } from "../reading";
 import { queriesLink } from "../route";
@@ -10,6 +10,7 @@ import { Dialog } from "./dialog";
 import { Explanation } from "./explanation";
 import { Contents, Empty, useLoad } from "./loading";
 
+type Blocks = components["schemas"]["RecentBlocks"];
 type Block = components["schemas"]["RecentBlock"];
 
 const words = texts.daily;
@@ -17,11 +18,11 @@ const siteOf = ({ name }: Block) => shownName(name).replace(/(?<=.)\.$/, "");
 
 export function RecentBlocks({ onClose }: { onClose: () => void }) {
   // The list is not reloaded by itself, because rows would move under the user's finger.
-  const found = useLoad(() => get<Traffic>("/v1/statistics", { recent_blocks: "true" }), []);
+  const found = useLoad(() => get<Blocks>("/v1/statistics/blocks"), []);
   const [chosen, setChosen] = useState<Block>();
   const log = queriesLink({ result: "blocked" });
   useEffect(() => {
-    if (found.value?.history.nodes.every(({ has_names }) => !has_names)) location.hash = log;
+    if (found.value?.has_names === false) location.hash = log;
   }, [found.value]);
   const row = (block: Block) => (
     <button type="button" key={JSON.stringify(block)} onClick={() => setChosen(block)}>
@@ -55,8 +56,8 @@ export function RecentBlocks({ onClose }: { onClose: () => void }) {
             </button>
           </div>
           <Contents of={found}>
-            {({ recent_blocks: blocks }) =>
-              blocks?.length ? (
+            {({ blocks }) =>
+              blocks.length ? (
                 <div class="recent-blocks">{blocks.map(row)}</div>
               ) : (
                 <Empty>{words.none}</Empty>
