@@ -1,8 +1,8 @@
 """`device_rules`: the blocking rules of single devices, on top of those of their views."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from dns_node.config.block_lists import (
     allow_list,
@@ -12,7 +12,13 @@ from dns_node.config.block_lists import (
     service_id,
     whole_domain,
 )
-from dns_node.config.devices_section import Devices, DeviceSection, device_reference
+from dns_node.config.devices_section import (
+    Devices,
+    DeviceSection,
+    Sender,
+    device_reference,
+    parse_address,
+)
 from dns_node.config.schedules import Period, instant, schedule
 from dns_node.config.typed_values import boolean, list_of, optional, setting
 from dns_node.diagnostics.errors import Problem
@@ -122,6 +128,13 @@ class RuleIndex:
         self._devices = devices
         self._numbers = {rules[at].device.lower(): at for at in reversed(range(len(rules)))}
 
+    def find_first(self, sender: Sender) -> int | None:
+        """Like `find`, for the id of *sender*, else its MAC address, else its address."""
+        for identifier in (sender.device_id, sender.mac, parse_address(sender.address)):
+            if identifier and (number := self.find(identifier)) is not None:
+                return number
+        return None
+
     def find(self, identifier: str) -> int | None:
         """Return the index of the first item for an address, a MAC address or an id, or None."""
         device = self._devices.named(identifier)
@@ -130,6 +143,15 @@ class RuleIndex:
             if identifier in self._devices.identifiers_of(self._rules[number].device):
                 return number
         return None
+
+
+def join_rules(target: dict[str, Any], other: Mapping[str, Any]) -> None:
+    """Add the item *other* of `device_rules` to *target*, whose single values win."""
+    for key, value in other.items():
+        if key not in target:
+            target[key] = value
+        elif isinstance(value, list):
+            target[key] = target[key] + [each for each in value if each not in target[key]]
 
 
 def find_unmatched_rules(

@@ -190,7 +190,7 @@ def test_a_device_gets_the_cached_reply_of_its_view_and_its_rules(core, reader):
     for _ in range(200):
         query = a_query(random, "far.test.")
         found = identify(query, client, SETTINGS)
-        view_name, number = found.view_name, SETTINGS.views.find_rules(found.sender)
+        view_name, number = found.view_name, SETTINGS.views.rules_of(found.sender).number
         scope = scopes[view_name] + (0 if number is None else 10 * (number + 1))
         reply = dns.message.from_wire(core.respond(query, ROUTER, 4000, "tcp", now_s))
         expected = [] if view_name == "guests" else [f"192.0.2.{scope}"]

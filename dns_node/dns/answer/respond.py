@@ -479,16 +479,21 @@ def _identify(client: Client, edns: Edns | None, settings: AnswerSettings) -> Cl
     if not mac:
         mac = settings.neighbours.mac_of(address or client.address)
     sender, of_key = Sender(address or client.address, mac), views.name_of_key(client.key_name)
-    view_name = of_key or views.by_identifier.get(mac) or views.name_of(sender.address)
+    found = views.rules_of(sender)
     client = msgspec.structs.replace(
-        client, view_name=view_name, forwarded_address=address, mac=mac, device_id="", device=""
+        client,
+        view_name=of_key or found.view_name,
+        forwarded_address=address,
+        mac=mac,
+        device_id="",
+        device=found.device,
     )
-    if client.claimed_id and not of_key and _does_id_count(client, settings):
-        sender = sender._replace(device_id=client.claimed_id)
-        view_name = views.by_identifier.get(client.claimed_id, view_name)
-        client = msgspec.structs.replace(client, view_name=view_name, device_id=client.claimed_id)
-    device = views.devices.find(sender) if views.devices else None
-    return client if device is None else msgspec.structs.replace(client, device=device.name)
+    if not client.claimed_id or of_key or not _does_id_count(client, settings):
+        return client
+    found = views.rules_of(sender._replace(device_id=client.claimed_id))
+    return msgspec.structs.replace(
+        client, view_name=found.view_name, device_id=client.claimed_id, device=found.device
+    )
 
 
 def _does_id_count(client: Client, settings: AnswerSettings) -> bool:

@@ -1,17 +1,17 @@
-"""Maps clients to views and geographic locations.
+"""Maps clients to views, blocking rules and geographic locations.
 
 The first matching view wins, but a TSIG key takes precedence over a device, and a device over the
 networks.  Clients that are in no view have the view name ''.
 """
 
 from bisect import bisect_right
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 import msgspec
 
 from dns_node.config.device_rules import DeviceRules, RuleIndex
-from dns_node.config.devices_section import Devices, Sender, parse_address
+from dns_node.config.devices_section import Devices, Sender, parse_address, parse_mac
 from dns_node.config.network_ranges import BITS, first_owners
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.visibility import ZoneVisibility
@@ -30,7 +30,18 @@ class Place(msgspec.Struct, frozen=True, gc=False):
     prefix: int = 0
 
 
+class ClientRules(msgspec.Struct, frozen=True, gc=False):
+    """The layers of rules that a client has on top of everybody's: those of the view *view_name*,
+    and *own*, which is item *number* of `device_rules`. *device* is the client's name, or ''."""
+
+    view_name: str
+    own: DeviceRules | None
+    number: int | None
+    device: str
+
+
 NOWHERE: Final = Place()
+CACHED_SENDERS_MAX: Final = 1024
 
 FindPlace = Callable[[bytes], Place]
 """Looks up an address of 4 or 16 octets in the geo database. Never raises."""
@@ -60,6 +71,7 @@ class Views(ZoneVisibility):
         """The view of each address, MAC address and id that belongs to a device in a view."""
         self.device_rules = device_rules
         self._rule_index = RuleIndex(device_rules, self.devices)
+        self._cached_rules: dict[Sender, ClientRules] = {}
         self.sections, self.find_place = tuple(sections), find_place
         self._names = (*(each.name for each in sections), "")
         self._ranges = first_owners([each.networks for each in sections])
@@ -71,6 +83,7 @@ class Views(ZoneVisibility):
             self._countries |= dict.fromkeys(section.countries, number)
             self._continents |= dict.fromkeys(section.continents, number)
         by_place = [*self._countries.values(), *self._continents.values()]
+        self.is_by_place = bool(by_place)
         self._first_by_place = min(by_place, default=len(sections))
         self.recursion = {
             each.name: each.recursion for each in sections if each.recursion is not None
@@ -96,18 +109,51 @@ class Views(ZoneVisibility):
 
     def has_id(self, device_id: str) -> bool:
         """Return whether a view, a device or its rules list the id *device_id*."""
-        sender = Sender("", device_id=device_id)
-        is_listed = device_id in self.by_identifier or self.find_rules(sender) is not None
-        return is_listed or self.devices.find(sender) is not None
+        found = self.rules_of(Sender("", device_id=device_id))
+        return bool(device_id in self.by_identifier or found.own or found.device)
 
-    def find_rules(self, sender: Sender) -> int | None:
-        """Return the index in `device_rules` for the id of *sender*, else for its MAC address, else
-        for its address; None if it has no rules of its own."""
-        if self.device_rules:
-            for identifier in (sender.device_id, sender.mac, parse_address(sender.address)):
-                if identifier and (number := self._rule_index.find(identifier)) is not None:
-                    return number
-        return None
+    def rules_of(self, sender: Sender) -> ClientRules:
+        """Return the rules that apply to a query from *sender*.
+
+        The view and the own rules are chosen separately. Each comes from the sender's id, else from
+        its MAC address, else from its address. The native core is tested against this function.
+        """
+        if found := self._cached_rules.get(sender):
+            return found
+        address, mac, device_id = sender
+        view_name = self.by_identifier.get(device_id) or self.by_identifier.get(mac)
+        if not view_name and not address:
+            view_name = next((each.name for each in self.sections if "any" in each.networks), "")
+        number = self._rule_index.find_first(sender) if self.device_rules else None
+        device = self.devices.find(sender) if self.devices else None
+        found = ClientRules(
+            self.name_of(address) if view_name is None else view_name,
+            None if number is None else self.device_rules[number],
+            number,
+            device.name if device else "",
+        )
+        if len(self._cached_rules) == CACHED_SENDERS_MAX:
+            self._cached_rules.clear()
+        if not self.is_by_place:  # The geo database can change at any time.
+            self._cached_rules[sender] = found
+        return found
+
+    def senders_of(self, reference: str, macs: Mapping[str, str]) -> list[Sender]:
+        """Return the client with the name or identifier *reference* at each of its addresses.
+        *macs* is the neighbour table. Reports describe the first sender, which always exists."""
+        if address := parse_address(reference):
+            return [Sender(address, macs.get(address, ""))]
+        identifiers = self.devices.identifiers_of(reference)
+        own_macs = list(filter(parse_mac, identifiers))
+        seen = [Sender(*each) for each in macs.items() if each[1] in own_macs] if own_macs else []
+        listed = [
+            Sender(each, own_macs[0] if own_macs else macs.get(each, ""))
+            for each in filter(parse_address, identifiers)
+        ]
+        # Every host has a link-local address, but few send their queries from it.
+        senders = listed + sorted(each for each in seen if not each.address.startswith("fe80:"))
+        senders.sort(key=lambda each: (not self.rules_of(each).view_name, ":" in each.address))
+        return senders or seen or [Sender.parse(identifiers[0] if identifiers else "")]
 
     def name_of_key(self, key_name: WireName | None) -> str:
         """Return the view that lists the key *key_name*."""

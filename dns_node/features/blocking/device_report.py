@@ -7,6 +7,8 @@ from typing import Any, Final
 from msgspec import structs
 
 from dns_node.config.devices_section import Sender
+from dns_node.config.schedules import compose_instant
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_label
 from dns_node.features.blocking.device_views import DeviceLocator
@@ -14,11 +16,12 @@ from dns_node.features.blocking.draft import current_settings
 from dns_node.features.blocking.effective_rules import (
     EffectiveRule,
     EffectiveRules,
+    FullRuleReport,
     RuleKind,
     RuleSource,
-    describe_rules,
+    optional_instant,
 )
-from dns_node.features.blocking.service_domains import ServiceDomains
+from dns_node.features.blocking.obstacles import OBSTACLE_TEXTS, Obstacles
 from dns_node.features.blocking.verbs import period_text
 from dns_node.features.devices.actions import Device, show_devices
 from dns_node.features.devices.verbs import DEVICE, DeviceName, device_table
@@ -27,6 +30,7 @@ from dns_node.resolver.feeds.policy_tables import policy_directory
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation
@@ -61,16 +65,45 @@ class DeviceDetails(Device):
 
 @action("GET /v1/blocking/rules", EffectiveRules, right=Need("read"), query=requests.DeviceChoice)
 async def show_effective_rules(call: Call[requests.DeviceChoice]) -> EffectiveRules:
-    """List all rules that apply to a device, where each comes from, and whether it is in force."""
-    return _rules_of(call, call.query.device)
+    """List all rules of a device, a view or everybody, with their sources and states."""
+    if call.query.device and call.query.view:
+        raise ActionError.of(Code.INVALID, "Give either a device or a view.")
+    return _rules_of(call, call.query.device, call.query.view)
 
 
-def _rules_of(call: Call[Any, Any], reference: str) -> EffectiveRules:
-    settings = current_settings(call)
-    policy, device = settings.recursion.policy, DeviceLocator(settings).locate(reference)
-    layers = Layers(policy, device.view, device.rules, call.api.store.now_ms() / 1000)
+def _rules_of(
+    call: Call[Any, Any], reference: str | None, view_name: str | None = None
+) -> EffectiveRules:
+    settings, now_s = current_settings(call), call.api.store.now_ms() / 1000
+    policy, locator = settings.recursion.policy, DeviceLocator(settings)
+    device = None if reference is None else locator.locate(reference)
+    named = (each for each in settings.views if each.name == view_name)
+    view = device.view if device else next(named, None)
+    if view_name and view is None:
+        raise ActionError.of(Code.NOT_FOUND, f"There is no view {view_name[:63]}.")
+    layers = Layers(policy, view, device.applied if device else None, now_s)
     directory = policy_directory(Path(call.api.launch.node.data_dir))
-    return describe_rules(device, layers, ServiceDomains(directory, policy))
+    with call.api.store.snapshot() as snapshot:
+        obstacles = Obstacles(snapshot, settings, view, directory)
+        rules = list(FullRuleReport(layers, locator, obstacles).rules())
+        if device and device.applied and device.rules not in (None, device.applied):
+            hidden = FullRuleReport(Layers(policy, view, device.rules, now_s), locator, obstacles)
+            cause = RuleSource("device", locator.name_of(device.applied.device))
+            rules += (
+                structs.replace(each, state=RuleState.OVERRIDDEN, cause=cause, obstacle=None)
+                for each in hidden.rules()
+                if each.source.layer == "device"
+            )
+    return EffectiveRules(
+        device.name if device else "",
+        view.name if view else None,
+        device is None or device.is_certain,
+        compose_instant(now_s),
+        optional_instant(layers.until_s),
+        policy.time_zone,
+        rules,
+        locator.possible_names(device) if device else [],
+    )
 
 
 @action(right=Need("read"))
@@ -98,7 +131,8 @@ def _render(found: DeviceDetails, call: Call) -> Iterator[str]:
         return
     yield ""
     rows = [
-        (_rule_text(each), _source_text(each.source), _state_text(each)) for each in blocking.rules
+        (_rule_text(each), _source_text(each.source, blocking), _state_text(each, blocking))
+        for each in blocking.rules
     ]
     yield from table(("RULE", "FROM", "NOW"), rows)
     if any(each.period for each in blocking.rules):
@@ -111,15 +145,22 @@ def _rule_text(rule: EffectiveRule) -> str:
     return " ".join(filter(None, words))
 
 
-def _source_text(source: RuleSource) -> str:
-    labels = {"everybody": "all clients", "view": f"view {source.name}", "device": "this device"}
-    return labels[source.layer]
+def _source_text(source: RuleSource, report: EffectiveRules) -> str:
+    if source == RuleSource("device", report.device):
+        return "this device"
+    return f"{source.layer} {source.name}" if source.name else "all clients"
 
 
-def _state_text(rule: EffectiveRule) -> str:
-    text = _STATES[rule.state]
+def _state_text(rule: EffectiveRule, report: EffectiveRules) -> str:
+    text, is_active = _STATES[rule.state], rule.state is RuleState.ACTIVE
+    if rule.obstacle:
+        text = ("partly " if is_active else "") + OBSTACLE_TEXTS[rule.obstacle]
+    elif is_active and rule.source.name and report.may_be:
+        text += f", unless this client is {' or '.join(report.may_be)}"
+    elif is_active and not report.is_view_certain and rule.source.name not in (None, report.device):
+        text += ", depending on its address"
     if rule.cause is not None:
-        text += f" for {_source_text(rule.cause)}"
+        text += f" for {_source_text(rule.cause, report)}"
     elif rule.keep_own_rules:
         text += ", but higher layers keep their rules"
     if rule.exceptions:

@@ -3,11 +3,11 @@
 import re
 import unicodedata
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass
-from functools import cache
+from functools import cached_property
 from itertools import chain, count
+from operator import attrgetter
 from typing import Any, Final
 
 from dns_node.cluster.operations.overlays import PutInOverlay
@@ -21,10 +21,11 @@ from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.dns.answer.views import Views
+from dns_node.features.devices.seen_addresses import current_macs
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.store.rows import StoreSnapshot
-from dns_node.system.lan import Neighbour, read_neighbours
+from dns_node.system.lan import Neighbour
 
 CLIENTS_NOTED: Final = 5
 _CLIENT_KEYS: Final = ("devices", "networks", "countries", "continents", "keys")
@@ -33,8 +34,11 @@ _CLIENT_KEYS: Final = ("devices", "networks", "countries", "continents", "keys")
 @dataclass(frozen=True, slots=True)
 class PlacedDevice:
     """A device and its *view*, which either lists it (*is_listed*) or has its network. Unless
-    *is_certain*, the device may also be in another view, depending on its address. *rules* is its
-    item of `device_rules`."""
+    *is_certain*, other rules may apply to it, depending on its address.
+
+    *rules* is the item of `device_rules` that edits change, and *applied* the item that its queries
+    get. They differ if the same client is also known as another device.
+    """
 
     name: str
     identifiers: frozenset[str]
@@ -42,6 +46,7 @@ class PlacedDevice:
     is_listed: bool
     is_certain: bool
     rules: DeviceRules | None
+    applied: DeviceRules | None
 
 
 class DeviceLocator:
@@ -54,8 +59,18 @@ class DeviceLocator:
         self._views = Views(
             settings.views, devices=self._devices, device_rules=settings.device_rules
         )
-        read = neighbours or read_neighbours
-        self._neighbours = cache(lambda: list(read()))
+        self._neighbours = neighbours
+        self._has_routers = bool(settings.access.routers)
+
+    @cached_property
+    def macs(self) -> dict[str, str]:
+        """The neighbour table. Like the workers, this reads it only if a MAC address is listed."""
+        references = {each.device for each in self._views.device_rules}
+        references -= {each.name for each in self._devices.sections}
+        has_macs = any(map(attrgetter("macs"), self._devices.sections))
+        if has_macs or any(map(parse_mac, references.union(self._views.by_identifier))):
+            return current_macs(self._neighbours)
+        return {}
 
     def locate(self, text: str) -> PlacedDevice:
         """Return the device with the name, address or id *text*. Raises ActionError."""
@@ -70,52 +85,67 @@ class DeviceLocator:
             )
             hint = Message.private(near or advice, advice.page)
             raise ActionError.of(Code.NOT_FOUND, f"There is no device {text[:64]}.", hint)
-        device = self.place(name)
-        if parse_address(name) and not (device.rules or device.is_listed):
-            return self._known_by_mac(name) or device
+        device = self.place(name, parse_address(text))
+        if parse_address(name) and name in self.macs and not (device.rules or device.is_listed):
+            by_mac = self.place(self.name_of(self.macs[name]), name)
+            if not parse_mac(by_mac.name) or by_mac.rules or by_mac.is_listed:
+                return by_mac
         return device
-
-    def _known_by_mac(self, address: str) -> PlacedDevice | None:
-        """Return the device that now has *address*, if the settings list its MAC address."""
-        with suppress(OSError):
-            for each in self._neighbours():
-                if each.address == address and each.mac:
-                    device = self.place(self.name_of(each.mac))
-                    if device.name != each.mac or device.rules or device.is_listed:
-                        return device
-        return None
 
     def name_of(self, text: str) -> str:
         """Return the name of the device that *text* refers to, or else *text* in canonical form."""
         known = self._devices.named(text)
         return known.name if known else parse_address(text) or parse_mac(text) or text
 
-    def place(self, name: str) -> PlacedDevice:
-        """Like `locate`, for a reference that is stored in the settings. Never raises."""
+    def place(self, name: str, address: str = "") -> PlacedDevice:
+        """Like `locate`, for a reference that is stored in the settings, at one *address* or at any
+        of its addresses. Never raises."""
         views, identifiers = self._views, self._devices.identifiers_of(name)
-        number = views.find_rules(Sender.parse(identifiers[0])) if identifiers else None
-        rules = None if number is None else views.device_rules[number]
-        if listing := next(filter(None, map(views.by_identifier.get, identifiers)), None):
-            return PlacedDevice(
-                name, frozenset(identifiers), views.section(listing), True, True, rules
+        macs = self.macs or (current_macs(self._neighbours) if parse_mac(name) else {})
+        senders = views.senders_of(address or self.name_of(name), macs)
+        first, *others = map(views.rules_of, senders)
+        view = views.section(first.view_name)
+        is_listed = first.view_name in map(views.by_identifier.get, identifiers)
+        if is_listed:  # An id counts only at addresses that have the view's private zones anyway.
+            is_known = not (senders[0].device_id and view and view.zones)
+        else:
+            has_networks = any(each.networks for each in views.sections)
+            is_known = not views.is_by_place and bool(senders[0].address or not has_networks)
+        is_certain = is_known and all(each == first for each in others)
+        rules = views.rules_of(Sender.parse(identifiers[0])).own if identifiers else None
+        if rules is None and self._devices.named(name):
+            # A first rule of its own would hide those of its address, so edits continue these.
+            inherited = (each.own for each in (first, *others) if each.own)
+            rules = next(
+                (one for one in inherited if parse_address(self.name_of(one.device))), None
             )
-        has_networks = any(view.networks for view in views.sections)
-        names = list(map(views.name_of, self._addresses(identifiers))) if has_networks else [""]
-        catch_all = (view.name for view in views.sections if "any" in view.networks)
-        view = views.section(next(filter(None, names or catch_all), ""))
-        is_by_place = any(each.countries or each.continents for each in views.sections)
-        is_certain = bool(names) and len(set(names) - {""}) < 2 and not is_by_place
-        return PlacedDevice(name, frozenset(identifiers), view, False, is_certain, rules)
+        return PlacedDevice(
+            name, frozenset(identifiers), view, is_listed, is_certain, rules, first.own
+        )
 
-    def _addresses(self, identifiers: tuple[str, ...]) -> list[str]:
-        """Return the IP addresses among *identifiers*, or else those of its MAC addresses."""
-        addresses = list(filter(parse_address, identifiers))
-        if not addresses and any(map(parse_mac, identifiers)):
-            with suppress(OSError):
-                return sorted(
-                    each.address for each in self._neighbours() if each.mac in identifiers
-                )
-        return addresses
+    def hidden_rules(self) -> dict[str, tuple[DeviceRules, str]]:
+        """Return the rules of each address that are hidden by those of the MAC address seen there,
+        with the name of that device."""
+        hidden = {}
+        for address, mac in self.macs.items():
+            rules = self._views.rules_of(Sender(address)).own
+            if rules and rules is not self._views.rules_of(Sender(address, mac)).own:
+                hidden[address] = rules, self.name_of(mac)
+        return hidden
+
+    def possible_names(self, device: PlacedDevice) -> list[str]:
+        """Return devices whose rules may hide those of *device*, if that is a bare address. These
+        have an id or a MAC address that the node can't relate to any address."""
+        if not parse_address(device.name) or not (device.rules or device.is_listed):
+            return []
+        may_be_routed = self._has_routers and device.name not in self.macs
+        seen = set(self.macs.values())
+        unplaced = (
+            self.place(each.name)
+            for each in self._devices.sections
+            if not each.addresses and seen.isdisjoint(each.macs) and (each.ids or may_be_routed)
+        )
+        return [each.name for each in unplaced if each.rules or each.is_listed][:CLIENTS_NOTED]
 
 
 def view_name_for(label: str) -> str:

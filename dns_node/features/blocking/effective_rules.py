@@ -1,4 +1,4 @@
-"""The API's report of all rules that apply to one device, and where each comes from."""
+"""The API's report of all rules that apply to a client, and where each comes from."""
 
 from collections.abc import Iterator
 from functools import cached_property
@@ -7,9 +7,10 @@ from typing import Any, Final, Literal
 
 from msgspec import Struct
 
+from dns_node.config.device_rules import DeviceRules
 from dns_node.config.schedules import Period, compose_instant
-from dns_node.features.blocking.device_views import PlacedDevice
-from dns_node.features.blocking.overview import describe_period, optional_instant
+from dns_node.features.blocking.device_views import DeviceLocator
+from dns_node.features.blocking.obstacles import Obstacle, Obstacles
 from dns_node.features.blocking.requests import SchedulePeriod
 from dns_node.features.blocking.service_domains import ServiceDomains
 from dns_node.resolver.feeds.layers import Layer, Layers, Rule, RuleState
@@ -19,7 +20,11 @@ from dns_node.resolver.feeds.name_entries import (
     current_entries,
     deciding_entries,
     overlap,
+    parse_entry,
 )
+from dns_node.resolver.feeds.policy_settings import allow_list_name, list_name
+from dns_node.resolver.feeds.services import service_zone_name
+from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 
 EXCEPTIONS_SHOWN: Final = 20
@@ -50,7 +55,8 @@ class EffectiveRule(Struct):
     search it is `on` or `without-youtube`, and for the AAAA filter a domain, or empty for all.
     *cause* is the layer that has paused, switched off or overridden the rule. *exceptions* are the
     first 20 allowed names that lift a part of a name, a service or a period. An allowed name with
-    *keep_own_rules* does not lift the rules of higher layers.
+    *keep_own_rules* does not lift the rules of higher layers. With an *obstacle*, the rule waits
+    for a list that this node has not loaded, or the node answers for the name itself.
     """
 
     kind: RuleKind
@@ -62,11 +68,14 @@ class EffectiveRule(Struct):
     cause: RuleSource | None
     exceptions: list[RuleException]
     keep_own_rules: bool = False
+    obstacle: Obstacle | None = None
 
 
 class EffectiveRules(Struct):
     """The *rules* of a *device* in its *view* at the time *now*, in the order of their precedence.
-    Unless *is_view_certain*, the device's address may put it into another view."""
+    Unless *is_view_certain*, the device's address may put it into another view. A client that is
+    known only by its address *may_be* one of these devices, whose rules would then apply instead.
+    *device* is empty in the report for a view or for all clients."""
 
     device: str
     view: str | None
@@ -75,32 +84,64 @@ class EffectiveRules(Struct):
     changes_at: str | None
     time_zone: str | None
     rules: list[EffectiveRule]
+    may_be: list[str]
 
 
-def describe_rules(device: PlacedDevice, layers: Layers, domains: ServiceDomains) -> EffectiveRules:
-    """Return the rules of *device*, which has these *layers*."""
-    return EffectiveRules(
-        device.name,
-        device.view.name if device.view else None,
-        device.is_certain,
-        compose_instant(layers.now_s),
-        optional_instant(layers.until_s),
-        layers.policy.time_zone,
-        list(_Report(device, layers, domains).rules()),
-    )
+def describe_period(one: Period) -> SchedulePeriod:
+    """Return a period in the form that requests have."""
+    lists, names, services = map(list, (one.block_lists, one.blocked_names, one.blocked_services))
+    return SchedulePeriod(one.start, one.end, list(one.days), one.block_all, lists, names, services)
 
 
-class _Report:
-    """Works out how the single names of *layers* affect each other and the remaining rules."""
+def optional_instant(at_s: float | None) -> str | None:
+    """Return the Unix time *at_s* as in RFC 3339; None for None or infinity."""
+    return None if at_s is None or at_s == inf else compose_instant(at_s)
 
-    def __init__(self, device: PlacedDevice, layers: Layers, domains: ServiceDomains):
+
+class RuleReport:
+    """Describes the rules of *layers*. *locator* supplies the name of their device."""
+
+    def __init__(self, layers: Layers, locator: DeviceLocator):
         self._layers = layers
-        self._domains = domains
-        self._sources = {
-            Layer.EVERYBODY: RuleSource("everybody", None),
-            Layer.VIEW: RuleSource("view", device.view.name if device.view else None),
-            Layer.DEVICE: RuleSource("device", device.name),
-        }
+        self._sources = {Layer.EVERYBODY: RuleSource("everybody", None)}
+        for layer, group in layers.groups.items():
+            if isinstance(group, DeviceRules):
+                self._sources[layer] = RuleSource("device", locator.name_of(group.device))
+            else:
+                self._sources[layer] = RuleSource("view", group.name)
+
+    def timed_rules(self) -> list[EffectiveRule]:
+        """Return the pauses, the extra time and the periods."""
+        return [*self._timers(), *map(self._period, self._layers.periods)]
+
+    def _timers(self) -> Iterator[EffectiveRule]:
+        for layer, end_s in self._layers.pauses.items():
+            yield self._row("pause", "", Rule(None, layer), end_s)
+        for layer, end_s in self._layers.more_time.items():
+            yield self._row("more_time", "", Rule(None, layer), end_s)
+
+    def _period(self, rule: Rule[Period]) -> EffectiveRule:
+        row = self._row("schedule", f"{rule.value.start}-{rule.value.end}", rule)
+        row.period = describe_period(rule.value)
+        return row
+
+    def _row(
+        self, kind: RuleKind, value: str, rule: Rule[Any], until_s: float = inf
+    ) -> EffectiveRule:
+        source = self._sources[rule.layer]
+        cause = None if rule.cause is None else self._sources[rule.cause]
+        return EffectiveRule(
+            kind, value, None, optional_instant(until_s), source, rule.state, cause, []
+        )
+
+
+class FullRuleReport(RuleReport):
+    """Also describes how single names and *obstacles* affect the rules, which takes longer."""
+
+    def __init__(self, layers: Layers, locator: DeviceLocator, obstacles: Obstacles):
+        super().__init__(layers, locator)
+        self._obstacles = obstacles
+        self._domains = ServiceDomains(obstacles.directory, layers.policy)
         self._allowed: list[Rule[Entry]] = []
         self._blocked: list[Rule[Entry]] = []
         self._decided: dict[Layer, dict[WireName, bool]] = {}
@@ -127,35 +168,46 @@ class _Report:
     def rules(self) -> Iterator[EffectiveRule]:
         """Yield all rules, in the order of their precedence."""
         layers = self._layers
-        for layer, end_s in layers.pauses.items():
-            yield self._row("pause", "", Rule(None, layer), end_s)
-        for layer, end_s in layers.more_time.items():
-            yield self._row("more_time", "", Rule(None, layer), end_s)
+        yield from self._timers()
         yield from self._names()
         yield from map(self._period, layers.periods)
         yield from map(self._service, layers.services)
-        yield from (self._row("allow_list", rule.value, rule) for rule in layers.allow_lists)
+        for rule in layers.allow_lists:
+            row = self._row("allow_list", rule.value, rule)
+            yield self._if_loaded(row, allow_list_name(rule.value))
         for zone in layers.policy.zones:
             state = RuleState.OFF if zone.action == "watch" else RuleState.ACTIVE
-            yield self._row("policy_zone", zone.name, Rule(None, Layer.EVERYBODY, state))
-        yield from (self._row("block_list", rule.value, rule) for rule in layers.block_lists)
+            row = self._row("policy_zone", zone.name, Rule(None, Layer.EVERYBODY, state))
+            yield self._if_loaded(row, zone.name)
+        for rule in layers.block_lists:
+            yield self._if_loaded(self._row("block_list", rule.value, rule), list_name(rule.value))
         yield from self._safe_search()
         for rule in layers.aaaa_domains:
             yield self._row("aaaa_filter", rule.value.removesuffix("."), rule)
 
-    def _row(
-        self, kind: RuleKind, value: str, rule: Rule[Any], until_s: float = inf
-    ) -> EffectiveRule:
-        source = self._sources[rule.layer]
-        cause = None if rule.cause is None else self._sources[rule.cause]
-        return EffectiveRule(
-            kind, value, None, optional_instant(until_s), source, rule.state, cause, []
-        )
+    def _if_loaded(self, row: EffectiveRule, *zones: str, has_names: bool = False) -> EffectiveRule:
+        """Return *row*, marked if any of its policy *zones* is missing. It stays active if it
+        *has_names* of its own, or if another of the zones is loaded."""
+        loaded = list(map(self._obstacles.is_loaded, zones))
+        if row.state is RuleState.ACTIVE and not all(loaded):
+            row.obstacle = "not_loaded"
+            row.state = RuleState.ACTIVE if has_names or any(loaded) else RuleState.WAITING
+        return row
+
+    def _local_names(self) -> Iterator[Rule[Entry]]:
+        """Yield the local names that act as exceptions to the block of a domain above them."""
+        for name, view in {each.name: each.view for each in self._obstacles.local_entries}.items():
+            entry = parse_entry(name.removesuffix("."))
+            if self._obstacles.for_name(parse_name(name)):
+                yield Rule(entry, Layer.VIEW if view else Layer.EVERYBODY)
 
     def _names(self) -> Iterator[EffectiveRule]:
         below: dict[WireName, list[Rule[Entry]]] = {}
         for rule in filter(lambda each: each.is_active, self._allowed):
             for name in set(covering_names(rule.value.name)):
+                below.setdefault(name, []).append(rule)
+        for rule in self._local_names() if self._blocked else ():
+            for name in covering_names(rule.value.name)[1:]:
                 below.setdefault(name, []).append(rule)
         for layer in self._decided:
             for rule in (each for each in self._allowed if each.layer is layer):
@@ -163,6 +215,8 @@ class _Report:
             for rule in (each for each in self._blocked if each.layer is layer):
                 row = self._row("blocked_name", rule.value.label, rule, rule.value.until_s)
                 row.exceptions = self._shown(below.get(rule.value.name, []))
+                if rule.is_active and (obstacle := self._obstacles.for_name(rule.value.name)):
+                    row.state, row.obstacle = RuleState.OVERRIDDEN, obstacle
                 yield row
 
     def _exception(self, rule: Rule[Entry]) -> EffectiveRule:
@@ -230,12 +284,13 @@ class _Report:
                 or any(self._domains.may_overlap(each, name) for each in period.blocked_services)
             )
 
-        row = self._row("schedule", f"{period.start}-{period.end}", rule)
-        row.period = describe_period(period)
+        row = super()._period(rule)
         row.exceptions = self._shown(
             [each for each in self._reaching(rule.layer) if is_affected(each.value.name)]
         )
-        return row
+        zones = [list_name(each.value) for each in lists if each.is_active]
+        zones += map(service_zone_name, period.blocked_services)
+        return self._if_loaded(row, *zones, has_names=period.block_all or bool(names))
 
     def _service(self, rule: Rule[str]) -> EffectiveRule:
         service, reaching = rule.value, self._reaching(rule.layer)
@@ -244,7 +299,7 @@ class _Report:
             rule = Rule(service, rule.layer, RuleState.OVERRIDDEN, found[0].layer)
         row = self._row("service", service, rule)
         row.exceptions = self._shown(found)
-        return row
+        return self._if_loaded(row, service_zone_name(service))
 
     def _safe_search(self) -> Iterator[EffectiveRule]:
         chosen = self._layers.switch("safe_search")

@@ -1,13 +1,17 @@
 """The API's report of the blocking settings, for all clients, each view and each device."""
 
-from math import inf
-
 from msgspec import Struct
 
 from dns_node.config.device_rules import DeviceRules
-from dns_node.config.schedules import Period, compose_instant
+from dns_node.config.schedules import compose_instant
 from dns_node.config.schema import Settings
 from dns_node.features.blocking.device_views import DeviceLocator
+from dns_node.features.blocking.effective_rules import (
+    EffectiveRule,
+    RuleReport,
+    describe_period,
+    optional_instant,
+)
 from dns_node.features.blocking.requests import SchedulePeriod
 from dns_node.resolver.feeds.layers import Layers, pause_keeps_own_rules
 from dns_node.resolver.feeds.name_entries import current_entries
@@ -36,7 +40,8 @@ class BlockingGroup(Struct):
     *block_lists* are the group's own; a view also uses those of the cluster if it *follows_lists*.
     *safe_search* and *safe_search_youtube* are null if the view follows the cluster. The
     *disabled_lists* of all clients are also off in every view. A view *has_only_devices* if it
-    selects no clients by network, place or key.
+    selects no clients by network, place or key. *timed_rules* are the pauses, extra time and
+    periods of all layers that the group's clients have, without exceptions and obstacles.
     """
 
     view: str | None
@@ -59,6 +64,7 @@ class BlockingGroup(Struct):
     pause_keeps_own_rules: bool
     filter_aaaa: bool | None
     filter_aaaa_names: list[str]
+    timed_rules: list[EffectiveRule]
 
 
 class BlockingOverview(Struct):
@@ -89,7 +95,7 @@ def describe_blocking(
     if device is not None:
         placed = locator.locate(device)
         views = (placed.view,) if placed.view else ()
-        rules = (placed.rules,) if placed.rules else ()
+        rules = tuple(dict.fromkeys(filter(None, (placed.rules, placed.applied))))
     common = Layers(policy, None, None, now_s)
     of_views = [Layers(policy, each, None, now_s) for each in views]
     of_devices = [Layers(policy, None, each, now_s) for each in rules]
@@ -112,6 +118,9 @@ def _group(layers: Layers, locator: DeviceLocator) -> BlockingGroup:
     layer, view = max(layers.sections), layers.view
     section, group = layers.sections[layer], layers.groups.get(layer)
     chosen = None if isinstance(section, DeviceRules) else section.block_lists
+    device = locator.place(section.device) if isinstance(section, DeviceRules) else None
+    applied = Layers(layers.policy, device.view, device.applied, layers.now_s) if device else layers
+    is_applied = applied.sections.get(layer) is section
     return BlockingGroup(
         view=view.name if view else None,
         paused_until=optional_instant(layers.pauses.get(layer)),
@@ -122,7 +131,8 @@ def _group(layers: Layers, locator: DeviceLocator) -> BlockingGroup:
         allowed_names=_names(section.allowed_names, layers.now_s),
         safe_search=section.safe_search,
         schedule=[
-            ScheduledPeriod(describe_period(each.value), each.is_active) for each in layers.periods
+            ScheduledPeriod(describe_period(each.value), is_applied and each.is_active)
+            for each in layers.periods
         ],
         devices=list(view.devices) if view else [],
         has_only_devices=view is not None
@@ -131,18 +141,13 @@ def _group(layers: Layers, locator: DeviceLocator) -> BlockingGroup:
         disabled_lists=list(section.disabled_lists),
         safe_search_youtube=section.safe_search_youtube,
         bedtime_lifted_until=optional_instant(layers.more_time.get(layer)),
-        device=locator.name_of(section.device) if isinstance(section, DeviceRules) else None,
+        device=locator.name_of(device.name) if device else None,
         exempt_services=list(group.exempt_services) if group else [],
         pause_keeps_own_rules=pause_keeps_own_rules(section),
         filter_aaaa=section.filter_aaaa,
         filter_aaaa_names=[each.removesuffix(".") or "." for each in section.filter_aaaa_names],
+        timed_rules=RuleReport(applied, locator).timed_rules(),
     )
-
-
-def describe_period(one: Period) -> SchedulePeriod:
-    """Return a period in the form that requests have."""
-    lists, names, services = map(list, (one.block_lists, one.blocked_names, one.blocked_services))
-    return SchedulePeriod(one.start, one.end, list(one.days), one.block_all, lists, names, services)
 
 
 def _names(texts: tuple[str, ...], now_s: float) -> list[NameEntry]:
@@ -150,8 +155,3 @@ def _names(texts: tuple[str, ...], now_s: float) -> list[NameEntry]:
         NameEntry(each.label, optional_instant(each.until_s), each.keeps_own_rules)
         for each in current_entries(texts, now_s)
     ]
-
-
-def optional_instant(at_s: float | None) -> str | None:
-    """Return the Unix time *at_s* as in RFC 3339; None for None or infinity."""
-    return None if at_s is None or at_s == inf else compose_instant(at_s)

@@ -38,9 +38,10 @@ class DeviceFilter(Struct, forbid_unknown_fields=True):
 
 
 class DeviceChoice(Struct, forbid_unknown_fields=True):
-    """The name, IP address, MAC address or id of a *device*."""
+    """The name, IP address, MAC address or id of a *device*, or a *view*; by default, everybody."""
 
-    device: Label
+    device: Label | None = None
+    view: Label | None = None
 
 
 class MoreTime(Struct, forbid_unknown_fields=True):

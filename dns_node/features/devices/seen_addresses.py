@@ -17,6 +17,13 @@ REFRESH_S: Final = 2.0
 ADDRESSES_MAX: Final = 10_000
 
 
+def current_macs(read: Callable[[], Iterable[Neighbour]] | None = None) -> dict[str, str]:
+    """Return the neighbours' MAC addresses by IP address. *read* replaces the kernel's table."""
+    with suppress(OSError):  # The workers raise an alarm if netlink can't be read.
+        return {each.address: each.mac for each in (read or read_neighbours)()}
+    return {}
+
+
 class SeenAddresses:
     """The MAC address last seen at each IP address, even if the host has left since. *read* returns
     the kernel's neighbour table, and *seconds* is a monotonic clock."""
@@ -46,6 +53,5 @@ class SeenAddresses:
     def _refresh(self) -> None:
         if len(self._macs) > ADDRESSES_MAX:
             self._macs.clear()
-        with suppress(OSError):  # The workers raise an alarm if netlink can't be read.
-            self._macs.update((each.address, each.mac) for each in self._read())
+        self._macs.update(current_macs(self._read))
         self._due_s = self._seconds() + REFRESH_S

@@ -44,7 +44,7 @@ class DevicePipelines:
     def for_sender(self, sender: Sender, view: Pipeline) -> Pipeline:
         """Return the pipeline for *sender*, whose view has the pipeline *view*."""
         views = self._answering.settings.views
-        number = views.find_rules(sender)
+        number = views.rules_of(sender).number if views.device_rules else None
         if number is None:
             return view
         if (view, number) not in self._by_device:

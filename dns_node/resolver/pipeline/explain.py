@@ -327,8 +327,7 @@ class _Explanation:
 def _time_lines(settings: AnswerSettings, asking: SimulatedClient) -> Iterator[Message]:
     """Yield a line for each pause and each scheduled period that is in effect for the client."""
     policy, views = settings.config.recursion.policy, settings.views
-    number = views.find_rules(asking.sender)
-    device = None if number is None else views.device_rules[number]
+    device = views.rules_of(asking.sender).own
     layers = Layers(policy, views.section(asking.client.view_name), device, time.time())
     for layer, end_s in layers.pauses.items():
         text = "blocking is paused until {time:public}"

@@ -6,7 +6,7 @@ from ipaddress import ip_address, ip_network
 
 import msgspec
 
-from dns_node.config.devices_section import Sender, parse_address
+from dns_node.config.devices_section import Sender, parse_reference
 from dns_node.diagnostics.messages import Message
 from dns_node.dns.answer.access import ANYONE, NOBODY
 from dns_node.dns.answer.closest_zone import closer_route
@@ -38,15 +38,20 @@ class SimulatedClient(msgspec.Struct, frozen=True):
 
 def simulate_client_at(settings: AnswerSettings, address: str) -> SimulatedClient:
     """Return a simulated client with the source *address*."""
-    views, mac = settings.views, settings.neighbours.mac_of(address)
-    device = views.devices.find(Sender(address, mac))
-    if name := views.by_identifier.get(mac, ""):
-        listed = f"the device {device.name}" if device else "that"
+    return _simulate(settings, Sender(address, settings.neighbours.mac_of(address)))
+
+
+def _simulate(settings: AnswerSettings, sender: Sender) -> SimulatedClient:
+    address, mac, _ = sender
+    found = settings.views.rules_of(sender)
+    if mac != settings.neighbours.mac_of(address):  # Another host may have the address for now.
+        settings = msgspec.structs.replace(settings, neighbours=NO_NEIGHBOURS)
+    if settings.neighbours.mac_of(address) in settings.views.by_identifier:
+        listed = f"the device {found.device}" if found.device else "that"
         reason = f"{address} has the MAC address {mac}, and the view lists {listed}"
     else:
-        name = views.name_of(address)
-        reason = _reason(views, name, address)
-    client = Client(address, 53, view_name=name, mac=mac, device=device.name if device else "")
+        reason = _reason(settings.views, found.view_name, address)
+    client = Client(address, 53, view_name=found.view_name, mac=mac, device=found.device)
     return SimulatedClient(client, reason, settings, client.sender)
 
 
@@ -54,22 +59,16 @@ def simulate_device(settings: AnswerSettings, reference: str) -> SimulatedClient
     """Return a simulated client for the device with the name or the identifier *reference*; None if
     no setting lists it."""
     views = settings.views
-    device = views.devices.named(reference)
-    identifiers = device.identifiers if device else Sender.parse(reference)
-    view_name = next(filter(None, map(views.by_identifier.get, identifiers)), "")
-    sender = Sender.parse(next(filter(None, identifiers), ""))
-    if device is None and not view_name and views.find_rules(sender) is None:
+    sender = views.senders_of(parse_reference(reference).lower(), settings.neighbours.macs)[0]
+    found = views.rules_of(sender)
+    is_listed = any(each in views.by_identifier for each in sender)
+    if not (found.device or found.own or is_listed):
         return None
-    if address := next(filter(None, map(parse_address, identifiers)), ""):
-        # Another device may have that address at the moment.
-        by_address = msgspec.structs.replace(settings, neighbours=NO_NEIGHBOURS)
-        return simulate_client_at(by_address, address)
-    seen_at = [each for each, mac in settings.neighbours.macs.items() if mac and mac in identifiers]
-    if seen_at:
-        return simulate_client_at(settings, min(seen_at, key=lambda each: (":" in each, each)))
-    asking, name = simulate_client_in(settings, view_name), device.name if device else ""
+    if sender.address:
+        return _simulate(settings, sender)
+    asking, name = simulate_client_in(settings, found.view_name), found.device
     reason = f"it lists the device {name or reference}"
-    if not view_name:
+    if not is_listed:
         reason = (
             f"no view lists the device {name or reference}; its address may still put it into one"
         )

@@ -140,6 +140,11 @@ class LocalNames:
             has_closer = True
         return None
 
+    def resolves(self, name: WireName) -> bool:
+        """Return whether *name* has a local address or alias, so that no rule can block it."""
+        outcomes = (self._look_up(Question(name, qtype)) for qtype in (A, AAAA))
+        return self.covers(name) and any(each and each.answer for each in outcomes)
+
     def _has_address(self, name: WireName) -> bool:
         return any(A in node or AAAA in node for _, node in self.matches(name))
 

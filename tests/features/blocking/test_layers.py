@@ -223,3 +223,27 @@ def test_keeping_own_rules_warns_if_another_exception_lifts_them(home, entry):
 def test_rules_that_apply_to_no_client_get_a_warning(home, references, is_wrong):
     rules = [{"device": each, "safe_search": True} for each in references.split()]
     assert bool(home.do(f"SETTINGS device_rules {json.dumps(rules)}")) == is_wrong
+
+
+@pytest.mark.parametrize(
+    ("line", "name", "obstacle"),
+    [
+        ("LOCAL add films.lan 10.0.0.9", "films.lan", "local_name"),
+        ("LOCAL add *.films.lan CNAME a.example view=young", "a.films.lan", "local_name"),
+        ("LOCAL add films.lan 10.0.0.9 view=guests", "films.lan", None),
+        ("LOCAL add films.example TXT text", "films.example", None),
+        ("ADD: www.films.example 60 A 192.0.2.1", "www.films.example", "own_zone"),
+        ("BLOCKING", "films.localhost", "special_name"),
+    ],
+)
+def test_a_block_of_a_name_that_the_node_answers_is_not_in_force(home, line, name, obstacle):
+    assert bool(home.do(line, f"BLOCK {name} view=young")) == bool(obstacle)
+    for clients in ("device=Tablet", "view=young"):
+        [rule] = home.client.ask("GET", f"/v1/blocking/rules?{clients}")[1]["rules"]
+        assert (rule["obstacle"], rule["state"] == "active") == (obstacle, not obstacle)
+
+
+def test_lists_and_services_that_are_not_loaded_are_not_in_force(home):
+    home.do("LIST add file:///lists/a", "LIST add file:///lists/b allow", "SERVICE add video")
+    home.do("BLOCKING schedule add 00:00-24:00 service=video device=Tablet")
+    assert [state for _, _, state in report(home, "Tablet")] == ["waiting"] * 4

@@ -31,6 +31,7 @@ from dns_node.features.blocking.edits.refusals import (
     require,
 )
 from dns_node.features.blocking.name_checks import check_name
+from dns_node.features.blocking.obstacles import OBSTACLE_TEXTS, Obstacles
 from dns_node.resolver.feeds.layers import (
     Section,
 )
@@ -70,13 +71,16 @@ def block(draft: Draft, wanted: requests.NameRule) -> None:
                 "blocking_paused", "blocking is paused, so this takes effect after the pause"
             )
         )
-    own = [text for name, text in names.items() if draft.snapshot.enclosing_zone(name)]
-    if own:
+    obstacles = Obstacles(draft.snapshot, draft.settings, draft.layers.view, draft.directory)
+    found = {text: obstacles.for_name(name) for name, text in names.items()}
+    for obstacle in dict.fromkeys(filter(None, found.values())):
+        answered = tuple(text for text in found if found[text] == obstacle)
         draft.notes.append(
             Message.warning(
-                "own_zone",
-                "the cluster's own zones are not subject to blocking, and they have {names:public}",
-                names=tuple(own[:NAMES_NOTED]),
+                obstacle,
+                "{reason:public}, and they include {names:public}",
+                reason=OBSTACLE_TEXTS[obstacle],
+                names=answered[:NAMES_NOTED],
             )
         )
 
