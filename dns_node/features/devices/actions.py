@@ -7,12 +7,14 @@ from typing import Any, Final
 from msgspec import Struct, structs
 
 from dns_node.config.cluster_settings import VIEWS, parse_setting
+from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import DEVICES, Devices, DeviceSection
 from dns_node.config.shared_settings import find_setting, in_force, read_shared
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
+from dns_node.features.devices.takeover import take_over
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -23,7 +25,7 @@ from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import view_names_hint
 
 _IGNORED: Final = "logging.ignored_clients"
-_SETTINGS: Final = (DEVICES, VIEWS, _IGNORED)
+_SETTINGS: Final = (DEVICES, DEVICE_RULES, VIEWS, _IGNORED)
 """The settings that a change of a device may read or write."""
 
 
@@ -46,7 +48,8 @@ class DeviceList(Struct):
 
 class DeviceChange(Struct, forbid_unknown_fields=True):
     """New values for a device; those that are left out or null stay as they are. *name* renames
-    it. *view* moves it into that view, or if it is empty, out of its view."""
+    it. *view* moves it into that view, or if it is empty, out of its view. The device takes
+    over the rules and the view of the IP addresses in *seen_at*, which are not stored."""
 
     name: str | None = None
     addresses: list[str] | None = None
@@ -54,6 +57,7 @@ class DeviceChange(Struct, forbid_unknown_fields=True):
     ids: list[str] | None = None
     roaming: bool | None = None
     view: str | None = None
+    seen_at: list[str] | None = None
 
 
 @action("GET /v1/devices", DeviceList, right=Need("read"))
@@ -141,7 +145,7 @@ class _Draft:
         else:
             entry = self._entry
         for key, value in structs.asdict(change).items():
-            if value is None or key == "view":
+            if value is None or key in ("view", "seen_at"):
                 continue
             if value or key == "name":
                 entry[key] = value
@@ -155,6 +159,8 @@ class _Draft:
             self._move(device, change.view.lower())
         elif self._device is not None:
             self._follow(device)
+        seen_at, keeps_view = change.seen_at or (), change.view is not None
+        take_over(self._values, device, self._device, seen_at=seen_at, keeps_view=keeps_view)
         if device != self._device or not self._values.has_edits:
             self._values[DEVICES] = self._items
 

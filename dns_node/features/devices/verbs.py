@@ -40,7 +40,9 @@ DEVICE: Final = Verb(
     "A device is known by its IP addresses, its MAC addresses, or the ids that it sends with "
     "encrypted DNS. With roaming, its ids count at any address. Put a name with spaces in double "
     "quotes.\n\n"
-    "The addresses and ids in DEVICE set replace all that the device had.",
+    "The addresses and ids in DEVICE set replace all that the device had.\n\n"
+    "A device takes over the rules of the addresses at which the node sees its MAC address. If the "
+    "node can't see it there, add seen-at=ADDRESS.",
     rank=125,
     topic=Topic.BLOCKING,
 )
@@ -59,11 +61,13 @@ def list_devices() -> Invocation:
 def add_device(
     name: NewName, address: Sequence[Address] = (), *,
     id_: Sequence[DeviceId] = (), view: View | None = None, roaming: bool = False,
+    seen_at: Sequence[Address] = (),
 ) -> Invocation:  # fmt: skip
     if not address and not id_:
         hint = "Write it like: DEVICE add Tablet 192.0.2.20"
         raise bad_line("a device needs a name, and an address or id=ID.", hint)
     change = _known_by(address, id_)
+    change.seen_at = list(seen_at) or None
     change.view, change.roaming = view, roaming
     return Invocation(actions.add_device, {"device": name}, body=change)
 
@@ -83,13 +87,14 @@ def remove_device(name: DeviceName) -> Invocation:
 def set_device(
     name: DeviceName, address: Sequence[Address] = (), *,
     id_: Sequence[DeviceId] = (), view: View | None = None, no_view: bool = False,
-    roaming: bool = False, no_roaming: bool = False,
+    roaming: bool = False, no_roaming: bool = False, seen_at: Sequence[Address] = (),
 ) -> Invocation:  # fmt: skip
     if view and no_view:
         raise bad_line("view= and no-view contradict each other.")
     if roaming and no_roaming:
         raise bad_line("roaming and no-roaming contradict each other.")
     change = _known_by(address, id_)
+    change.seen_at = list(seen_at) or None
     change.view = "" if no_view else view
     change.roaming = roaming if roaming or no_roaming else None
     if change == actions.DeviceChange():

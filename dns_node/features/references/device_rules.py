@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from dns_node.config.device_rules import DEVICE_RULES
+from dns_node.config.device_rules import DEVICE_RULES, join_rules
 from dns_node.config.devices_section import DEVICES, Devices
 from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.features.references.changed_names import ChangedNames, NameKind
@@ -29,10 +29,6 @@ def follow_in_device_rules(draft: ReferenceDraft, changed: ChangedNames) -> None
             reference = heir or reference
         device = new.named(reference)
         joined = items.setdefault(device.name if device else reference, {"device": reference})
-        for key, value in item.items():
-            if key not in joined:
-                joined[key] = value
-            elif isinstance(value, list):
-                joined[key] = joined[key] + [each for each in value if each not in joined[key]]
+        join_rules(joined, item)
     if (after := list(items.values())) != before:
         draft.put_setting(DEVICE_RULES, after)
