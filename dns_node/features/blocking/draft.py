@@ -11,7 +11,7 @@ from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.config.block_lists import KEEP_OWN_RULES, LAYERS_SINCE
 from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
 from dns_node.config.device_rules import DEVICE_RULES, DeviceRules
-from dns_node.config.devices_section import DEVICES, parse_reference
+from dns_node.config.devices_section import DEVICES, Devices, DeviceSection, parse_reference
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schema import Settings
@@ -22,6 +22,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking.device_views import DeviceLocator, give_view, view_name_for
 from dns_node.features.blocking.own_rules import concerns_own_rules
 from dns_node.features.blocking.requests import ClientOptions
+from dns_node.features.devices.takeover import take_over
 from dns_node.resolver.feeds.layers import Layers, Section
 from dns_node.resolver.feeds.policy_tables import policy_directory
 from dns_node.service.actions.endpoint import Call, NeedsConfirmationError
@@ -83,6 +84,8 @@ class Draft(SettingsDraft):
         self._named: DeviceRules | None = None
         self.other_clients = ""
         """The other clients of the view that is edited although the call names only a device."""
+        self._heir: DeviceSection | None = None
+        """The edited device, if its rules are still stored under an address that it was seen at."""
         view, device = self._select(clients, call.body)
         self.layers = Layers(self.policy, view, device, self.now_s)
         self.target: Section = device or view or self.policy
@@ -100,6 +103,8 @@ class Draft(SettingsDraft):
         rules = device.rules or DeviceRules(device.name)
         is_own = not device.is_listed or concerns_own_rules(body, rules, device.view, self.now_s)
         if clients.alone or (is_own and self.has_layers and not view_name):
+            if self.locator.name_of(rules.device) != device.name:
+                self._heir = Devices(self.settings.devices).named(device.name)
             return device.view, rules
         view_name, self._records = give_view(self, device, view_name)
         self._named = device.rules
@@ -196,6 +201,8 @@ class Draft(SettingsDraft):
     def edits(self) -> Edits:
         """Return the change. A device whose last rule is removed loses its item."""
         if DEVICE_RULES in self._written:
+            if self._heir is not None:
+                take_over(self, self._heir, keeps_view=True)
             self[DEVICE_RULES] = [each for each in self[DEVICE_RULES] if len(each) > 1]
         edits = super().edits()
         return replace(edits, operations=(*edits.operations, *self._records))

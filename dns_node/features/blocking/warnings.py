@@ -14,6 +14,7 @@ from dns_node.config.shared_settings import in_force
 from dns_node.config.views_section import all_block_lists
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
+from dns_node.features.blocking.device_views import DeviceLocator
 from dns_node.service.changes.validation import (
     AcceptedChange,
     Occasion,
@@ -29,7 +30,8 @@ from dns_node.wire.names import name_text, parse_name
 @warning(Occasion.SETTINGS_CHANGED, order=30)
 def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[Message]:
     """Yield a warning for each block list that *change* adds although its zone does not exist, and
-    for each exception that it adds although it has already expired."""
+    for each exception that it adds although it has already expired. Also warn of rules that
+    those of another device now hide."""
     snapshot, row, settings = change.snapshot, change.history, change.settings
     if row is None:
         return
@@ -37,6 +39,9 @@ def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[Message]:
     earlier = shared | {each.key: each.before for each in row.settings}
     before = in_force(settings, {name: text for name, text in earlier.items() if text is not None})
     after = in_force(settings, shared)
+    is_same = (before.devices, before.device_rules) == (after.devices, after.device_rules)
+    if len(after.device_rules) > 1 and not is_same:
+        yield from _warn_of_hidden_rules(before, after)
     known = set(all_block_lists(before.recursion, before.groups))
     external = {parse_name(zone.name) for zone in after.recursion.policy.zones}
     for entry in all_block_lists(after.recursion, after.groups):
@@ -59,6 +64,22 @@ def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[Message]:
                 'the exception "{entry:public}" has already ended. A time without an offset is '
                 "UTC.",
                 entry=entry,
+            )
+
+
+def _warn_of_hidden_rules(before: Settings, after: Settings) -> Iterator[Message]:
+    locator = DeviceLocator(after)
+    hidden = locator.hidden_rules()
+    known = DeviceLocator(before).hidden_rules() if hidden else {}
+    for address, (rules, winner) in hidden.items():
+        if address not in known or known[address][0] != rules:
+            yield Message.warning(
+                "rules_hidden",
+                "the rules of {hidden} don't apply at {address}, because that client is {device} "
+                "by its MAC address. If they are the same, give one device both addresses.",
+                hidden=locator.name_of(rules.device),
+                address=address,
+                device=winner,
             )
 
 
