@@ -219,6 +219,15 @@ def test_devices_share_a_view_and_one_is_exempted(parent: Person) -> None:
     expect(parent, clips=[], ads=[])
 
 
+def test_the_list_shows_the_bedtime_of_a_devices_network(parent: Person) -> None:
+    end = clock(2)
+    run(parent, "VIEW add young 127.0.4.0/24", f"DEVICE add Tablet {TABLET}")
+    run(parent, f"BLOCKING schedule add {clock(-1)}-{end} all view=young")
+    run(parent, "BLOCK add chat.example.net device=Tablet")
+    parent.open("blocking")
+    parent.page.locator(".family li", has_text="Tablet").get_by_text(end).wait_for()
+
+
 def test_a_view_for_one_device_is_edited_on_its_page(parent: Person, api: Ask) -> None:
     run(parent, f"DEVICE add Tablet {TABLET}")
     view = {

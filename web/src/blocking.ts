@@ -59,16 +59,16 @@ export async function loadOverview(): Promise<Overview> {
   return all;
 }
 
-/** Load the state of blocking and the rules of a *device*, and keep both up to date. */
-export function useOverview(device?: string) {
+/** Load the state of blocking and the rules of a *device* or *view* (null: everybody), kept current. */
+export function useOverview(device?: string, view?: string | null) {
   const revision = changes.value.find(({ settings }) => settings)?.revision;
   const found = useLoad(async () => {
-    const [all, ofDevice] = await Promise.all([
-      loadOverview(),
-      device ? get<DeviceRules>("/v1/blocking/rules", { device }) : undefined,
-    ]);
-    return { all, ofDevice };
-  }, [revision, device]);
+    const all = await loadOverview();
+    const hasRules = device || [all.everybody, ...all.views].some((each) => each.view === view);
+    const clients = device ? { device } : view ? { view } : {};
+    const report = hasRules ? await get<DeviceRules>("/v1/blocking/rules", clients) : undefined;
+    return { all, report };
+  }, [revision, device, view]);
   const all = found.value?.all;
   useEffect(() => {
     if (!all?.changes_at) return;
@@ -133,7 +133,7 @@ export const hasBedtime = ({ rules }: Group): boolean =>
 
 /** Return the pause or the extra time that only *group* has, if any. */
 export const ownTimer = (group: Group, kind: "pause" | "more_time"): Rule | undefined =>
-  rulesOf(group, kind).find((rule) => isOwnRule(group, rule));
+  rulesOf(group, kind).find((rule) => rule.state === "active" && isOwnRule(group, rule));
 
 /** Return the label of the option that follows the *choice* of a lower *layer*. */
 export const inheritedLabel = (layer: Layer | undefined, choice: string): string =>
@@ -151,11 +151,11 @@ export function timedStateOf(group: Group): string | undefined {
   const words = texts.pause;
   const endOf = ({ until }: Rule) => time(Date.parse(until ?? ""));
   const pause = ownTimer(group, "pause");
-  const moreTime = hasBedtime(group) ? rulesOf(group, "more_time")[0] : undefined;
-  // A pause or extra time in the top layer lifts all bedtimes; one in a lower layer may not.
-  const isLifted = group.paused_until || group.bedtime_lifted_until;
+  const moreTime = hasBedtime(group)
+    ? rulesOf(group, "more_time").find(({ state }) => state === "active")
+    : undefined;
   const bedtime = group.rules.find(({ state, period }) => state === "active" && period?.block_all);
-  if (bedtime?.period && !isLifted) return words.bedtime(localEnd(bedtime.period.to));
+  if (bedtime?.period) return words.bedtime(localEnd(bedtime.period.to));
   if (pause) return words.paused(endOf(pause));
   return moreTime && words.lifted(endOf(moreTime));
 }

@@ -31,6 +31,9 @@ export const deviceAt = (address: string, name?: string | null): Device => ({
   [MAC.test(address) ? "macs" : "addresses"]: [address],
 });
 
+/** Return the field that makes a new device take over the rules of the *address* it was seen at. */
+export const seenAt = (address?: string) => ({ seen_at: address ? [address] : null });
+
 /** Return the hosts in the node's networks; none if the node can't read its neighbour table. */
 const listNeighbours = () =>
   get<Lan>("/v1/lan").then(

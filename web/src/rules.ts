@@ -36,6 +36,7 @@ const NO_RULES: Layer = {
   bedtime_lifted_until: null,
   filter_aaaa: null,
   filter_aaaa_names: [],
+  timed_rules: [],
 };
 
 export const isSameName = (one?: string | null, other?: string | null): boolean =>
@@ -64,7 +65,9 @@ export const layersOf = (group: Group): Layer[] => [group, ...group.below];
 
 /** Return the layer of *group* that *source* refers to. */
 export const layerAt = (group: Group, source: Source): Layer =>
-  layersOf(group).find((each) => sourceOf(each).layer === source.layer) ?? group;
+  layersOf(group).find(
+    (each) => sourceOf(each).layer === source.layer && isSameName(sourceOf(each).name, source.name),
+  ) ?? group;
 
 /** Return whether a change of *layer* affects only the clients of *group*. */
 export const isOwnLayer = (group: Group, layer: Layer): boolean =>
@@ -76,66 +79,36 @@ export const isOwnRule = (group: Group, { source }: Rule): boolean =>
 export const rulesOf = ({ rules }: Group, kind: Rule["kind"]): Rule[] =>
   rules.filter((rule) => rule.kind === kind);
 
-/** Return the entries of one layer as rules. Only the node works out how layers combine. */
-function entriesOf(layer: Layer): Rule[] {
-  const rule = (kind: Rule["kind"], fields: Partial<Rule>): Rule => ({
-    kind,
-    value: "",
-    period: null,
-    until: null,
-    source: sourceOf(layer),
-    state: "active",
-    cause: null,
-    exceptions: [],
-    keep_own_rules: false,
-    ...fields,
-  });
-  const timed = [
-    rule("pause", { until: layer.paused_until }),
-    rule("more_time", { until: layer.bedtime_lifted_until }),
-  ];
-  return [
-    ...timed.filter(({ until }) => until),
-    ...layer.blocked_names.map(({ name, until }) => rule("blocked_name", { value: name, until })),
-    ...layer.allowed_names.map(({ name, until }) => rule("allowed_name", { value: name, until })),
-    ...layer.blocked_services.map((value) => rule("service", { value })),
-    ...layer.filter_aaaa_names.map((value) => rule("aaaa_filter", { value })),
-    ...layer.schedule.map(({ period, is_active }) =>
-      rule("schedule", { period, state: is_active ? "active" : "waiting" }),
-    ),
-  ];
-}
-
 /** Return the group of everybody or of a view. A view also lists the common services. */
-export function groupOf(layer: Layer, { everybody }: Overview): Group {
-  if (isForAll(layer)) return { ...layer, below: [], rules: entriesOf(layer) };
-  const services = entriesOf(everybody)
-    .filter(({ kind }) => kind === "service")
-    .map((rule): Rule => {
-      const isExempt = layer.exempt_services.includes(rule.value);
-      return isExempt ? { ...rule, state: "off", cause: sourceOf(layer) } : rule;
-    });
-  return { ...layer, below: [everybody], rules: [...entriesOf(layer), ...services] };
+export function groupOf(layer: Layer, { rules }: DeviceRules, { everybody }: Overview): Group {
+  // These screens show lists with all their users, and not as rules of one client.
+  const isShown = ({ kind, source }: Rule) =>
+    kind === "service" || (source.name === layer.view && !/_(list|zone)$/.test(kind));
+  return { ...layer, below: isForAll(layer) ? [] : [everybody], rules: rules.filter(isShown) };
 }
 
 /** Return the group of a device, with the effective rules that the node has reported. */
 export function groupOfDevice({ device, view, rules }: DeviceRules, all: Overview): Group {
   const own = all.devices.find((each) => isSameName(each.device, device)) ?? NO_RULES;
   const views = all.views.filter((each) => each.view === view);
-  return { ...own, device, below: [...views, all.everybody], rules };
+  // The same client may also be known as another device, and get the rules of that one.
+  const applied = rules.find(({ source }) => source.layer === "device")?.source.name;
+  const others = all.devices.filter((each) => each !== own && each.device === applied);
+  return { ...own, device, below: [...others, ...views, all.everybody], rules };
 }
 
 /** Return the devices that have rules, and the views that have devices or a schedule. */
 export function familyOf(all: Overview): Group[] {
-  const devices = all.devices.map((layer): Group => {
-    const views = all.views.filter((view) =>
-      view.devices.some((each) => isSameName(each, layer.device)),
-    );
-    return { ...layer, below: views, rules: [layer, ...views].flatMap(entriesOf) };
-  });
+  const withRules = (layer: Layer): Group => {
+    const rules = layer.timed_rules;
+    const view = rules.find(({ source }) => source.layer === "view")?.source.name;
+    const views = all.views.filter((each) => each !== layer && each.view === view);
+    return { ...layer, below: [...views, all.everybody], rules };
+  };
+  const devices = all.devices.map(withRules);
   const views = all.views
     .filter((view) => view.devices.length || view.schedule.length)
     .filter((view) => !devices.some(({ device }) => isSameName(device, deviceOf(view))))
-    .map((view): Group => ({ ...view, below: [], rules: entriesOf(view) }));
+    .map(withRules);
   return [...devices, ...views].sort((one, other) => labelOf(one).localeCompare(labelOf(other)));
 }

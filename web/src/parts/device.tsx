@@ -9,6 +9,7 @@ import {
   NEW,
   pathOf,
   rulesLink,
+  seenAt,
   senderOf,
   withoutPath,
 } from "../devices";
@@ -201,14 +202,12 @@ async function saveChanges(seen: Device, typed: Device): Promise<void> {
   await ask("PUT", pathOf(seen.name), body);
 }
 
-type EditorProps = {
-  device: Device;
-  isNew: boolean;
+type EditorProps = Candidate & {
   onChanged: (name: string) => void;
   onClose: () => void;
 };
 
-function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
+function DeviceEditor({ device, isNew, address, onChanged, onClose }: EditorProps) {
   const { problems, isBusy, run } = useAction();
   const [view, setView] = useState(device.view ?? "");
   const views = (knownViews.value ?? []).filter(({ configured }) => configured);
@@ -219,12 +218,17 @@ function DeviceEditor({ device, isNew, onChanged, onClose }: EditorProps) {
     const identifiers = Object.fromEntries(
       IDENTIFIERS.map((key) => [key, wordsOf(String(form.get(key)))]),
     );
+    const isSameClient = Object.values(identifiers)
+      .flat()
+      .some((each) => identifiersOf(device).includes(each));
     const typed = {
       ...device,
       name,
       ...identifiers,
       roaming: form.has("roaming"),
       view: view || null,
+      // With other identifiers, this is no longer the client that was seen.
+      ...seenAt(isSameClient ? address : undefined),
     };
     void run(async () => {
       await (isNew ? ask("PUT", pathOf(name), typed, ONLY_NEW) : saveChanges(device, typed));

@@ -9,6 +9,7 @@ import {
   NEW,
   pathOf,
   rulesLink,
+  seenAt,
   withoutPath,
 } from "../devices";
 import { texts } from "../texts/devices";
@@ -89,7 +90,12 @@ export function NameDevice({ of: chosen, onClose }: { of: Candidate; onClose: ()
     const name = String(form.get("name")).trim();
     const body = details.length ? device : deviceAt(String(form.get("address")).trim());
     void run(async () => {
-      await ask("PUT", pathOf(String(form.get("name"))), { ...body, name }, ONLY_NEW);
+      await ask(
+        "PUT",
+        pathOf(String(form.get("name"))),
+        { ...body, name, ...seenAt(chosen.address) },
+        ONLY_NEW,
+      );
       onClose();
       location.hash = rulesLink(name);
     });

@@ -52,20 +52,24 @@ export function RuleRow(
 export function RuleSource({ of: rule, group }: Props) {
   if (!group.device && isOwnRule(group, rule)) return null;
   const layer = layerAt(group, rule.source);
-  const text = words.isFor(nameOfSource(rule.source));
+  const text = words.isFor((layer !== group && layer.device) || nameOfSource(rule.source));
   return (
     <small class="rule-source">{layer === group ? text : <a href={linkOf(layer)}>{text}</a>}</small>
   );
 }
 
 /** The pause, switch or exceptions that lift a rule, if any. */
-export function RuleState({ of: { state, cause, exceptions } }: { of: Rule }) {
+export function RuleState({ of: { state, source, cause, exceptions, obstacle } }: { of: Rule }) {
   const sentences = exceptions
     .slice(0, EXCEPTIONS_SHOWN)
     .map(({ name, source }) => words.exception(name, nameOfSource(source)));
   if (exceptions.length > EXCEPTIONS_SHOWN)
     sentences.push(words.moreExceptions(exceptions.length - EXCEPTIONS_SHOWN));
-  if (state !== "active" && state !== "waiting")
+  const isHidden =
+    source.layer === "device" && cause?.layer === "device" && cause.name !== source.name;
+  if (obstacle) sentences.unshift(words.obstacles[obstacle]);
+  else if (isHidden) sentences.unshift(words.lifted(words.states.overridden, cause.name));
+  else if (state !== "active" && state !== "waiting")
     sentences.unshift(words.lifted(words.states[state], cause && nameOfSource(cause)));
   return sentences.length ? <p class="rule-state">{sentences.join(" ")}</p> : null;
 }

@@ -50,19 +50,23 @@ type Props = { of: Group; all: Overview; onChanged: () => void };
 export function Blocking() {
   const { device } = parameters.value;
   // The key keeps the rules of one device from showing under the address of another.
-  return <Rules key={device} device={device} view={route.value[1] ?? null} />;
+  return (
+    <Rules key={`${device} ${route.value[1]}`} device={device} view={route.value[1] ?? null} />
+  );
 }
 
 function Rules({ device, view }: { device: string | undefined; view: string | null }) {
-  const found = useOverview(device);
+  const found = useOverview(device, view);
   const known = useLoad(() => get<{ lists: KnownList[] }>("/v1/blocking/catalog"), []);
   const services = useLoad(() => get<KnownServices>("/v1/blocking/services"), []);
   const catalog = known.value?.lists ?? [];
-  const { all: overview, ofDevice } = found.value ?? {};
+  const { all: overview, report } = found.value ?? {};
   const layers = overview ? [overview.everybody, ...overview.views] : [];
   const layer = layers.find((each) => each.view === view);
   const group =
-    overview && (ofDevice ? groupOfDevice(ofDevice, overview) : layer && groupOf(layer, overview));
+    overview &&
+    report &&
+    (device ? groupOfDevice(report, overview) : layer && groupOf(layer, report, overview));
   const name = group?.device ?? group?.view;
   return (
     <section class="screen scroll blocking">
@@ -79,7 +83,8 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
           return (
             <div key={view}>
               <State {...props} />
-              {ofDevice?.is_view_certain === false && <p class="dim">{texts.rules.uncertain}</p>}
+              {report?.may_be[0] && <p class="warning">{texts.rules.mayBe(report.may_be)}</p>}
+              {report?.is_view_certain === false && <p class="dim">{texts.rules.uncertain}</p>}
               {isForAll(group) ? <Family {...props} /> : <Schedule {...props} />}
               {isForAll(group) && lists}
               <Services {...props} />

@@ -18,6 +18,14 @@ export const texts = {
     moreExceptions: (count: number) => `And ${t.count(count, "more exception")}.`,
     liftOfDevices: "Also lift the devices’ own rules",
     liftOfViews: "Also lift the rules of devices and views",
+    obstacles: {
+      not_loaded: "A list for this rule is not loaded, and has no effect yet.",
+      own_zone: "Not blocked, because the name is in one of your zones.",
+      local_name: "The name itself is not blocked, because it is a local name.",
+      special_name: "Not blocked, because it is a special-use name.",
+    },
+    mayBe: (devices: string[]) =>
+      `If this client is ${devices.join(" or ")}, the rules of that device apply instead.`,
     uncertain: "Depending on its address, this device may follow the rules of another view.",
   },
   aaaa: {
