@@ -4,10 +4,10 @@ import argparse
 import logging
 import sys
 
-from tests.convergence.blocking.run import BLOCKING
+from tests.convergence.blocking.run import BLOCKING, DEVICE_EDITS
 from tests.convergence.run import ZONES, play, shorten
 
-PARTS = {each.name: each for each in (ZONES, BLOCKING)}
+PARTS = {each.name: each for each in (ZONES, BLOCKING, DEVICE_EDITS)}
 
 
 def main() -> int:

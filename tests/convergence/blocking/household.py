@@ -10,11 +10,11 @@ from typing import NamedTuple
 
 import pytest
 
-from dns_node.features.blocking import device_views
+from dns_node.features.devices import seen_addresses
 from tests.convergence.blocking import oracle, world
 from tests.convergence.blocking.oracle import EVERYBODY, Fact, Facts, Rules
-from tests.convergence.blocking.shown_rules import check_report
-from tests.convergence.blocking.worker import Worker
+from tests.convergence.blocking.shown_rules import check_answers, check_overview, check_report
+from tests.convergence.blocking.worker import Answers, Worker
 from tests.convergence.model import Model
 from tests.convergence.names import ADMIN
 from tests.convergence.node import Node
@@ -44,8 +44,8 @@ class Household(Model):
         self._workers: dict[Node, Worker] = {}
         self._upstream = socket.socket(type=socket.SOCK_DGRAM)
         self._upstream.bind(("127.0.0.1", 0))
-        neighbour = SimpleNamespace(address=world.MAC_ADDRESS, mac=world.MAC)
-        monkeypatch.setattr(device_views, "read_neighbours", lambda: [neighbour])
+        seen = [SimpleNamespace(address=at, mac=mac) for at, mac in world.NEIGHBOURS.items()]
+        monkeypatch.setattr(seen_addresses, "read_neighbours", lambda: seen)
 
     def set_up(self) -> None:
         """Write the lists and the definitions of services, and turn the resolver on."""
@@ -83,11 +83,29 @@ class Household(Model):
 
     def name_of(self, owner: str) -> str:
         """Return the present name of a view or a device. End the step if it does not exist."""
-        return require(oracle.value_of(self.facts, owner, "name"))
+        require(owner in self.owners())
+        return oracle.value_of(self.facts, owner, "name")
+
+    def is_free(self, value: str) -> bool:
+        """Return whether no view or device has the name or identifier *value*."""
+        return all(each.value != value for each in self.facts if each.kind != "view")
+
+    def retire(self, owner: str) -> None:
+        """Give the removed device *owner* another key in the history, so that a new device of that
+        name is a different one."""
+        key = f"{owner}#{len(self.transcript)}"
+
+        def rekey(facts: Facts) -> Facts:
+            return frozenset(
+                one._replace(owner=key) if one.owner == owner else one for one in facts
+            )
+
+        self.changes = [Change(at, rekey(old), rekey(new)) for at, old, new in self.changes]
 
     def owners(self) -> list[str]:
         """Return the views and devices that exist."""
-        return sorted(each.owner for each in self.facts if each.kind == "name")
+        owners = {each.owner for each in self.facts if each.kind == "name"}
+        return sorted(owners if self.is_free(world.UNNAMED_MAC) else owners - {world.UNNAMED})
 
     def rules_of(self, owner: str) -> Rules:
         """Return the present rules of *owner* and of the layers below it."""
@@ -140,13 +158,26 @@ class Household(Model):
                 self._workers[node] = Worker(node, self.cluster.data_dir)
             self._workers[node].follow_settings()
         self.cluster.clock.advance(1)  # Workers look for new tables and ended rules every second.
-        self._check_answers()
+        answers, overview = self._check_answers(), self.read("/v1/blocking")
         for device in self.owners():
             if device not in world.NETWORKS:
                 report = self.read(f"/v1/blocking/rules?device={self.name_of(device)}")
-                check_report(report, self.rules_of(device))
+                check_overview(overview, report)
+                self._check_report(device, report, answers)
 
-    def _check_answers(self) -> None:
+    def _check_report(self, device: str, report: dict, answers: Answers) -> None:
+        """Compare *report* with the answers at the device's usual address, and with the facts."""
+        own = {each.value for each in self.current(device, "identifier")}
+        sender = next(each for each in world.SENDERS if own.intersection(each))
+        if not sender.id or report["is_view_certain"]:
+            found = {name: answers[sender, name, "AAAA"] for name in world.HOSTS}
+            check_answers(report, found)
+        # A client that is two devices at once gets the rules of either.
+        is_shared = not any(map(self.is_free, (world.MAC, world.MAC_ADDRESS)))
+        if not (is_shared and sender.mac == world.MAC):
+            check_report(report, self.rules_of(device))
+
+    def _check_answers(self) -> Answers:
         now_s, wanted = self.cluster.now_s(), {}
         for sender in world.SENDERS:
             if layers := oracle.layers_of_sender(self.facts, sender, now_s):
@@ -158,3 +189,4 @@ class Household(Model):
                 if found[query] != answer:
                     details = f"node {node.node_id}, {query}: {found[query]}, not {answer}"
                     raise ViolationError("clients get what the rules say", details)
+        return found

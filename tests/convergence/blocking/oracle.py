@@ -111,7 +111,7 @@ def layers_of_owner(facts: Facts, owner: str) -> list[str]:
     known = {each.value: each.owner for each in facts if each.kind == "identifier"}
     for each in select(facts, owner, "identifier"):
         if each.value != world.ID:
-            address = each.value.replace(world.MAC, world.MAC_ADDRESS)
+            address = next(one.address for one in world.SENDERS if each.value in one)
             listing = value_of(facts, known.get(address, owner), "view")
             view = view or listing or _view_at(facts, address)
     return list(dict.fromkeys(filter(None, (EVERYBODY, view, owner))))

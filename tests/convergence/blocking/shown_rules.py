@@ -23,7 +23,7 @@ def check_report(report: dict, rules: Rules) -> None:
     found = {_as_fact(row) for row in report["rules"] if row["kind"] in KINDS}
     details = f"{report['device']} lacks {wanted - found}, and has {found - wanted}"
     check(found == wanted, "every rule is shown with its source", details)
-    active = [row for row in report["rules"] if row["state"] == "active"]
+    active = [row for row in report["rules"] if _applies(row)]
     details = str(report)
     has_safe_search = any(row["kind"] == "safe_search" for row in active)
     check(has_safe_search == rules.is_on("safe_search"), INVARIANT, f"safe search: {details}")
@@ -35,6 +35,38 @@ def check_report(report: dict, rules: Rules) -> None:
         rows = [row for row in active if row["kind"] in KINDS and matches(*_subject(row), name)]
         is_right = _explains(rows, name, is_blocked=oracle.is_blocked(rules, name, [name]))
         check(is_right, INVARIANT, f"{name}: {details}")
+
+
+def _applies(row: dict) -> bool:
+    """Return whether *row* has any effect. The block of a local name covers the names below it."""
+    return row["state"] == "active" or row["obstacle"] == "local_name"
+
+
+def check_answers(report: dict, answers: dict[str, frozenset[str]]) -> None:
+    """Check *report* against the *answers* that its client got for AAAA queries, by name."""
+    applying = [row for row in report["rules"] if row["kind"] in KINDS and _applies(row)]
+    for name, answer in answers.items():
+        rows = [row for row in applying if matches(*_subject(row), name)]
+        is_blocked, details = answer == oracle.BLOCKED, f"{name} gets {set(answer)}: {report}"
+        for row in rows:
+            if (row["kind"], row["value"]) == ("blocked_name", name) and answer != oracle.NXDOMAIN:
+                check(is_blocked == (row["state"] == "active"), INVARIANT, details)
+        if is_blocked or answer == {world.PUBLIC_ADDRESSES["AAAA"]}:
+            check(_explains(rows, name, is_blocked=is_blocked), INVARIANT, details)
+
+
+def check_overview(overview: dict, report: dict) -> None:
+    """Check that the list of devices shows the bedtimes that are in force according to *report*."""
+
+    def bedtimes(rows: list[dict]) -> list[tuple]:
+        periods = (row for row in rows if row["period"] and row["state"] == "active")
+        return [_as_fact(row) for row in periods if row["period"]["block_all"]]
+
+    for group in overview["devices"]:
+        if group["device"] == report["device"]:
+            check(
+                bedtimes(group["timed_rules"]) == bedtimes(report["rules"]), INVARIANT, str(group)
+            )
 
 
 def _explains(rows: list[dict], name: str, *, is_blocked: bool) -> bool:

@@ -50,7 +50,49 @@ def device(home: Household, owner: str, identifiers: str) -> None:
         old = home.current(owner, "identifier")
         home.change(f"DEVICE set {home.name_of(owner)} {words}", new, old)
     else:
-        home.change(f"DEVICE add {owner} {words}", {*new, Fact(owner, "name", owner)})
+        name = _new_name(home, owner)
+        home.change(f"DEVICE add {name.value} {words}", {*new, name})
+
+
+def _new_name(home: Household, owner: str) -> Fact:
+    """Return the name of a new device: its usual one, or else one that another device has left."""
+    home.retire(owner)
+    return Fact(owner, "name", require(next(filter(home.is_free, (owner, *DEVICES)), None)))
+
+
+@step(2, DEVICES, (*DEVICES, "spare"), IDENTIFIERS[:4])
+def replace(home: Household, owner: str, name: str, address: str) -> None:
+    """Give a device another name and another address in one edit."""
+    require(home.is_free(name) and home.is_free(address))
+    body = {"name": name, "addresses": [address], "macs": [], "ids": []}
+    new = Fact(owner, "name", name), Fact(owner, "identifier", address)
+    old = home.current(owner, "name", "identifier")
+    home.change((f"PUT /v1/devices/{home.name_of(owner)}", body), new, old)
+
+
+@step(2, (*DEVICES, *VIEWS))
+def reuse_name(home: Household, owner: str) -> None:
+    """Give a device or a view a name that was left free."""
+    verb, names = ("VIEW", VIEWS) if owner in VIEWS else ("DEVICE", DEVICES)
+    new = Fact(owner, "name", require(next(filter(home.is_free, names), None)))
+    line = f"{verb} rename {home.name_of(owner)} {new.value}"
+    home.change(line, [new], home.current(owner, "name"))
+
+
+def _rules_of_unnamed(facts: Iterable[Fact]) -> set[Fact]:
+    return {each for each in facts if each.owner == world.UNNAMED and each.kind not in IDENTITY}
+
+
+@step(1, DEVICES)
+def name_client(home: Household, owner: str) -> None:
+    """Name the unnamed client by its MAC address. Remove the device *owner* first if it exists."""
+    require(home.is_free(world.UNNAMED_MAC))
+    if owner in home.owners():
+        remove(home, owner)
+    name, old = _new_name(home, owner), _rules_of_unnamed(home.facts)
+    new = {name, Fact(owner, "identifier", world.UNNAMED_MAC)}
+    new |= {each._replace(owner=owner) for each in old}
+    home.change(f"DEVICE add {name.value} {world.UNNAMED_MAC}", new, old)
 
 
 @step(3, DEVICES, (*VIEWS, "-"))
@@ -66,7 +108,7 @@ def move(home: Household, owner: str, view: str) -> None:
 @step(2, VIEWS)
 def view(home: Household, owner: str) -> None:
     """Add a view."""
-    require(owner not in home.owners())
+    require(owner not in home.owners() and home.is_free(owner))
     home.change(f"VIEW add {owner} {NETWORKS[owner]}", [Fact(owner, "name", owner)])
 
 
@@ -76,6 +118,7 @@ def rename(home: Household, owner: str) -> None:
     verb, other = ("VIEW", f"old-{owner}") if owner in VIEWS else ("DEVICE", f"Old-{owner}")
     old = home.name_of(owner)
     new = Fact(owner, "name", other if old == owner else owner)
+    require(home.is_free(new.value))
     home.change(f"{verb} rename {old} {new.value}", [new], home.current(owner, "name"))
 
 
@@ -150,6 +193,24 @@ def reorder(home: Household, setting: str) -> None:
     home.change((f"PUT /v1/settings/{setting}", {"value": value[::-1]}))
 
 
+@step(1, DEVICES, ("name", "addresses"), IDENTIFIERS[:4])
+def rewrite_devices(home: Household, owner: str, key: str, address: str) -> None:
+    """Write the whole list of devices, with another name or another address for one of them."""
+    name, rows = home.name_of(owner), home.read("/v1/settings")["settings"]
+    items = next(each["value"] for each in rows if each["name"] == "devices")
+    item = next(each for each in items if each["name"] == name)
+    if key == "name":
+        new = Fact(owner, "name", "spare")
+        item.update(name=new.value)
+    else:
+        new = Fact(owner, "identifier", address)
+        item.update(addresses=[address], macs=[], ids=[])
+    require(home.is_free(new.value))
+    home.change(
+        ("PUT /v1/settings/devices", {"value": items}), [new], home.current(owner, new.kind)
+    )
+
+
 @step(1, SETTINGS, DEVICES, ("ads.example", "www.video.example"))
 def overwrite(home: Household, setting: str, owner: str, name: str) -> None:
     """Replace a whole setting with one entry for *name*."""
@@ -181,11 +242,11 @@ def _entries(facts: Iterable[Fact]) -> set[tuple]:
     """Return the entries that *facts* belong to. Changes of different entries are independent."""
     found = set()
     for owner, kind, value, *_ in facts:
-        if kind == "identifier":
+        if kind in ("identifier", "name"):
             found |= {(kind, value), (owner, kind)}
         elif kind == "local":
             found.add((owner, kind, value[0]))
-        elif kind in ("name", "view", "safe_search", "aaaa"):
+        elif kind in ("view", "safe_search", "aaaa"):
             found.add((owner, kind))
         else:
             found.add((owner, kind, value))
@@ -202,6 +263,9 @@ def undo(home: Household, age: str) -> None:
     # UNDO of DEVICE add only warns of a view that has listed the device since.
     gone = {each.owner for each in after} - {each.owner for each in before}
     require(not any(home.current(each, "view") - changed for each in gone))
+    # Rules for the bare address of a named client are not modelled.
+    undone = home.facts - (after - before) | (before - after)
+    require(not _rules_of_unnamed(undone) or all(one.value != world.UNNAMED_MAC for one in undone))
     since = {fact for each in later for fact in each.before ^ each.after}
     may_fail = bool(_entries(changed) & _entries(since))
     may_fail |= any(each.until_s <= home.cluster.now_s() for each in changed)

@@ -1,8 +1,10 @@
 """Whatever people do, each client gets what its rules say, and its report shows those rules."""
 
 import pytest
+from hypothesis import Phase, given, settings
+from hypothesis import strategies as st
 
-from tests.convergence.blocking.run import BLOCKING, OPENING, draw
+from tests.convergence.blocking.run import BLOCKING, DEVICE_EDITS, OPENING, draw
 from tests.convergence.test_model import assert_invariants
 
 RARE_SEQUENCES = {
@@ -44,6 +46,11 @@ RARE_SEQUENCES = {
     "UNDO of a removal brings back a device's rules and its view": """
         move phone kids; service add phone chat; remove phone; move laptop kids;
         service add laptop video; undo 3""",
+    "UNDO finds a replaced device, and not the one that has taken its name": """
+        name block tablet ads.example - -; remove_name 0 all; service add tablet video;
+        replace tablet spare 10.7.0.3; reuse_name laptop; undo 4""",
+    "a client that is named keeps its bedtime": """
+        period 10.8.0.9 21:00-07:00 mon-sun all; name_client phone; service add phone chat""",
 }
 
 
@@ -64,3 +71,10 @@ def test_rules_hold_after_random_steps(seed: int) -> None:
 @pytest.mark.parametrize("seed", range(100, 140))
 def test_rules_hold_after_many_random_steps(seed: int) -> None:
     assert assert_invariants(draw(seed, 200), BLOCKING).total() > 100
+
+
+@pytest.mark.long
+@settings(max_examples=max(2, settings().max_examples // 20), phases=[Phase.reuse, Phase.generate])
+@given(st.integers(0, 2**32))
+def test_devices_keep_their_rules_through_edits_and_undo(seed: int) -> None:
+    assert_invariants(DEVICE_EDITS.draw(seed, 40), DEVICE_EDITS)

@@ -124,7 +124,7 @@ class Worker:
         self._answering.configure(settings)
         if config.has_macs:
             self._answering.use_neighbours(Neighbours(world.NETWORKS.values()), None)
-            self._answering.update_neighbours({world.MAC_ADDRESS: world.MAC})
+            self._answering.update_neighbours(world.NEIGHBOURS)
         self._resolving.apply(settings.recursion, config.recursion)
         entries = feed_zones(config.recursion, groups=config.groups)
         if entries != self._feeds:
