@@ -138,7 +138,7 @@ def _clients(settings: Settings, now_s: float) -> Iterator[FamilyClient]:
     names.update(locator.name_of(each.device) for each in settings.device_rules)
     for name in sorted(names, key=str.casefold):
         device = locator.place(name)
-        yield _client(name, None, Layers(policy, device.view, device.rules, now_s))
+        yield _client(name, None, Layers(policy, device.view, device.applied, now_s))
     for view in settings.views:
         if any(period.block_all for period in view.schedule):
             yield _client(None, view.name, Layers(policy, view, None, now_s))
