@@ -260,7 +260,7 @@ export const t = {
     lifetime: "A link lasts", lifetimes: { 600: "10 minutes", 86400: "1 day", 259200: "3 days", 604800: "7 days" } as Record<string, string>,
     reset: "Reset password", resetTotp: "The reset link also turns off one-time passwords (for a lost phone)",
     resetHelp: (name: string, lifetime: string) => `With this link, ${name} can set a new password, once, within ${lifetime}. That ends the account’s other logins.`,
-    deleteOwn: "This is your own account. You will be logged out.", qrCode: "QR code for your authenticator app",
+    deleteOwn: "This is your own account. You can remove it only if another administrator can log in.", qrCode: "QR code for your authenticator app",
     token: "Token", tokenHelp: "Copy the token now: it is shown only once. Programs send it in the header “Authorization: Bearer TOKEN”.",
     tsig: "TSIG key", tsigHelp: "Copy the key now: it is shown only once. The other server’s configuration needs it.",
     password: "Password", newPassword: "New password", current: "Current password", mine: "My account", hasPassword: "password", hasToken: "token", hasTotp: "one-time password", hasTsig: "TSIG key",

@@ -59,7 +59,7 @@ class OwnException(Struct):
 
 
 class FamilyOverview(Struct):
-    """The devices, the views that have a bedtime, and the account's last exceptions."""
+    """The devices, the views, and the account's last exceptions."""
 
     clients: list[FamilyClient]
     changes: list[OwnException]
@@ -140,8 +140,7 @@ def _clients(settings: Settings, now_s: float) -> Iterator[FamilyClient]:
         device = locator.place(name)
         yield _client(name, None, Layers(policy, device.view, device.applied, now_s))
     for view in settings.views:
-        if any(period.block_all for period in view.schedule):
-            yield _client(None, view.name, Layers(policy, view, None, now_s))
+        yield _client(None, view.name, Layers(policy, view, None, now_s))
 
 
 def _client(device: str | None, view: str | None, layers: Layers) -> FamilyClient:

@@ -6,6 +6,7 @@ from msgspec import Struct
 
 from dns_node.config.devices_section import Devices, Sender
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.answer.views import Views
 from dns_node.features.devices.names import DeviceNames
 from dns_node.features.devices.seen_addresses import SeenAddresses
 from dns_node.features.statistics.cluster_statistics import NO_ANSWER, MemberReadings
@@ -59,13 +60,14 @@ class Statistics(Struct):
 class RecentBlock(Struct):
     """A *name* that was last blocked at about *at_s* (Unix time) for the client at *address*, which
     is null if a MAC address or an id has identified the client. *device* is the client's name, and
-    *is_named* says that it comes from the setting `devices`."""
+    *is_named* says that it comes from the setting `devices`. *view* is the client's view."""
 
     name: str
     at_s: int
     address: str | None
     device: str | None
     is_named: bool
+    view: str | None
 
 
 class RecentBlocks(Struct):
@@ -208,6 +210,7 @@ class StatisticsActions:
             for each in blocks
         ]
         names = await self._names.find(call, senders)
+        views = Views(call.api.settings.views, devices=devices)
         return [
             RecentBlock(
                 block.name,
@@ -215,6 +218,7 @@ class StatisticsActions:
                 sender.address or None,
                 names.get(sender),
                 bool(devices.find(sender)),
+                views.rules_of(sender).view_name or None,
             )
             for block, sender in zip(blocks, senders, strict=True)
         ]

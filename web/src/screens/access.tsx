@@ -147,6 +147,7 @@ function MyAccount() {
       </form>
       {me.value?.has_totp ? (
         <form
+          key="off"
           class="row-form"
           onSubmit={(event) => {
             event.preventDefault();

@@ -101,17 +101,22 @@ function AllowSite({ of: overview, onChanged }: Props) {
     setAllowed("");
     void run(async () => {
       await setName("allow", [site], seconds, client ?? {}, false);
-      setAllowed(site);
+      // A warning says that some rule still blocks the site.
+      if (!result.value?.warnings.length)
+        setAllowed(texts.allowed(site, client && labelOf(client)));
       setChoice({ ...choice, site: "" });
       onChanged();
     });
   };
   const choose = (block: Block) => {
-    const sender = overview.clients.find(
-      ({ device }) => device && [block.device, block.address].includes(device),
-    );
+    const sender =
+      overview.clients.find(
+        ({ device }) => device && [block.device, block.address].includes(device),
+      ) ?? overview.clients.find(({ view }) => view && view === block.view);
     setChoice({ site: siteOf(block), client: sender ? keyOf(sender) : "" });
+    setAllowed("");
     button.current?.focus();
+    button.current?.form?.scrollIntoView({ block: "center" });
   };
   return (
     <section class="card">
@@ -160,7 +165,7 @@ function AllowSite({ of: overview, onChanged }: Props) {
         </button>
       </form>
       <Problems of={problems} />
-      {allowed && <p role="status">{texts.allowed(allowed)}</p>}
+      {allowed && <p role="status">{allowed}</p>}
       {!client?.device && <p class="dim">{texts.keepsOwnRules}</p>}
       <h3>{texts.blocked}</h3>
       <Blocked onChoose={choose} />

@@ -6,7 +6,7 @@ export const texts = {
   duration: "How long",
   durations: { 3600: "1 hour", 86400: "1 day", 0: "Always" },
   allow: "Allow",
-  allowed: (site: string) => `${site} is allowed.`,
+  allowed: (site: string, client = "everybody") => `${site} is allowed for ${client}.`,
   keepsOwnRules: "Devices keep their own rules and bedtimes. To get past those, choose the device.",
   bedtimes: "Bedtimes",
   moreTime: "30 more minutes",
