@@ -25,7 +25,7 @@ LEFT_OUT = {
         "POST /v1/read/replacement", "POST /v1/read/display", "GET /v1/jobs", "GET /v1/jobs/{id}",
     ),
     "They list entries; the test checks answers, and the report of each device's rules.": (
-        "GET /v1/blocking", "GET /v1/blocking/catalog", "GET /v1/blocking/services",
+        "GET /v1/blocking/catalog", "GET /v1/blocking/services",
         "GET /v1/devices", "show_device", "GET /v1/local-names", "show_local_name",
         "GET /v1/entries",
     ),

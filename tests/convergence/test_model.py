@@ -47,7 +47,8 @@ BLOCKING_TOUR = """
     toggle_aaaa_name tablet video.example; local add kids ads.example A=10.0.0.1;
     local set kids ads.example A=10.0.0.2; edit_local 0 *.video.example NXDOMAIN; remove_local 0;
     rename tablet; undo 2; reorder device_rules; overwrite device_rules tablet ads.example;
-    restart 30; restore 2; remove tablet
+    restart 30; restore 2; rewrite_devices tablet address 10.8.0.1;
+    replace tablet spare 10.7.0.3; reuse_name tablet; name_client tablet; remove tablet
 """
 """The same for the steps about blocking, devices and local names."""
 
