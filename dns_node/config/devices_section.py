@@ -196,10 +196,11 @@ def _find_mistakes(devices: tuple[DeviceSection, ...], path: str) -> Iterator[Pr
         for item in (device.name, *device.identifiers):
             if (first := taken.setdefault(item.lower(), number)) != number:
                 conflict = Message.quoting(
-                    "{item:public} belongs to the device {device} already.",
+                    "{item:public} can't belong to both devices, {device} and {other}.",
                     "{item:public} belongs to another device already.",
                     item=item,
                     device=devices[first].name,
+                    other=device.name,
                 )
                 yield Problem(here, conflict, "Change or remove it in one of them.")
         if not device.identifiers:

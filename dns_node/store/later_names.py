@@ -1,12 +1,15 @@
 """Finds what the devices and views of an earlier revision are called now."""
 
+from collections.abc import Iterator
 from functools import cached_property
 from itertools import islice
 from typing import Final
 
+from dns_node.config.devices_section import DEVICES, Devices
 from dns_node.config.shared_settings import read_shared
+from dns_node.store.entry_changes import by_setting, excerpt
 from dns_node.store.history import HistoryRow, parse_history
-from dns_node.store.item_edits import ItemEdit, read_id
+from dns_node.store.item_edits import ItemEdit, read_id, renames
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import compose_u64
 
@@ -24,7 +27,8 @@ class LaterNames:
 
     def find(self, name: str) -> str:
         """Return the present name of the item that was called *name* just before or after the
-        change; '' if it is gone. Any other text, such as an address, is returned as it is."""
+        change; '' if it is gone. An address that a device has given up since stands for that
+        device. Any other text is returned as it is."""
         if own := self._edited.get(name.lower()):
             if own.id:
                 return self._by_id.get(own.id, "")
@@ -59,7 +63,19 @@ class LaterNames:
         rows = self._snapshot.rows_of("history", compose_u64(self._row.revision + 1))
         mark = self._setting.encode()
         return [
-            {each.before.lower(): each for each in parse_history(value).item_edits(self._setting)}
+            {each.before.lower(): each for each in self._edits_in(parse_history(value))}
             for _, value in islice(rows, PREDICTED_REVISIONS_MAX if self._is_quick else None)
             if mark in value
         ]
+
+    def _edits_in(self, row: HistoryRow) -> Iterator[ItemEdit]:
+        """Yield the edits of *row*, and a rename for each identifier that a device gives up."""
+        edits = row.item_edits(self._setting)
+        if self._setting == DEVICES and (diffs := by_setting(row.settings).get(DEVICES)):
+            change, renamed = excerpt(DEVICES, diffs), renames(edits)
+            after = Devices(read_shared(DEVICES, change.after))
+            for old in read_shared(DEVICES, change.before):
+                if new := after.with_name(renamed.get(old.name, old.name)):
+                    lost = (each for each in old.identifiers if not after.named(each))
+                    yield from (ItemEdit(DEVICES, each, new.name) for each in lost)
+        yield from edits

@@ -45,7 +45,7 @@ def follow_in_lists(draft: ReferenceDraft, changed: ChangedNames) -> None:
                 _follow_rule(draft, changed, (apex, header), (owner, ttl_s, line))
     lists = all_block_lists(change.settings.recursion, change.settings.groups)
     if any(new_names) and not all(map(is_zone, lists)):
-        draft.tell(READ_SETTINGS, "lists from files and URLs were not searched for the old name")
+        draft.tell(READ_SETTINGS, "if a list from a file or URL has the old name, change it there")
 
 
 def _search_filters(

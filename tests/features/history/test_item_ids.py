@@ -5,7 +5,9 @@ from contextlib import closing
 
 import pytest
 
+from dns_node.store.item_edits import read_id
 from dns_node.store.layout import STORE_SCHEMA
+from dns_node.store.rewind import rewind
 from tests.features.history.test_undo_entries import revision, settings, state_of, upgrade
 from tests.features.local_names.test_actions import do
 from tests.interfaces.fake_node import FakeNode, ask, session_at
@@ -112,3 +114,40 @@ def test_a_whole_list_can_state_its_renames(node):
         client.ask("POST", "/v1/changes", {"changes": [edit]})
         assert settings(node)["views"][0]["name"] == view
         assert settings(node)["local_names"][0]["view"] == view
+
+
+@pytest.mark.parametrize("later", [[], ["DEVICE set one 10.0.0.2", "DEVICE add two 10.0.0.1"]])
+def test_a_rule_of_an_address_returns_to_the_device_that_had_this_address(node, later):
+    do(node, "BLOCK add a.example device=10.0.0.1", "DEVICE add one 10.0.0.1")
+    number = change(node, "BLOCK remove a.example device=one")
+    do(node, "BLOCK add b.example device=one", *later, f"UNDO {number}")
+    assert blocked(node) == {"one": ["a.example", "b.example"]}
+
+
+def test_a_conflict_over_an_address_names_its_present_holder(node):
+    number = change(node, "DEVICE add one 10.0.0.1", "DEVICE remove one")
+    do(node, "DEVICE add holder 10.0.0.1")
+    reply = ask(session_at(node), f"UNDO {number}")
+    assert (reply.exit_status, "holder" in reply.lines[0]) == (1, True)
+
+
+def test_a_series_of_undos_gives_an_address_its_rules_back(node):
+    do(node, "BLOCK add a.example device=10.0.0.1")
+    before, first = settings(node), revision(node)
+    do(node, "DEVICE add one 10.0.0.1", "BLOCK add b.example device=one", "DEVICE set one 10.0.0.2")
+    do(node, "DEVICE rename one two", "DEVICE remove two")
+    do(node, *(f"UNDO {number}" for number in range(revision(node), first, -1)))
+    assert settings(node) == before
+    do(node, f"UNDO {first}")
+    assert settings(node) == {}
+
+
+def test_a_restore_to_an_earlier_revision_gives_the_names_their_ids_back(tmp_path, kind):
+    with closing(FakeNode(tmp_path)) as node:
+        number = change(node, f"{kind} add one 10.0.0.1")
+        first = read_id(node.store.shared_snapshot().setting, f"{kind}s", "one")[0]
+        do(node, f"{kind} rename one two", f"{kind} add one 10.0.0.2")
+        with node.machine.writer.begin() as transaction:
+            assert read_id(transaction.setting, f"{kind}s", "one")[0] != first
+            rewind(transaction, number)
+            assert read_id(transaction.setting, f"{kind}s", "one")[0] == first

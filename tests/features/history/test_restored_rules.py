@@ -3,9 +3,10 @@
 import pytest
 
 from tests.features.history.test_item_ids import change, is_refused
-from tests.features.history.test_undo_entries import HOME
+from tests.features.history.test_undo_entries import HOME, settings
 from tests.features.local_names.test_actions import do
 from tests.interfaces.fake_node import ask, session_at
+from tests.interfaces.http.conftest import Client
 
 
 @pytest.mark.parametrize("layer", ["", "view=kids", "device=Tablet"])
@@ -34,3 +35,22 @@ def test_undo_has_the_warnings_of_the_action(node, later, is_warned):
     do(node, later)
     reply = ask(session_at(node), f"UNDO {number}")
     assert (reply.exit_status, "warning" in "".join(reply.lines)) == (0, is_warned)
+
+
+@pytest.mark.parametrize(
+    ("later", "zone"),
+    [
+        ("BLOCKING schedule add 20:00-23:00 all view=kids", "Europe/Oslo"),
+        ("BLOCK add a.example", None),
+    ],
+)
+def test_undo_of_the_first_bedtime_leaves_its_time_zone_to_later_ones(node, later, zone):
+    do(node, *HOME)
+    body = {
+        "add": [{"from": "21:00", "to": "07:00", "block_all": True}],
+        "time_zone": "Europe/Oslo",
+    }
+    _, reply = Client(node, "allow all").ask("POST", "/v1/blocking/schedule?device=Tablet", body)
+    do(node, later, f"UNDO {reply['revision']}")
+    assert "device_rules" not in settings(node)
+    assert settings(node).get("recursion.policy.time_zone") == zone
