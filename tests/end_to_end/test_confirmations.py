@@ -134,4 +134,6 @@ def test_a_person_is_asked_on_every_terminal_and_a_script_is_not(desk):
         answer(dumb, "n\r", "REFUSED")
     with window(cluster, ["bash", "--norc"], PS1="$ ") as shell:
         check_shell(cluster, shell)
+    with window(cluster, command(cluster, "ctl", *PAUSE.split())) as like_ssh:
+        like_ssh.wait_for(DONE)
     check_removals(cluster, console)

@@ -12,7 +12,8 @@ def is_typed_command() -> bool:
 
     A script passes its terminal on to its commands, but only an interactive shell makes each
     command the leader of a process group. sudo may make a group even inside a script, so the
-    position of sudo itself decides.
+    position of sudo itself decides. A session leader has a terminal of its own, which scripts
+    also get from ``ssh -t`` and ``docker exec -t``.
     """
     try:
         if os.tcgetpgrp(0) != os.getpgrp():
@@ -20,7 +21,7 @@ def is_typed_command() -> bool:
         command, parent = os.getpid(), os.getppid()
         while (grandparent := _parent_of_wrapper(parent)) is not None:
             command, parent = parent, grandparent
-        return os.getpgid(command) == command
+        return os.getpgid(command) == command != os.getsid(command)
     except OSError:
         return False
 
