@@ -65,7 +65,9 @@ def node(
     own.write_text("$ORIGIN own.rpz.\n$TTL 60\n@ SOA a. b. 1 3600 600 86400 60\n@ NS a.\n")
     started = ResolvingNode(hierarchy, folder, workers=2, recursion={"policy": policy}, zones=[own])
     eventually(
-        lambda: say(hierarchy, started, "www.signed.north").rcode() == 3, 15, "the policy is there"
+        lambda: all(say(hierarchy, started, "www.signed.north").rcode() == 3 for _ in range(20)),
+        15,
+        "both workers have the policy",
     )
     yield started
     started.stop()
