@@ -57,7 +57,12 @@ def test_a_second_parent_is_invited_does_the_daily_jobs_and_resets_the_password(
     tap("Allow … games.example.net")
     tap("Allow")
     expect(person, games=[TABLET, PHONE, LAPTOP])
-    tap("Undo")
+    phone.locator(".outcome").get_by_role("button", name="Undo").click()
+    expect(person, games=[PHONE, LAPTOP])
+    tap("Allow … games.example.net")
+    tap("Allow")
+    expect(person, games=[TABLET, PHONE, LAPTOP])
+    phone.locator("li", has_text="added an exception").first.get_by_role("button").click()
     expect(person, games=[PHONE, LAPTOP])
     with phone.expect_response("**/more-time?*") as given:
         phone.get_by_role("button", name="Console").click()

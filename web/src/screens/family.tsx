@@ -93,6 +93,13 @@ function AllowSite({ of: overview, onChanged }: Props) {
   const [choice, setChoice] = useState<Choice>({ site: "", client: "" });
   const [seconds, setSeconds] = useState(3600);
   const [allowed, setAllowed] = useState("");
+  const [revision, setRevision] = useState(0);
+  const undo = async () => {
+    result.value = null;
+    await ask("POST", `/v1/history/${revision}/undo`);
+    setAllowed("");
+    onChanged();
+  };
   const button = useRef<HTMLButtonElement>(null);
   const client = overview.clients.find((each) => keyOf(each) === choice.client);
   const submit = (event: SubmitEvent) => {
@@ -100,7 +107,8 @@ function AllowSite({ of: overview, onChanged }: Props) {
     const site = (URL.canParse(choice.site) && new URL(choice.site).hostname) || choice.site.trim();
     setAllowed("");
     void run(async () => {
-      await setName("allow", [site], seconds, client ?? {}, false);
+      const made = await setName("allow", [site], seconds, client ?? {}, false);
+      setRevision(made.changed ? made.revision : 0);
       // A warning says that some rule still blocks the site.
       if (!result.value?.warnings.length)
         setAllowed(texts.allowed(site, client && labelOf(client)));
@@ -165,7 +173,16 @@ function AllowSite({ of: overview, onChanged }: Props) {
         </button>
       </form>
       <Problems of={problems} />
-      {allowed && <p role="status">{allowed}</p>}
+      {allowed && (
+        <div class="outcome">
+          <p role="status">{allowed}</p>
+          {revision > 0 && (
+            <button type="button" disabled={isBusy} onClick={() => run(undo)}>
+              {t.undo}
+            </button>
+          )}
+        </div>
+      )}
       {!client?.device && <p class="dim">{texts.keepsOwnRules}</p>}
       <h3>{texts.blocked}</h3>
       <Blocked onChoose={choose} />
