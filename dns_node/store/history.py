@@ -1,5 +1,6 @@
 """History rows: the changes of each revision, who made them, through which interface and why."""
 
+import re
 from collections.abc import Callable, Mapping
 from typing import Final
 
@@ -175,16 +176,18 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
 
     def item_edits(self, setting: str) -> list[ItemEdit]:
         """Return how this change added, renamed and removed the devices or the views. If it is
-        older than schema 14, only its removals have ids, with which UNDO brings the items back."""
+        older than schema 14, only a removal and its UNDO have an id."""
         if self.items is not None or not (diffs := by_setting(self.settings).get(setting)):
             return [each for each in self.items or () if each.setting == setting]
         change = excerpt(setting, diffs)
-        return [
-            each
-            if each.after
-            else ItemEdit(setting, each.before, "", f"{self.revision} {each.before}")
-            for each in complete_edits(setting, change.before, change.after)
-        ]
+        undone = re.fullmatch(r"undo of revision (\d+)", self.reason)
+        edits = []
+        for each in complete_edits(setting, change.before, change.after):
+            item_id = "" if each.after else f"{self.revision} {each.before}"
+            if undone and not each.before:
+                item_id = f"{undone[1]} {each.after}"
+            edits.append(ItemEdit(setting, each.before, each.after, item_id))
+        return edits
 
     def renames_in(self, name: str) -> dict[str, str]:
         """Return {old name: new name} for the renamed items of the setting *name*."""

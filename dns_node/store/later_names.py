@@ -14,6 +14,8 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import compose_u64
 
 PREDICTED_REVISIONS_MAX: Final = 10_000
+_REMOVED: Final = "\0"
+"""With an id, this stands in for the name of a removed item until UNDO brings it back."""
 
 
 class LaterNames:
@@ -30,19 +32,19 @@ class LaterNames:
         change; '' if it is gone. An address that a device has given up since stands for that
         device. Any other text is returned as it is."""
         if own := self._edited.get(name.lower()):
-            if own.id:
-                return self._by_id.get(own.id, "")
-            name = own.after
+            if own.id in self._by_id:
+                return self._by_id[own.id]
+            name = own.after or _REMOVED + own.id
         if present := self._present.get(name.lower()):
             since = read_id(self._snapshot.setting, self._setting, present)[1]
             if since <= self._row.revision and (since or self._is_quick):
                 return name
         for edits in self._later:
             if edit := edits.get(name.lower()):
-                if edit.id:
-                    return self._by_id.get(edit.id, "")
-                name = edit.after
-        return name
+                if edit.id in self._by_id:
+                    return self._by_id[edit.id]
+                name = edit.after or _REMOVED + edit.id
+        return "" if name.startswith(_REMOVED) else name
 
     def is_taken(self, name: str) -> bool:
         """Return whether an item is now called *name*."""
@@ -63,7 +65,10 @@ class LaterNames:
         rows = self._snapshot.rows_of("history", compose_u64(self._row.revision + 1))
         mark = self._setting.encode()
         return [
-            {each.before.lower(): each for each in self._edits_in(parse_history(value))}
+            {
+                (each.before or _REMOVED + each.id).lower(): each
+                for each in self._edits_in(parse_history(value))
+            }
             for _, value in islice(rows, PREDICTED_REVISIONS_MAX if self._is_quick else None)
             if mark in value
         ]

@@ -151,3 +151,11 @@ def test_a_restore_to_an_earlier_revision_gives_the_names_their_ids_back(tmp_pat
             assert read_id(transaction.setting, f"{kind}s", "one")[0] != first
             rewind(transaction, number)
             assert read_id(transaction.setting, f"{kind}s", "one")[0] == first
+
+
+def test_an_item_that_was_brought_back_before_the_upgrade_is_the_same(home, kind):
+    number = revision(home)
+    do(home, f"{kind} remove one", f"UNDO {number + 1}")
+    upgrade(home)
+    do(home, f"{kind} rename one two", f"UNDO {number}")
+    assert blocked(home) == {"two": ["a.example"]}
