@@ -179,3 +179,9 @@ export function useTicks(
     });
   return { isTicked: (item: string) => ticks[item] ?? stored.includes(item), toggle, problems };
 }
+
+/** Undo a change of the rules, and close the notice about it. */
+export function undoRevision(revision: number): Promise<Changed> {
+  result.value = null;
+  return ask("POST", `/v1/history/${revision}/undo`);
+}

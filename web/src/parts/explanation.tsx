@@ -1,9 +1,8 @@
 // Why a name is answered as it is for a client, and the ways to let it through or to block it.
 import { useState } from "preact/hooks";
-import { ask, get, may, readsAll, type Changed, type Explained } from "../api";
-import { loadOverview, setName } from "../blocking";
+import { get, may, readsAll, type Changed, type Explained } from "../api";
+import { loadOverview, setName, undoRevision } from "../blocking";
 import { identifiersOf, listDevices } from "../devices";
-import { result } from "../drafts/results";
 import { deviceOf, isSameName, type Clients } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/home";
@@ -76,8 +75,7 @@ function Steps(asked: Asked) {
     setTold(Boolean(found.blocked_by) === blocks ? success : failure);
   };
   const undo = async ({ revision, wasBlocked }: NonNullable<typeof undoable>) => {
-    result.value = null;
-    await ask("POST", `/v1/history/${revision}/undo`);
+    await undoRevision(revision);
     setUndoable(undefined);
     await report(wasBlocked, t.activity.undone, t.activity.undone);
   };

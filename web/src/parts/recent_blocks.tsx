@@ -14,7 +14,7 @@ type Blocks = components["schemas"]["RecentBlocks"];
 type Block = components["schemas"]["RecentBlock"];
 
 const words = texts.daily;
-const siteOf = ({ name }: Block) => shownName(name).replace(/(?<=.)\.$/, "");
+export const siteOf = ({ name }: Block) => shownName(name).replace(/(?<=.)\.$/, "");
 
 export function RecentBlocks({ onClose }: { onClose: () => void }) {
   // The list is not reloaded by itself, because rows would move under the user's finger.

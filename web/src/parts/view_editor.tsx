@@ -32,7 +32,7 @@ function readView(form: FormData, before: View | undefined): View {
 export function ViewEditor({ view, views, lists, onClose }: { view: View | undefined; views: View[]; lists: string[]; onClose: () => void }) {
   const { problems: found, isBusy, run } = useAction();
   const sentAt = useRef(-1);
-  const stored = useRef(view);
+  const [stored] = useState(view);
   const problems = found.map((problem) => locate(problem, sentAt.current));
   // The button is far below most fields.
   useEffect(() => document.querySelector<HTMLElement>(".pairs [aria-invalid=true]")?.focus(), [found]);
@@ -43,10 +43,10 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
   const save = (event: SubmitEvent) => {
     event.preventDefault();
     const form = new FormData(event.target as HTMLFormElement);
-    const edited = readView(form, stored.current);
+    const edited = readView(form, stored);
     const findStored = (now: View[]) => {
-      const there = now.find(({ name }) => name === stored.current?.name);
-      if (JSON.stringify(there) !== JSON.stringify(stored.current)) throw new ApiError(409, [{ detail: t.views.overtaken }]);
+      const there = now.find(({ name }) => name === stored?.name);
+      if (JSON.stringify(there) !== JSON.stringify(stored)) throw new ApiError(409, [{ detail: t.views.overtaken }]);
       return there;
     };
     const edit = (now: View[]) => {
@@ -56,7 +56,7 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
       return after;
     };
     void run(async () => {
-      const name = stored.current?.name ?? edited.name;
+      const name = stored?.name ?? edited.name;
       await changeViews(edit, name === edited.name ? {} : { [name]: edited.name });
       onClose();
     });

@@ -1,10 +1,11 @@
 // The screen of the role "parent": allow a site, give extra time, and undo these changes.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { ask, get } from "../api";
-import { changeBlocking, setName } from "../blocking";
+import { get } from "../api";
+import { changeBlocking, setName, undoRevision } from "../blocking";
 import { result } from "../drafts/results";
 import type { components } from "../openapi";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
+import { siteOf } from "../parts/recent_blocks";
 import { t } from "../texts";
 import { texts } from "../texts/family";
 import { time, withLocalTimes } from "../times";
@@ -95,8 +96,7 @@ function AllowSite({ of: overview, onChanged }: Props) {
   const [allowed, setAllowed] = useState("");
   const [revision, setRevision] = useState(0);
   const undo = async () => {
-    result.value = null;
-    await ask("POST", `/v1/history/${revision}/undo`);
+    await undoRevision(revision);
     setAllowed("");
     onChanged();
   };
@@ -190,8 +190,6 @@ function AllowSite({ of: overview, onChanged }: Props) {
   );
 }
 
-const siteOf = ({ name }: Block) => name.replace(/\.$/, "");
-
 function Blocked({ onChoose }: { onChoose: (block: Block) => void }) {
   const found = useLoad(async () => {
     const { blocks } = await get<{ blocks: Block[] }>("/v1/statistics/blocks");
@@ -227,10 +225,7 @@ function Blocked({ onChoose }: { onChoose: (block: Block) => void }) {
 
 function OwnChanges({ of: { changes }, onChanged }: Props) {
   const { problems, isBusy, run } = useAction();
-  const undo = (revision: number) => {
-    result.value = null;
-    return run(() => ask("POST", `/v1/history/${revision}/undo`).then(onChanged));
-  };
+  const undo = (revision: number) => run(() => undoRevision(revision).then(onChanged));
   if (!changes.length) return null;
   return (
     <section class="card">
