@@ -19,6 +19,7 @@ from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import with_serial
 
+UNDO_REASON: Final = "undo of revision"
 SIGNATURES_EXPIRED: Final = Event.SIGNATURES_EXPIRED.line()
 """Marks a row that has lost the differences for which `RRsetDiff.is_renewal` is true."""
 DETAILS_EXPIRED: Final = Event.DETAILS_EXPIRED.line()
@@ -180,7 +181,7 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
         if self.items is not None or not (diffs := by_setting(self.settings).get(setting)):
             return [each for each in self.items or () if each.setting == setting]
         change = excerpt(setting, diffs)
-        undone = re.fullmatch(r"undo of revision (\d+)", self.reason)
+        undone = re.fullmatch(rf"{UNDO_REASON} (\d+)", self.reason)
         edits = []
         for each in complete_edits(setting, change.before, change.after):
             item_id = "" if each.after else f"{self.revision} {each.before}"

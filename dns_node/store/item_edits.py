@@ -6,6 +6,7 @@ an item, and the revision since which it has had that name.
 
 import json
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from functools import lru_cache
 from typing import Any, Final
 
 import msgspec
@@ -65,8 +66,9 @@ def complete_edits(
 ) -> tuple[ItemEdit, ...]:
     """Return the *stated* edits that fit the JSON lists *before* and *after*, and an addition or a
     removal for each other name that only one list has. If *stated* is None, renames are guessed."""
-    parts = changed_parts(parse_list((before or "").encode()), parse_list((after or "").encode()))
-    old, new = (dict(filter(None, map(_parse_item, part))) for part in parts)
+    old, new = (
+        dict(filter(None, map(_parse_item, part))) for part in _changed_items(before, after)
+    )
     gone = {name: item for name, item in old.items() if name not in new}
     added = {name: item for name, item in new.items() if name not in old}
     edits = []
@@ -77,6 +79,11 @@ def complete_edits(
             added.pop(each.after, None)
     edits += (ItemEdit(setting, name, "") for name in gone)
     return (*edits, *(ItemEdit(setting, "", name) for name in added))
+
+
+@lru_cache(maxsize=1)  # Several checks of one change compare the same lists.
+def _changed_items(before: str | None, after: str | None) -> tuple[Sequence[bytes], ...]:
+    return changed_parts(parse_list((before or "").encode()), parse_list((after or "").encode()))
 
 
 def _parse_item(text: bytes) -> tuple[str, dict[str, Any]] | None:

@@ -69,6 +69,7 @@ from dns_node.service.changes.validation import (
 )
 from dns_node.service.changes.zone_grants import grant_for_update
 from dns_node.service.changes.zone_signing import evaluate_unsigned, sign_command
+from dns_node.store.history import UNDO_REASON
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rewind import revision_at
 from dns_node.wire.names import name_text
@@ -414,7 +415,7 @@ def _edits_for(snapshot: LmdbSnapshot, request: Edits | Undo | BringBack) -> Edi
     request has more than `EDITS_MAX` edits."""
     if isinstance(request, Undo):
         operations, preconditions = undo_command_parts(snapshot, request.revision)
-        return Edits(operations, preconditions, f"undo of revision {request.revision}")
+        return Edits(operations, preconditions, f"{UNDO_REASON} {request.revision}")
     edits = _restore_edits(snapshot, request) if isinstance(request, BringBack) else request
     if len(edits.operations) > EDITS_MAX:
         what = f"one change can have {EDITS_MAX:,} edits at most."
